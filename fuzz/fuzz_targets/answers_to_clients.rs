@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use shore_base::{ConnId, Instant};
 use shore_client::{
-    Admin, AdminCall, AdminEvent, ClientConfig, ConfigResource, Consumer, ConsumerConfig, ConsumerEvent, Input,
+    Acl, Admin, AdminCall, AdminEvent, ClientConfig, ConfigResource, Consumer, ConsumerConfig, ConsumerEvent, Input,
     NewTopic, Output, Producer, ProducerConfig, ProducerEvent, Record, TopicPartition,
 };
 use shore_fuzz::server::Server;
@@ -95,12 +95,15 @@ fn test_consumer(server: Server, client: ClientConfig, faults: &[u8], in_group: 
 fn test_admin(server: Server, client: ClientConfig, faults: &[u8]) {
     let mut admin = Admin::new(client);
     let mut link = Link::new(server, faults);
-    let topic = NewTopic { name: "new".to_owned(), partitions: 1, replication: 1, configs: BTreeMap::new() };
+    let topic = NewTopic { name: "new".to_owned(), partitions: 1, replication: 1, replicas: Vec::new(), configs: BTreeMap::new() };
     for call in [
         AdminCall::CreateTopics { topics: vec![topic], validate_only: false },
         AdminCall::DescribeConfigs { resource: ConfigResource { kind: 2, name: "orders".to_owned() } },
         AdminCall::DescribeConfigs { resource: ConfigResource { kind: 4, name: "1".to_owned() } },
-        AdminCall::DescribeAcls,
+        AdminCall::CreateAcls(vec![Acl::default()]),
+        AdminCall::DescribeAcls(Acl::default()),
+        AdminCall::DeleteAcls(vec![Acl::default()]),
+        AdminCall::RemoveMembers { group: "group".to_owned(), members: vec!["member".to_owned()] },
         AdminCall::DescribeCluster,
         AdminCall::DescribeTopics { names: None, creates: false },
         AdminCall::ListReassignments,

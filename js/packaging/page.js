@@ -1,6 +1,8 @@
 // The test that every bundled page runs: a cluster in memory, and one in IndexedDB that survives closing and refuses
 // to open if its files do not fit.
 
+import { order } from './order.mjs';
+
 export async function tour({ KafkaShore, StoreLockedError }) {
   const memory = await KafkaShore.create('memory://');
   expect((await apiVersions(memory)).has(0), 'Produce is advertised');
@@ -71,11 +73,12 @@ function expect(condition, what) {
   if (!condition) throw new Error(`failed: ${what}`);
 }
 
-export async function run(api) {
+export async function run(api, report = (result) => (document.title = result)) {
   try {
     await tour(api);
-    document.title = 'ok';
+    await order(api);
+    report('ok');
   } catch (error) {
-    document.title = String(error?.stack ?? error);
+    report(String(error?.stack ?? error));
   }
 }

@@ -35,6 +35,7 @@ export async function packaging({ all }) {
     return skipped;
   }
   await step('a plain module script, in Chromium', () => inChromium(page('plain', tarball)));
+  await step('a worker, in Chromium', () => inChromium(page('worker', tarball)));
   await step('Vite, in Chromium', () => inChromium(vite(page('vite', tarball))));
   await step('webpack, in Chromium', async () => inChromium(await webpack(page('webpack', tarball))));
   await step('unmodified kafkajs in a page, in Chromium', async () => inChromium(await kafkajs(home('kafkajs', tarball))));
@@ -58,6 +59,7 @@ function pack() {
 function home(name, tarball, links = []) {
   const directory = join(homes, name);
   cpSync(join(here, 'homes', name), directory, { recursive: true });
+  cpSync(join(here, 'order.mjs'), join(directory, 'order.mjs'));
   if (!existsSync(join(directory, 'package.json'))) writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
   quietly('npm', ['install', '--offline', '--no-audit', '--no-fund', '--no-save', '--package-lock=false', tarball], directory);
   for (const link of links) symlinkSync(join(tools, link), join(directory, 'node_modules', link), 'dir');

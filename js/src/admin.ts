@@ -1,9 +1,11 @@
 import { BrokerError, ClosedError, InvalidOptionError } from './errors.js';
-import type { ProducerState, TopicOptions, TransactionState } from './types.js';
+import { decodeRecords } from './kafka/records.js';
+import type { ProducerState, StoredRecord, TopicOptions, TransactionState } from './types.js';
 import * as core from './wasm/kafka_shore.js';
 
 /** A connection that delivers whole response frames. */
 export interface FrameSocket {
+  removeAllListeners(): unknown;
   on(event: 'data' | 'end', listener: (frame: Uint8Array) => void): unknown;
   write(frame: Uint8Array): unknown;
 }
@@ -27,6 +29,27 @@ export async function describeTransactions(socket: FrameSocket): Promise<Transac
   return request(socket, 'describe transactions', encode, core.describeTransactionsOutcome);
 }
 
+/** The leader of each partition, or -1. */
+export async function findLeaders(socket: FrameSocket, topic: string): Promise<number[]> {
+  if (typeof topic !== 'string') throw new InvalidOptionError(`a topic is a string, not '${String(topic)}'`);
+  return request(socket, `describe the topic '${topic}'`, () => core.leadersRequest(topic), core.leadersOutcome);
+}
+
+/** Reads a partition from its leader, up to the end that it has now. */
+export async function readRecords(socket: FrameSocket, topic: string, partition: number, readUncommitted: boolean): Promise<StoredRecord[]> {
+  const what = `read ${topic}-${partition}`;
+  const records: StoredRecord[] = [];
+  let from = await request(socket, what, () => core.firstOffsetRequest(topic, partition), core.firstOffsetOutcome);
+  for (let end = Infinity; from < end; ) {
+    const encode = (): Uint8Array => core.fetchRequest(topic, partition, from, readUncommitted);
+    const { messages, position, highWatermark } = decodeRecords(await request(socket, what, encode, (frame) => core.fetchOutcome(frame, from)))[0]!;
+    for (const { offset, timestamp, key, value, headers } of messages) records.push({ partition, offset, timestamp, key, value, headers });
+    // An open transaction stops the read before the high watermark.
+    [from, end] = [position, position === from ? from : Math.min(end, highWatermark)];
+  }
+  return records;
+}
+
 async function request<T>(
   socket: FrameSocket,
   what: string,
@@ -34,6 +57,7 @@ async function request<T>(
   decode: (frame: Uint8Array) => core.Outcome<T>,
 ): Promise<T> {
   const response = new Promise<Uint8Array>((resolve, reject) => {
+    socket.removeAllListeners();
     socket.on('data', resolve);
     socket.on('end', () => reject(new ClosedError('The broker closed the connection.')));
   });
@@ -44,7 +68,7 @@ async function request<T>(
     throw new InvalidOptionError(String(error));
   }
   const { errorCode, errorMessage, result } = decode(await response);
-  if (errorCode !== 0) throw new BrokerError(errorCode, errorMessage ?? `The broker does not ${what}: error code ${errorCode}.`);
+  if (errorCode !== 0) throw new BrokerError(errorCode, `The broker cannot ${what}: ${errorMessage ?? `error code ${errorCode}`}`);
   return result;
 }
 

@@ -7,13 +7,6 @@ const { port1, port2 } = new MessageChannel();
 const callbacks: (() => void)[] = [];
 port1.onmessage = () => callbacks.shift()?.();
 
-/** Returns its text where programs for Node expect that of a `Buffer`. */
-class TextBytes extends Uint8Array {
-  override toString(): string {
-    return new TextDecoder().decode(this);
-  }
-}
-
 export const browser: Platform = {
   async openStore(uri) {
     if (uri.kind !== 'idb') {
@@ -25,12 +18,6 @@ export const browser: Platform = {
   },
   async listen() {
     throw new UnsupportedError('A browser cannot listen on a port. Use socketFactory(), or run the cluster in Node.');
-  },
-  buffer(bytes) {
-    const { Buffer } = globalThis as { Buffer?: { from(buffer: ArrayBufferLike, at: number, length: number): Uint8Array } };
-    const { byteOffset, byteLength } = bytes;
-    const buffer = bytes.buffer as ArrayBuffer;
-    return Buffer ? Buffer.from(buffer, byteOffset, byteLength) : new TextBytes(buffer, byteOffset, byteLength);
   },
   soon(callback) {
     callbacks.push(callback);

@@ -1,3 +1,4 @@
+import { Deferred } from './deferred.js';
 import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, messageOf } from './errors.js';
 import type { Platform, Sleep } from './platform.js';
 import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Owner, type Store } from './wasm/kafka_shore.js';
@@ -20,9 +21,12 @@ export interface HostEvents {
   failed(error: CoreFailedError): void;
 }
 
-interface Waiter<T> {
-  resolve(value: T): void;
-  reject(error: Error): void;
+/** A timer on the cluster's clock. */
+export interface Timer {
+  /** Also resolves when the cluster stops or restarts. */
+  readonly done: Promise<void>;
+  /** Lets the timer expire now. */
+  finish(): void;
 }
 
 /** How long clients may take to finish before the cluster stops. */
@@ -40,16 +44,23 @@ export class ClusterHost implements Owner {
   #sleep: Sleep | undefined;
   #isTurnPlanned = false;
 
-  #booting: Waiter<string | undefined> | undefined;
-  #stopping: Waiter<void> | undefined;
-  #fastForwarding: Waiter<void> | undefined;
+  #booting: Deferred<string | undefined> | undefined;
+  #stopping: Deferred | undefined;
+  #fastForwarding: Deferred | undefined;
 
   readonly #connections = new Map<number, Connection>();
   #lastConnection = 0;
   #heldConnections = 0;
-  /** Who listens to each client of the core. */
+  /** The listener of each client of the core. */
   readonly #clients = new Map<number, (event: ClientEvent) => void>();
   #clientsClosed: (() => void) | undefined;
+  readonly #timers = new Map<number, Deferred>();
+  #lastTimer = 0;
+  /** Set from the moment that the nodes begin to stop until they run again. */
+  #outage: Deferred | undefined;
+  /** Why no nodes will run any more. */
+  #end: Error | undefined;
+  #isPaused = false;
 
   constructor(platform: Platform, store: Store, events: HostEvents) {
     this.#platform = platform;
@@ -57,11 +68,11 @@ export class ClusterHost implements Owner {
     this.#events = events;
   }
 
-  /** Starts a node on the store, and resolves when it serves clients. */
-  async boot(options: NodeOptions): Promise<void> {
+  /** Starts a node on the store, and resolves when it serves clients. `wall` sets its clock. */
+  async boot(options: NodeOptions, wall = Date.now() + this.#wallAhead): Promise<void> {
     await this.#store.waitUntilIdle();
-    const booted = new Promise<string | undefined>((resolve, reject) => (this.#booting = { resolve, reject }));
-    this.#call((cluster) => cluster.boot(this.#store, options, Date.now() + this.#wallAhead));
+    const { promise: booted } = (this.#booting = new Deferred());
+    this.#call((cluster) => cluster.boot(this.#store, options, wall));
     this.#turn();
     const refusal = await booted;
     if (refusal !== undefined) {
@@ -69,16 +80,37 @@ export class ClusterHost implements Owner {
       throw new StoreFailedError(`The broker cannot start: ${refusal}`);
     }
     this.#sleep?.hold(this.#isAwaited);
+    this.#outage?.resolve();
+    this.#outage = undefined;
+  }
+
+  /** Waits for a restart that is under way. */
+  async whenRunning(): Promise<void> {
+    while (this.#outage && !this.#end) await this.#outage.promise;
+    if (this.#end) throw this.#end;
+  }
+
+  /** Refuses new clients with this error, or accepts them again. */
+  setEnd(error: Error | undefined): void {
+    this.#end = error;
+    this.#outage?.resolve();
+    this.#outage &&= new Deferred();
+  }
+
+  get isClosed(): boolean {
+    return this.#end instanceof ClosedError;
   }
 
   /** Ends all connections and stops the node, which writes what it would otherwise have to recover. */
   async stop(): Promise<void> {
+    this.#outage ??= new Deferred();
+    this.pause(false);
     this.#endConnections();
     const wall = this.#cluster.wall();
     if (wall !== undefined) {
       await this.#closeClients();
       this.#wallAhead = wall - Date.now();
-      const stopped = new Promise<void>((resolve, reject) => (this.#stopping = { resolve, reject }));
+      const { promise: stopped } = (this.#stopping = new Deferred());
       this.#call((cluster) => cluster.stop());
       this.#turn();
       await stopped;
@@ -88,6 +120,7 @@ export class ClusterHost implements Owner {
 
   /** Ends all connections and the node, as if the process had been killed. */
   kill(): void {
+    this.#outage ??= new Deferred();
     this.#endConnections();
     this.#wallAhead = 0;
     this.#forgetNode();
@@ -100,7 +133,7 @@ export class ClusterHost implements Owner {
 
   /** Lets virtual time pass as fast as possible. Clients take part in it. */
   async fastForward(millis: number): Promise<void> {
-    const done = new Promise<void>((resolve, reject) => (this.#fastForwarding = { resolve, reject }));
+    const { promise: done } = (this.#fastForwarding = new Deferred());
     this.#call((cluster) => cluster.fastForward(millis));
     this.#plan();
     await done;
@@ -134,9 +167,36 @@ export class ClusterHost implements Owner {
     return client;
   }
 
-  /** The same bytes in the class that programs on this platform expect. */
-  buffer(bytes: Uint8Array): Uint8Array {
-    return this.#platform.buffer(bytes);
+  /** The timer keeps the process alive. */
+  startTimer(millis: number): Timer {
+    const [timer, expired] = [++this.#lastTimer, new Deferred()];
+    this.#timers.set(timer, expired);
+    this.use((cluster) => cluster.setTimer(timer, millis));
+    const finish = (): void => {
+      if (this.#timers.has(timer)) this.use((cluster) => cluster.setTimer(timer, undefined));
+      this.timerExpired(timer);
+    };
+    return { done: expired.promise, finish };
+  }
+
+  readyBrokers(): Int32Array {
+    return this.use((cluster) => cluster.readyBrokers());
+  }
+
+  pause(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.use((cluster) => cluster.pause(isPaused));
+  }
+
+  /** Does the next thing that is due in a paused cluster, and waits until the clients have reacted. */
+  async step(): Promise<string | undefined> {
+    if (!this.#isPaused) throw new InvalidOptionError('step() needs a paused cluster; call pause() first');
+    const nextRound = (): Promise<void> => new Promise((resolve) => this.#platform.soon(resolve));
+    // Calls that the program has just made come first.
+    await nextRound();
+    const what = this.use((cluster) => cluster.step());
+    await nextRound();
+    return what;
   }
 
   stopFastForward(error: ClosedError): void {
@@ -206,6 +266,11 @@ export class ClusterHost implements Owner {
     if (listener) callListener(() => listener(event));
   }
 
+  timerExpired(timer: number): void {
+    this.#timers.get(timer)?.resolve();
+    this.#timers.delete(timer);
+  }
+
   log(line: string): void {
     callListener(() => this.#events.log(line));
   }
@@ -235,19 +300,19 @@ export class ClusterHost implements Owner {
     });
   }
 
-  #turn(): void {
+  #turn(hasSlept = false): void {
     this.#sleep?.cancel();
     this.#sleep = undefined;
-    const millis = this.#call((cluster) => cluster.turn());
+    const millis = this.#call((cluster) => cluster.turn(hasSlept));
     if (millis === undefined) return;
     if (millis === 0) return this.#plan();
-    this.#sleep = this.#platform.sleep(() => this.#turn(), millis);
+    this.#sleep = this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis);
     this.#sleep.hold(this.#isAwaited);
   }
 
   /** Whether the process must not end before the cluster has answered. */
   get #isAwaited(): boolean {
-    return this.#heldConnections > 0 || this.#clients.size > 0 || this.#booting !== undefined || this.#stopping !== undefined;
+    return this.#heldConnections + this.#clients.size + this.#timers.size > 0 || this.#booting !== undefined || this.#stopping !== undefined;
   }
 
   /** Calls the core. A panic ends this cluster and no other. */
@@ -279,6 +344,8 @@ export class ClusterHost implements Owner {
     this.#fastForwarding?.reject(new ClosedError('The broker ended while time was passing.'));
     this.#fastForwarding = undefined;
     for (const client of [...this.#clients.keys()]) this.clientEvent(client, { type: 'closed' });
+    for (const timer of this.#timers.keys()) this.timerExpired(timer);
+    this.#isPaused = false;
     this.stopped();
   }
 

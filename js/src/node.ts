@@ -18,7 +18,6 @@ export const node: Platform = {
     });
   },
   listen: (host, broker, options) => listen(net, host, broker, options),
-  buffer: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength),
   soon: (callback) => void setImmediate(callback),
   sleep(callback, millis): Sleep {
     const timer = setTimeout(callback, millis);

@@ -9,8 +9,6 @@ export interface Platform {
   openStore(uri: StoreUri): Promise<Store>;
   /** Listens on a port for the clients of one broker. */
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
-  /** The same bytes in the class that clients of this platform expect. */
-  buffer(bytes: Uint8Array): Uint8Array;
   /** Calls back once the event loop has handled the events that are pending now. */
   soon(callback: () => void): void;
   sleep(callback: () => void, millis: number): Sleep;

@@ -1,13 +1,28 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import './symbols.js';
-import { createTopic, describeProducers, describeTransactions, type FrameSocket } from './admin.js';
-import { ClosedError, InvalidOptionError, ListenError, StoreFailedError, messageOf, type CoreFailedError } from './errors.js';
+import { createTopic, describeProducers, describeTransactions, findLeaders, readRecords, type FrameSocket } from './admin.js';
+import { toBuffer } from './bytes.js';
+import { BrokerError, ClosedError, InvalidOptionError, ListenError, StoreFailedError, UnsupportedError, messageOf, type CoreFailedError } from './errors.js';
 import { ClusterHost } from './host.js';
-import { kafkaOf, provideCluster, type Kafka } from './kafka/kafka.js';
-import type { KafkaConfig } from './kafka/types.js';
+import { removeAllMembers } from './kafka/admin.js';
+import { kafkaOf, provideCluster, sessionOf, type Kafka } from './kafka/kafka.js';
+import type { KafkaConfig } from './kafka/types/config.js';
 import { currentPlatform, loadCore, type Platform } from './platform.js';
 import { ShoreSocket } from './socket.js';
-import type { Broker, CreateOptions, KafkaShoreEvents, Listener, ListenOptions, ProducerState, SocketFactory, TopicOptions, TransactionState } from './types.js';
+import type {
+  BrokerControl,
+  CreateOptions,
+  KafkaShoreEvents,
+  Listener,
+  ListenOptions,
+  ProducerState,
+  RecordsOptions,
+  Snapshot,
+  SocketFactory,
+  StoredRecord,
+  TopicOptions,
+  TransactionState,
+} from './types.js';
 import { parseUri } from './uri.js';
 import { Store, type Layout, type NodeOptions } from './wasm/kafka_shore.js';
 
@@ -21,14 +36,18 @@ const IN_PROCESS: Address = { host: 'kafka-shore', port: 9092 };
 /** A broker that has crashed more often than this is not started again. */
 const MAX_CRASHES = 3;
 const MAX_FAST_FORWARD_MILLIS = 10 * 365 * 24 * 3_600_000;
+/** The time at which a cluster with a seed starts. */
+const SEEDED_START = Date.UTC(2026, 0, 1);
+const LEADER_NOT_AVAILABLE = 5;
 
 /** The clusters of this process, oldest first. */
 const clusters = new Set<KafkaShore>();
+/** The cluster for clients that have found none, while it starts. */
+let starting: Promise<KafkaShore> | undefined;
 
 /** A Kafka cluster in this process. */
 export class KafkaShore implements AsyncDisposable {
-  /** The id of the cluster, as Kafka writes it. */
-  readonly clusterId: string;
+  #clusterId: string;
   readonly #platform: Platform;
   readonly #host: ClusterHost;
   readonly #store: Store;
@@ -51,7 +70,7 @@ export class KafkaShore implements AsyncDisposable {
     this.#options = options;
     this.#layout = layout;
     this.#advertised = consecutive(IN_PROCESS, layout.brokers);
-    this.clusterId = store.clusterId;
+    this.#clusterId = store.clusterId;
     this.#host = new ClusterHost(platform, store, {
       log: (line) => this.#emit('log', line),
       failed: (error) => this.#recover(error),
@@ -62,9 +81,12 @@ export class KafkaShore implements AsyncDisposable {
   static async create(uri: string, options: CreateOptions = {}): Promise<KafkaShore> {
     const location = parseUri(uri);
     const clusterOptions = readOptions(options);
+    if (options.seed !== undefined && location.kind !== 'memory') {
+      throw new InvalidOptionError(`a seed needs memory://, because writes to ${location.text} take another time in each run`);
+    }
     await loadCore(options.wasm);
     const platform = currentPlatform();
-    const store = location.kind === 'memory' ? Store.inMemory() : await platform.openStore(location);
+    const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
     try {
       const layout = await store.layout(options.brokers).catch((error: unknown) => {
         throw new StoreFailedError(`${location.text} cannot be opened: ${messageOf(error)}`, error);
@@ -80,12 +102,18 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   static {
-    provideCluster(async () => ([...clusters].at(-1) ?? (await this.create('memory://'))).#running());
+    const start = () => (starting ??= this.create('memory://').finally(() => (starting = undefined)));
+    provideCluster(async () => ([...clusters].at(-1) ?? (await start())).#host);
   }
 
   /** Clients of this cluster, with the API of kafkajs. */
-  kafka(config: KafkaConfig = {}): Kafka {
-    return kafkaOf(config, () => this.#running());
+  kafka(config: Partial<KafkaConfig> = {}): Kafka {
+    return kafkaOf(config, this.#host);
+  }
+
+  /** The id of the cluster, as Kafka writes it. */
+  get clusterId(): string {
+    return this.#clusterId;
   }
 
   /** The broker addresses for a client. */
@@ -94,7 +122,7 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /** One of the brokers, whose ids are 1 and up. */
-  broker(id: number): Broker {
+  broker(id: number): BrokerControl {
     if (!(Number.isInteger(id) && id >= 1 && id <= this.#layout.brokers)) {
       throw new InvalidOptionError(`there is no broker ${String(id)}; the brokers are 1 to ${this.#layout.brokers}`);
     }
@@ -108,8 +136,7 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Does something to the cluster, such as `cut-link from=1 to=2`. Throws if that is impossible. */
   act(action: string): void {
-    if (this.#closed) throw new ClosedError();
-    this.#host.act(action);
+    this.#openHost().act(action);
   }
 
   /** For kafkajs: `new Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory() })`. */
@@ -156,8 +183,9 @@ export class KafkaShore implements AsyncDisposable {
         host: options.advertisedHost ?? advertisable(opened.host),
         port: options.advertisedPort ? options.advertisedPort + index : opened.port,
       }));
+      const now = this.now();
       await this.#host.stop();
-      await this.#boot();
+      await this.#boot(this.#options.seed === undefined ? this.now() : now);
       return listener;
     });
   }
@@ -165,6 +193,22 @@ export class KafkaShore implements AsyncDisposable {
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     await this.#ask((socket) => createTopic(socket, name, options));
+  }
+
+  /** The records of a topic, by partition and offset. No group reads them, and the cluster may be paused. */
+  async records(topic: string, { partition, readUncommitted = false }: RecordsOptions = {}): Promise<StoredRecord[]> {
+    const leaders = await this.#ask((socket) => findLeaders(socket, topic));
+    if (partition !== undefined && leaders[partition] === undefined) {
+      throw new InvalidOptionError(`${topic} has no partition ${String(partition)}; its partitions are 0 to ${leaders.length - 1}`);
+    }
+    const read = async (partition: number): Promise<StoredRecord[]> => {
+      const leader = leaders[partition]!;
+      if (!this.#host.readyBrokers().includes(leader)) {
+        throw new BrokerError(LEADER_NOT_AVAILABLE, `${topic}-${partition} has no running leader. Start its broker, or let time pass until another one leads.`);
+      }
+      return this.#ask((socket) => readRecords(socket, topic, partition, readUncommitted), leader);
+    };
+    return (await Promise.all((partition === undefined ? [...leaders.keys()] : [partition]).map(read))).flat();
   }
 
   /** The producers that have written to a partition, and where their open transactions start. */
@@ -183,8 +227,8 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Lets the cluster's time pass as fast as possible, with its retention, compaction and timeouts. Clients live in real
-   * time, so the sessions of group members expire.
+   * Lets the cluster's time pass as fast as possible, with its retention, compaction and timeouts. The clients of `kafka()`
+   * take part. Other clients live in real time, so the sessions of their group members expire.
    */
   async fastForward(millis: number): Promise<void> {
     if (!(millis >= 0 && millis <= MAX_FAST_FORWARD_MILLIS)) {
@@ -193,14 +237,51 @@ export class KafkaShore implements AsyncDisposable {
     await this.#exclusively(() => this.#host.fastForward(millis));
   }
 
+  /** Stops the clock, and all messages between the nodes and the clients of `kafka()`. */
+  pause(): void {
+    this.#openHost().pause(true);
+  }
+
+  resume(): void {
+    this.#openHost().pause(false);
+  }
+
+  /** Lets the next thing happen in a paused cluster, and returns what it was, such as "a request arrives". */
+  async step(): Promise<string | undefined> {
+    return this.#exclusively(() => this.#host.step());
+  }
+
+  /** Copies the topics, records, configs and committed offsets of a cluster in memory. Its clients notice nothing. */
+  async snapshot(): Promise<Snapshot> {
+    return this.#exclusively(async () => ({ ...this.#storeInMemory().contents()!, brokers: this.#layout.brokers, now: this.now() }));
+  }
+
+  /** Restarts the cluster from a snapshot, of this cluster or another. Open connections end, and groups have no members. */
+  async restore(snapshot: Snapshot): Promise<void> {
+    await this.#exclusively(async () => {
+      const store = this.#storeInMemory();
+      try {
+        if (!Number.isFinite(snapshot?.now)) throw 'it is not a result of snapshot()';
+        if (snapshot.brokers !== this.#layout.brokers) throw `it needs a cluster with { brokers: ${snapshot.brokers} }`;
+        store.replace(snapshot);
+      } catch (error) {
+        throw new InvalidOptionError(`the snapshot cannot be restored: ${messageOf(error)}`);
+      }
+      this.#clusterId = store.clusterId;
+      this.#host.kill();
+      // Clients of other packages stamp records with the real time, which brokers refuse if it is far ahead of theirs.
+      await this.#bootAfresh(this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now);
+      const session = sessionOf(this.#host);
+      await removeAllMembers(session).finally(() => session.disconnect());
+    });
+  }
+
   /** Deletes everything and starts an empty cluster for the next test. Open connections end. */
   async reset(): Promise<void> {
     await this.#exclusively(async () => {
       this.#host.kill();
       await this.#store.clear(this.#layout);
-      this.#crash = undefined;
-      this.#crashes = 0;
-      await this.#boot();
+      await this.#bootAfresh();
     });
   }
 
@@ -226,20 +307,23 @@ export class KafkaShore implements AsyncDisposable {
     return this;
   }
 
-  async #running(): Promise<ClusterHost> {
-    await this.#work.catch(() => undefined);
+  #openHost(): ClusterHost {
     if (this.#closed) throw new ClosedError();
-    if (this.#crash) throw this.#crash;
     return this.#host;
+  }
+
+  #storeInMemory(): Store {
+    if (!this.#store.isInMemory) throw new UnsupportedError('Snapshots need a cluster in memory://.');
+    return this.#store;
   }
 
   #emit<E extends keyof KafkaShoreEvents>(event: E, value: Parameters<KafkaShoreEvents[E]>[0]): void {
     for (const listener of this.#listeners[event]) (listener as (value: unknown) => void)(value);
   }
 
-  async #ask<T>(question: (socket: FrameSocket) => Promise<T>): Promise<T> {
+  async #ask<T>(question: (socket: FrameSocket) => Promise<T>, broker?: number): Promise<T> {
     await this.#work.catch(() => undefined);
-    const socket = this.#connect();
+    const socket = this.#connect(broker ?? this.#host.readyBrokers()[0]);
     try {
       return await question(socket);
     } finally {
@@ -250,7 +334,7 @@ export class KafkaShore implements AsyncDisposable {
   #connect(broker = 1): ShoreSocket {
     if (this.#closed) throw new ClosedError();
     const peer = {
-      data: (bytes: Uint8Array) => void socket.emit('data', this.#platform.buffer(bytes)),
+      data: (bytes: Uint8Array) => void socket.emit('data', toBuffer(bytes)),
       ended: () => socket.ended(),
     };
     const socket: ShoreSocket = new ShoreSocket(this.#host, this.#host.connect(peer, broker, '127.0.0.1', true));
@@ -261,12 +345,20 @@ export class KafkaShore implements AsyncDisposable {
   /** Restarts a crashed broker on its store, which is as after a killed process. Gives up after several crashes. */
   #recover(error: CoreFailedError): void {
     this.#emit('error', error);
-    if (++this.#crashes > MAX_CRASHES) this.#crash = error;
-    else void this.#exclusively(() => this.#boot()).catch(() => (this.#crash ??= error));
+    const giveUp = (): void => this.#host.setEnd((this.#crash ??= error));
+    if (++this.#crashes > MAX_CRASHES) giveUp();
+    else void this.#exclusively(() => this.#boot()).catch(giveUp);
   }
 
-  async #boot(): Promise<void> {
-    await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers: this.#layout.controllers });
+  /** Boots on other files, so earlier crashes no longer count. */
+  async #bootAfresh(wall?: number): Promise<void> {
+    if (this.#crash) this.#host.setEnd((this.#crash = undefined));
+    this.#crashes = 0;
+    await this.#boot(wall);
+  }
+
+  async #boot(wall = this.#options.seed === undefined ? undefined : SEEDED_START): Promise<void> {
+    await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers: this.#layout.controllers }, wall);
   }
 
   /** Runs work that starts or stops the broker, after all earlier work of this kind. */
@@ -282,6 +374,7 @@ export class KafkaShore implements AsyncDisposable {
 
   async #shutDown(): Promise<void> {
     clusters.delete(this);
+    this.#host.setEnd(new ClosedError());
     this.#host.stopFastForward(new ClosedError());
     await this.#work.catch(() => undefined);
     await this.#listener?.close();
@@ -302,10 +395,13 @@ function consecutive({ host, port }: Address, count: number): Address[] {
 }
 
 function readOptions(options: CreateOptions): ClusterOptions {
-  const known = ['brokers', 'config', 'durability', 'memoryBytes', 'wasm'];
+  const known = ['brokers', 'config', 'durability', 'memoryBytes', 'seed', 'wasm'];
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidOptionError(`there is no option '${unknown}'; the options are ${known.join(', ')}`);
-  const { brokers, config = {}, durability, memoryBytes } = options;
+  const { brokers, config = {}, durability, memoryBytes, seed } = options;
+  if (seed !== undefined && !(Number.isSafeInteger(seed) && seed >= 0)) {
+    throw new InvalidOptionError(`seed is a whole number of at least 0, not '${String(seed)}'`);
+  }
   if (brokers !== undefined && !(Number.isInteger(brokers) && brokers >= 1 && brokers <= MAX_BROKERS)) {
     throw new InvalidOptionError(`brokers is a number from 1 to ${MAX_BROKERS}, not '${String(brokers)}'`);
   }
@@ -313,7 +409,7 @@ function readOptions(options: CreateOptions): ClusterOptions {
     throw new InvalidOptionError(`memoryBytes is a number of bytes, not '${String(memoryBytes)}'`);
   }
   const configs = Object.fromEntries(Object.entries(config).map(([name, value]) => [name, String(value)]));
-  return { durability, memoryBytes, configs };
+  return { durability, memoryBytes, seed, configs };
 }
 
 /** A host that clients can connect to, also if the listener accepts connections on all addresses. */

@@ -1,4 +1,5 @@
 import type { CoreFailedError } from './errors.js';
+import type { IHeaders } from './kafka/types/common.js';
 import type { ShoreSocket } from './socket.js';
 
 export interface CreateOptions {
@@ -16,6 +17,11 @@ export interface CreateOptions {
    * the size of the cache, by default 256 MiB.
    */
   readonly memoryBytes?: number;
+  /**
+   * Makes a cluster in `memory://` and its own clients repeatable: a program that waits only for them gets the same ids, times
+   * and order of events in each run. The clock starts at 2026-01-01T00:00:00Z.
+   */
+  readonly seed?: number;
   /**
    * The code of `kafka-shore/kafka-shore.wasm`. Only `kafka-shore/slim` needs it. All clusters of a process share the code
    * of the first call; a later call with other code fails.
@@ -64,6 +70,32 @@ export interface TopicOptions {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+export interface RecordsOptions {
+  /** By default all partitions. */
+  readonly partition?: number;
+  /** Also returns the records of open and aborted transactions. */
+  readonly readUncommitted?: boolean;
+}
+
+/** A record of a topic. 64-bit numbers are strings, as in kafkajs. */
+export interface StoredRecord {
+  readonly partition: number;
+  readonly offset: string;
+  readonly timestamp: string;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers: IHeaders;
+}
+
+/** The files and the time of a cluster. It is plain data, which `structuredClone` and `postMessage` can copy. */
+export interface Snapshot {
+  readonly clusterId: string;
+  readonly brokers: number;
+  /** In milliseconds since 1970. */
+  readonly now: number;
+  readonly files: Readonly<Record<string, Uint8Array>>;
+}
+
 /** A producer that has written to a partition. 64-bit numbers are strings, as in kafkajs. */
 export interface ProducerState {
   readonly producerId: string;
@@ -90,7 +122,7 @@ export interface TransactionState {
 }
 
 /** One of the brokers of a cluster, for tests of failures. */
-export interface Broker {
+export interface BrokerControl {
   readonly id: number;
   /** Ends the broker like a killed process. Its connections break, and another broker takes over its partitions. */
   kill(): void;

@@ -6,11 +6,14 @@ import { test } from 'node:test';
 
 import { Kafka, KafkaShore, logLevel } from 'kafka-shore';
 
+import { kafka as kafkajsOf } from './kafka.mjs';
+import { until } from './until.mjs';
+
 const quiet = { logLevel: logLevel.NOTHING };
 
 /** A cluster that closes at the end of the test. */
-async function open(t) {
-  const shore = await KafkaShore.create('memory://');
+async function open(t, options) {
+  const shore = await KafkaShore.create('memory://', options);
   t.after(() => shore.close());
   return shore;
 }
@@ -26,27 +29,31 @@ async function reader(kafka, options = {}) {
 }
 
 /** A cluster with a producer and a consumer that has read one message. */
-async function shop(t) {
-  const shore = await open(t);
-  const kafka = shore.kafka(quiet);
+async function shop(t, options) {
+  const shore = await open(t, options);
+  const kafka = shore.kafka({ ...quiet, clientId: 'shop' });
   const producer = kafka.producer();
   await producer.connect();
   await send(producer, 'before');
   const { consumer, values } = await reader(kafka);
   await until(() => values.length === 1);
   const close = () => Promise.all([consumer.disconnect(), producer.disconnect()]);
-  return { shore, producer, consumer, values, close };
+  return { shore, kafka, producer, consumer, values, close };
 }
 
 async function send(producer, value) {
   await producer.send({ topic: 'orders', messages: [{ value }] });
 }
 
-async function until(check) {
-  for (let tries = 0; !check(); tries += 1) {
-    assert.ok(tries < 1_000, `still false: ${check}`);
-    await new Promise((done) => setTimeout(done, 10));
-  }
+const valuesOf = async (shore, options) => (await shore.records('orders', options)).map(({ value }) => String(value));
+
+/** Runs a program in a process of its own, which must end by itself. Returns what it has printed. */
+function runAlone(program) {
+  const code = `import { Kafka, KafkaShore } from 'kafka-shore';\n${program}`;
+  const options = { encoding: 'utf8', timeout: 120_000, cwd: new URL('.', import.meta.url) };
+  const { stdout, stderr, status } = spawnSync(process.execPath, ['--expose-gc', '--input-type=module', '--eval', code], options);
+  assert.deepEqual([stderr, status], ['', 0]);
+  return stdout.trim();
 }
 
 test('clients find the cluster of their process, whatever the address', async (t) => {
@@ -59,17 +66,16 @@ test('clients find the cluster of their process, whatever the address', async (t
   await Promise.all(admins.map((admin) => admin.disconnect()));
 });
 
-test('without a cluster there is a new one, and the program can end', () => {
-  const program = `
-    import { Kafka } from 'kafka-shore';
-    const producer = new Kafka({ clientId: 'app', brokers: ['localhost:9092'] }).producer();
-    await producer.connect();
-    const [{ baseOffset }] = await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
-    await producer.disconnect();
-    console.log(baseOffset);
-  `;
-  const { stdout, stderr, status } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], { encoding: 'utf8', timeout: 20_000, cwd: import.meta.dirname });
-  assert.deepEqual([stdout, stderr, status], ['0\n', '', 0]);
+test('without a cluster, clients that connect together get one new cluster, and the program can end', () => {
+  const printed = runAlone(`
+    const kafka = new Kafka({ clientId: 'app', brokers: ['localhost:9092'] });
+    const [producer, admin] = [kafka.producer(), kafka.admin()];
+    await Promise.all([producer.connect(), admin.connect()]);
+    await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
+    console.log(...(await admin.listTopics()));
+    await Promise.all([producer.disconnect(), admin.disconnect()]);
+  `);
+  assert.equal(printed, 'orders');
 });
 
 test('time that the cluster skips does not cost a member its partitions', async (t) => {
@@ -103,31 +109,258 @@ test('a second commit does not disturb the first', { timeout: 10_000 }, async (t
   await producer.disconnect();
 });
 
-test('a mistake in a handler stops the consumer and is reported', async (t) => {
-  const shore = await open(t);
-  const entries = [];
-  const kafka = shore.kafka({ logLevel: logLevel.ERROR, logCreator: () => (entry) => entries.push(entry) });
-  const producer = kafka.producer();
-  await producer.connect();
-  await send(producer, 'tea');
-  const consumer = kafka.consumer({ groupId: 'readers' });
-  const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, resolve));
-  await consumer.subscribe({ topics: [/^ord/], fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => message.nothing.text });
-  const { payload } = await crashed;
-  assert.deepEqual([payload.error.name, payload.restart, payload.groupId], ['TypeError', false, 'readers']);
-  assert.match(entries[0].log.message, /eachMessage/);
-  await producer.disconnect();
+test('options without a meaning are refused with a way out, and unknown ones are logged', () => {
+  for (const option of [{ ssl: true }, { sasl: { mechanism: 'plain' } }, { socketFactory() {} }]) {
+    assert.throws(() => new Kafka(option), { name: 'KafkaJSNotImplemented', message: /kafkajs with shore.socketFactory/ });
+  }
+  const messages = [];
+  new Kafka({ logCreator: () => ({ log }) => messages.push(log.message) }).consumer({ groupId: 'readers', fromBeginning: true });
+  assert.match(messages.join(), /^Consumer has no option 'fromBeginning'/);
 });
 
-test('what these clients lack is refused with a way out', async () => {
-  const refusals = [
-    () => new Kafka({ ssl: true }),
-    () => new Kafka({ sasl: { mechanism: 'plain' } }),
-    () => new Kafka().consumer({ groupId: 'x', partitionAssigners: [] }),
-    () => new Kafka().producer().on('producer.network.request', () => undefined),
-  ];
-  for (const refusal of refusals) {
-    await assert.rejects(async () => refusal(), { name: 'KafkaJSNotImplemented', message: /socketFactory/ });
+test('absurd arguments are refused, and the cluster survives them', async (t) => {
+  const { shore, kafka, producer, consumer, values } = await shop(t);
+  shore.on('error', assert.fail);
+  const [admin, long] = [kafka.admin(), 'x'.repeat(40_000)];
+  const sending = (message, options) => () => producer.send({ topic: 'orders', messages: [{ value: 'a', ...message }], ...options });
+  for (const call of [
+    ...[-1, 0.5, NaN, 'length', 2 ** 32].map((partition) => sending({ partition })),
+    ...[{ topic: long }, { acks: 2 }, { compression: 9 }, { timeout: -1 }, { messages: [null] }].map((options) => sending({}, options)),
+    sending({ timestamp: 'noon' }),
+    sending({ headers: { a: 7 } }),
+    () => producer.send(),
+    () => shore.kafka({ clientId: long }).admin(),
+    () => kafka.consumer({ groupId: 'readers', sessionTimeout: NaN }),
+    () => consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1', metadata: long }]),
+    () => consumer.commitOffsets([{ topic: 'nothing', partition: 0, offset: '1' }]),
+    () => admin.createTopics({ topics: [{ topic: 'wide', replicationFactor: 1e6 }] }),
+  ]) {
+    await assert.rejects(async () => call(), { name: /^KafkaJS/ }, String(call));
+  }
+  await send(producer, 'after');
+  await until(() => values.length === 2);
+  assert.deepEqual(values, ['before', 'after']);
+});
+
+test('sends keep their order whatever their options, and disconnect waits for them', async (t) => {
+  const shore = await open(t);
+  const producer = shore.kafka(quiet).producer();
+  await producer.connect();
+  const numbers = Array.from({ length: 500 }, (_, index) => index);
+  for (const n of numbers) void producer.send({ topic: 'orders', acks: (n % 3) - 1, compression: n % 5, messages: [{ value: `${n}` }] });
+  await producer.disconnect();
+  assert.deepEqual(await valuesOf(shore), numbers.map(String));
+});
+
+test('a member of ours and one of kafkajs share a group, whichever leads', async (t) => {
+  const shore = await open(t);
+  await shore.createTopic('orders', { partitions: 2 });
+  const producer = shore.kafka(quiet).producer();
+  await producer.connect();
+  const both = [shore.kafka(quiet), kafkajsOf(shore)];
+  for (const [first, second] of [both, [...both].reverse()]) {
+    const options = { heartbeatInterval: 50, maxWaitTimeInMs: 50 };
+    const members = [await reader(first, options), await reader(second, options)];
+    await producer.send({ topic: 'orders', messages: [0, 1].map((partition) => ({ partition, value: 'tea' })) });
+    await until(() => members.every(({ values }) => values.length === 1));
+    for (const { consumer } of members) await consumer.disconnect();
   }
 });
+
+test('clients carry on without any one broker', async (t) => {
+  for (const id of [1, 2, 3]) {
+    const { shore, kafka, producer, values } = await shop(t, { brokers: 3, seed: 1 });
+    const admin = kafka.admin();
+    await admin.connect();
+    shore.broker(id).kill();
+    await Promise.all([send(producer, 'after'), admin.describeGroups(['readers']), shore.fastForward(60_000)]);
+    const [{ partitions }] = await admin.fetchOffsets({ groupId: 'readers' });
+    assert.deepEqual([values, partitions[0].offset, await valuesOf(shore)], [['before', 'after'], '2', ['before', 'after']]);
+  }
+});
+
+test('a fault of a link reaches all clients with that id, also later ones', async (t) => {
+  const { shore, kafka, producer } = await shop(t, { seed: 1 });
+  const durations = [];
+  producer.on(producer.events.REQUEST, ({ payload }) => durations.push(payload.duration));
+  shore.act('set-latency of=shop latency=40ms');
+  await send(producer, 'slow');
+  assert.deepEqual(durations, [80]);
+  shore.act('cut-link from=shop to=1');
+  await Promise.all([assert.rejects(kafka.admin().connect(), { name: 'KafkaJSNumberOfRetriesExceeded' }), shore.fastForward(20_000)]);
+  shore.act('heal-link from=shop to=1');
+  await send(producer, 'healed');
+});
+
+test('clients disconnect from a broker that is down', async (t) => {
+  const { shore, kafka, close } = await shop(t);
+  const bank = kafka.producer({ transactionalId: 'bank', retry: { retries: 1e9 } });
+  await bank.connect();
+  await send(await bank.transaction(), 'open');
+  shore.broker(1).kill();
+  await Promise.all([close(), bank.disconnect()]);
+});
+
+test("the retries of a handler wait on the cluster's clock", async (t) => {
+  const { shore, kafka } = await shop(t, { seed: 1 });
+  const consumer = kafka.consumer({ groupId: 'failing', retry: { initialRetryTime: 60_000, maxRetryTime: 1e7, multiplier: 3, factor: 0 } });
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  const times = [];
+  await consumer.run({ eachMessage: () => Promise.reject(times.push(shore.now())) });
+  await shore.fastForward(20 * 60_000);
+  assert.deepEqual(times.map((time) => Math.round((time - times[0]) / 60_000)), [0, 1, 4, 13]);
+});
+
+test('a paused cluster holds its clients, and moves step by step', async (t) => {
+  const { shore, producer, values } = await shop(t, { seed: 1 });
+  await assert.rejects(shore.step(), /call pause\(\) first/);
+  shore.pause();
+  const [paused, steps] = [shore.now(), []];
+  let isSent = false;
+  void send(producer, 'after').then(() => (isSent = true));
+  assert.deepEqual([await valuesOf(shore), isSent, shore.now()], [['before'], false, paused]);
+  steps.push(await shore.step());
+  assert.deepEqual([await valuesOf(shore), isSent, values], [['before', 'after'], false, ['before']]);
+  while (!isSent) steps.push(await shore.step());
+  assert.deepEqual([steps[0], steps.at(-1)], ['a request arrives', 'a response arrives']);
+  await shore.fastForward(1_000);
+  assert.deepEqual([shore.now() - paused, values], [1_000, ['before', 'after']]);
+  shore.resume();
+  await send(producer, 'resumed');
+});
+
+test('a seed repeats every event, however busy the process is', async (t) => {
+  const play = async (seed, dawdle = () => undefined) => {
+    const shore = await open(t, { seed, brokers: 3, config: { 'num.partitions': 3 } });
+    shore.act('set-latency latency=1ms jitter=3ms');
+    const [kafka, events] = [shore.kafka(quiet), []];
+    const [producer, ...consumers] = [kafka.producer(), ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 }))];
+    for (const client of [producer, ...consumers]) for (const name of Object.values(client.events)) client.on(name, (event) => dawdle(events.push(event)));
+    let calls = 0;
+    await producer.connect();
+    for (const consumer of consumers) {
+      await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+      await consumer.run({ eachMessage: async () => assert.notEqual(++calls % 7, 0) });
+    }
+    for (let order = 0; order < 20; order += 1) await send(producer, `${order}`);
+    shore.broker(2).kill();
+    await shore.fastForward(20_000);
+    assert.ok(calls > 20);
+    return [shore.clusterId, await shore.records('orders'), [...events]];
+  };
+  const dawdle = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.random() * 2);
+  const [first, again, other] = await Promise.all([play(7), play(7, dawdle), play(8)]);
+  assert.deepEqual(again, first);
+  assert.notDeepEqual(other[2], first[2]);
+  await assert.rejects(KafkaShore.create('file://./nowhere', { seed: 1 }), /a seed needs memory/);
+});
+
+test('records() reads what a consumer would', async (t) => {
+  const shore = await open(t, { brokers: 3 });
+  await shore.createTopic('orders', { partitions: 2 });
+  assert.deepEqual(await shore.records('orders'), []);
+  const producer = shore.kafka(quiet).producer({ transactionalId: 'bank', createPartitioner: () => ({ message }) => message.partition ?? 0 });
+  await producer.connect();
+  await producer.send({ topic: 'orders', messages: [{ partition: 1, key: 'k', value: null, headers: { a: 'b' }, timestamp: '7' }] });
+  for (const end of ['commit', 'abort', 'isActive']) {
+    const transaction = await producer.transaction();
+    await send(transaction, end);
+    await transaction[end]();
+  }
+  assert.deepEqual(await valuesOf(shore), ['commit', 'null']);
+  assert.deepEqual(await valuesOf(shore, { partition: 0, readUncommitted: true }), ['commit', 'abort', 'isActive']);
+  const tombstone = { partition: 1, offset: '0', timestamp: '7', key: Buffer.from('k'), value: null, headers: { a: Buffer.from('b') } };
+  assert.deepEqual(await shore.records('orders', { partition: 1 }), [tombstone]);
+  for (let count = 0; count < 12; count += 1) await producer.send({ topic: 'large', messages: [{ value: Buffer.alloc(900_000) }] });
+  await shore.kafka().admin().deleteTopicRecords({ topic: 'large', partitions: [{ partition: 0, offset: '2' }] });
+  assert.equal((await shore.records('large')).length, 10);
+  await assert.rejects(shore.records('nothing'), { errorCode: 3, message: /'nothing'/ });
+  await assert.rejects(shore.records('orders', { partition: 2 }), /its partitions are 0 to 1/);
+});
+
+for (const brokers of [1, 3]) {
+  test(`a snapshot of ${brokers} brokers restores records and offsets, here and in another cluster`, async (t) => {
+    const { shore, producer, consumer, close } = await shop(t, { brokers });
+    consumer.pause([{ topic: 'orders' }]);
+    await send(producer, 'unread');
+    const snapshot = structuredClone(await shore.snapshot());
+    await send(producer, 'lost');
+    await close();
+    for (const target of [shore, shore, await open(t, { brokers })]) {
+      await target.restore(snapshot);
+      assert.deepEqual([await valuesOf(target), target.clusterId], [['before', 'unread'], snapshot.clusterId]);
+      const kafka = target.kafka(quiet);
+      assert.equal((await kafka.admin().describeGroups(['readers'])).groups[0].state, 'Empty');
+      const again = kafka.producer({ idempotent: true });
+      await again.connect();
+      await send(again, 'new');
+      const { values, consumer } = await reader(kafka);
+      await until(() => values.includes('new'));
+      assert.deepEqual(values, ['unread', 'new']);
+      await consumer.disconnect();
+    }
+    for (const wrong of [undefined, { ...snapshot, brokers: 2 }, { ...snapshot, files: 7 }, { ...snapshot, clusterId: '?' }]) {
+      await assert.rejects(shore.restore(wrong), /the snapshot cannot be restored/);
+    }
+    assert.deepEqual(await valuesOf(shore), ['before', 'unread', 'new']);
+  });
+}
+
+test('100,000 records pass a handler that throws now and then, and memory stays flat', () => {
+  const printed = runAlone(`
+    const shore = await KafkaShore.create('memory://', { config: { 'num.partitions': 4 } });
+    const kafka = shore.kafka({ logLevel: 0, retry: { initialRetryTime: 1 } });
+    const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'readers', maxBytesPerPartition: 50_000, maxWaitTimeInMs: 50 })];
+    await producer.connect();
+    const handled = new Uint8Array(100_000);
+    for (let first = 0; first < handled.length; first += 1_000) {
+      await producer.send({ topic: 'orders', messages: Array.from({ length: 1_000 }, (_, index) => ({ value: String(first + index).padEnd(100) })) });
+    }
+    let [calls, count, restarts] = [0, 0, 0];
+    const memory = [];
+    consumer.on(consumer.events.CRASH, () => (restarts += 1));
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await new Promise((resolve) => consumer.run({
+      async eachMessage({ message }) {
+        if (++calls % 997 === 0) throw new Error('not now');
+        if (handled[Number(message.value)]++ === 0) count += 1;
+        if (count % 20_000 !== 0) return;
+        gc(), gc();
+        // The memory of WebAssembly counts as external.
+        memory.push(process.memoryUsage().heapUsed + process.memoryUsage().external);
+        if (count === handled.length) resolve();
+      },
+    }));
+    await shore.close();
+    console.log(JSON.stringify({ lost: handled.filter((times) => times === 0).length, restarts, growth: memory.at(-1) - memory[0] }));
+  `);
+  const { lost, restarts, growth } = JSON.parse(printed);
+  // The records that pass between the two measurements have 8 MB.
+  assert.ok(lost === 0 && restarts > 10 && growth < 2e6, printed);
+});
+
+for (const before of ['', 'shore.pause()', 'shore.broker(1).kill()']) {
+  test(`closing a busy cluster leaves no open handle: ${before || 'while it runs'}`, () => {
+    const printed = runAlone(`
+      const shore = await KafkaShore.create('memory://');
+      const kafka = new Kafka({ logLevel: 0, retry: { initialRetryTime: 1e6, maxRetryTime: 1e6 } });
+      const producer = kafka.producer();
+      await producer.connect();
+      const sending = (async () => {
+        for (;;) await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
+      })().catch(() => 'ended');
+      const fail = () => Promise.reject(new Error('no'));
+      for (const [groupId, handle, retries] of [['reads', async () => {}], ['hangs', () => new Promise(() => {})], ['waits', fail], ['restarts', fail, 0]]) {
+        const consumer = kafka.consumer({ groupId, retry: { retries } });
+        await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+        await new Promise((resolve) => consumer.run({ eachMessage: () => handle(resolve()) }));
+      }
+      void kafka.consumer({ groupId: 'hangs' }).run();
+      await shore.records('orders');
+      ${before};
+      await shore.close();
+      console.log(await sending);
+    `);
+    assert.equal(printed, 'ended');
+  });
+}

@@ -33,6 +33,11 @@ const BENCHES: &[Bench] = &[
         run: |options| setup::npm_packages("tests/clients/kafkajs").and_then(|()| brokers("send", options)),
     },
     Bench {
+        name: "clients",
+        about: "The clients of the npm package, compared with kafkajs over loopback to `shore serve`",
+        run: clients,
+    },
+    Bench {
         name: "java",
         about: "ProducerPerformance and ConsumerPerformance with `shore serve` and Apache Kafka, both with files",
         run: |options| brokers("java", options),
@@ -127,6 +132,14 @@ fn brokers(name: &str, options: &Options) -> Outcome<String> {
     run.args([name]).stdout()
 }
 
+fn clients(options: &Options) -> Outcome<String> {
+    setup::wasm_target()?;
+    setup::npm_packages("js")?;
+    Run::line("cargo build --locked --release -p shore").go()?;
+    Run::line("npm run build").within("js").go()?;
+    Run::line("node js/test/bench-clients.mjs").args(&options.rounds).stdout()
+}
+
 /// Runs a benchmark of `bench/wasm` natively and in Node.
 fn wasm(name: &str, options: &Options) -> Outcome<String> {
     build_wasm("nodejs", "target/node")?;
@@ -184,7 +197,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, java, cluster, wasm, growth, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, wasm, growth, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

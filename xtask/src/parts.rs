@@ -42,7 +42,9 @@ pub const PARTS: &[Part] = &[
     Part {
         name: "seeds",
         about: "Lessons, and simulated runs with crashes, torn writes, lost responses, and faulty disks and links",
-        only_strict: Some("1,900 more of the 2,000 seeds, and 480 more of the 500 with several brokers"),
+        only_strict: Some(
+            "1,900 more of the 2,000 seeds, 480 more of the 500 with several brokers, and 100 fresh ones",
+        ),
         prepare: nothing,
         run: seeds,
     },
@@ -246,6 +248,8 @@ fn npm_tools() -> Outcome {
 }
 
 fn npm(strict: bool) -> Outcome {
+    // kafkajs runs the compared cases against `shore serve`.
+    broker()?;
     Run::line("npm test --").args([if strict { "--strict" } else { "--fast" }]).within("js").go()
 }
 
@@ -254,7 +258,16 @@ fn seeds(strict: bool) -> Outcome {
     Run::line("cargo test --locked --quiet --profile sim -p shore-check -p shore-lesson").go()?;
     let (single, clusters) = if strict { ("2000", "500") } else { ("100", "20") };
     sim(&["seeds".to_owned(), single.to_owned()])?;
-    sim(&["clusters".to_owned(), clusters.to_owned()])
+    sim(&["clusters".to_owned(), clusters.to_owned()])?;
+    if strict {
+        sim(&["clusters".to_owned(), "100".to_owned(), fresh_seed().to_string()])?;
+    }
+    Ok(())
+}
+
+/// A seed that changes with the sources. So each change meets new runs, and a failure of CI can be repeated.
+fn fresh_seed() -> u64 {
+    u64::from_str_radix(&page::version()[..10], 16).expect("the version is a hexadecimal hash")
 }
 
 /// `cargo xtask sim seed N | seeds COUNT [FROM] | cluster N | clusters COUNT [FROM]`

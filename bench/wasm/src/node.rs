@@ -219,7 +219,7 @@ impl<S: Store> Node<S> {
                     WorldOutput::Dial { .. } | WorldOutput::Ask { .. } | WorldOutput::HangUp { .. } => {
                         panic!("there are no other nodes")
                     }
-                    WorldOutput::Program { .. } => panic!("there are no clients"),
+                    WorldOutput::Program { .. } | WorldOutput::Timer(_) => panic!("there are no clients"),
                 }
             }
             if self.calls.is_empty() {

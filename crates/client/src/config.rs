@@ -1,6 +1,7 @@
 //! Configs that all clients share. The defaults are those of Kafka's Java clients.
 
 use core::time::Duration;
+use shore_base::Random;
 use shore_wire::api::ApiKey;
 
 #[derive(Clone, Debug)]
@@ -11,10 +12,8 @@ pub struct ClientConfig {
     /// Seeds the jitter of backoffs and the choice of partitions.
     pub seed: u64,
     pub request_timeout: Duration,
-    pub retry_backoff: Duration,
-    pub retry_backoff_max: Duration,
-    pub reconnect_backoff: Duration,
-    pub reconnect_backoff_max: Duration,
+    pub retry_backoff: Backoff,
+    pub reconnect_backoff: Backoff,
     /// `socket.connection.setup.timeout.ms`.
     pub connection_setup_timeout: Duration,
     pub metadata_max_age: Duration,
@@ -31,14 +30,40 @@ impl Default for ClientConfig {
             client_id: String::new(),
             seed: 0,
             request_timeout: Duration::from_secs(30),
-            retry_backoff: Duration::from_millis(100),
-            retry_backoff_max: Duration::from_millis(1_000),
-            reconnect_backoff: Duration::from_millis(50),
-            reconnect_backoff_max: Duration::from_millis(1_000),
+            retry_backoff: Backoff::from_millis(100, 1_000),
+            reconnect_backoff: Backoff::from_millis(50, 1_000),
             connection_setup_timeout: Duration::from_secs(10),
             metadata_max_age: Duration::from_secs(300),
             allow_auto_create_topics: true,
             newest_versions: Vec::new(),
         }
+    }
+}
+
+/// How long a client waits before it tries again.
+#[derive(Clone, Copy, Debug)]
+pub struct Backoff {
+    pub initial: Duration,
+    pub max: Duration,
+    /// Each wait as a percentage of the one before.
+    pub growth_percent: u32,
+    /// A wait is shorter or longer by up to this percentage, at random.
+    pub jitter_percent: u32,
+}
+
+impl Backoff {
+    /// As in Kafka, the wait doubles with each attempt and varies by up to a fifth.
+    pub const fn from_millis(initial: u64, max: u64) -> Self {
+        let (initial, max) = (Duration::from_millis(initial), Duration::from_millis(max));
+        Self { initial, max, growth_percent: 200, jitter_percent: 20 }
+    }
+
+    /// The wait after this many attempts.
+    pub fn after(self, attempts: u32, random: &mut Random) -> Duration {
+        let max = self.max.as_micros() as u64;
+        let grow = |wait: u64, _| (wait.saturating_mul(self.growth_percent.into()) / 100).min(max);
+        let wait = (1..attempts.min(64)).fold(max.min(self.initial.as_micros() as u64), grow);
+        let jitter = u64::from(self.jitter_percent.min(100));
+        Duration::from_micros(wait * (100 - jitter) / 100 + random.below(wait * 2 * jitter / 100 + 1))
     }
 }

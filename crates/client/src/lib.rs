@@ -14,15 +14,17 @@ mod io;
 mod network;
 mod producer;
 
-pub use admin::{Admin, AdminCall, AdminEvent, AdminResult, CallId, ConfigResource, NewTopic};
+pub use admin::{Acl, Admin, AdminCall, AdminEvent, AdminResult, CallId, CallOptions, ConfigResource, NewTopic};
 pub use cluster::{Cluster, Partition, Topic, TopicPartition};
-pub use config::ClientConfig;
+pub use config::{Backoff, ClientConfig};
 pub use consumer::{
-    Assignor, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupMetadata, Isolation, OffsetReset, Records,
+    Assignor, Commit, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, GroupMetadata, Isolation, OffsetReset,
+    Records,
 };
 pub use error::ClientError;
 pub use io::{Input, Output};
+pub use network::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
 pub use producer::{
-    Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, TransactionCall, TransactionError,
-    TransactionState,
+    Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, TransactionCall,
+    TransactionError, TransactionState,
 };

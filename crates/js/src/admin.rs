@@ -4,16 +4,26 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use serde_wasm_bindgen::Serializer;
+use serde_bytes::ByteBuf;
+use shore_client::consumer::read_partition;
+use shore_client::{Isolation, Records, TopicPartition};
+use shore_wire::error::ErrorCode;
 use shore_wire::frame::{LENGTH_PREFIX, decode_response, encode_request};
 use shore_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use shore_wire::messages::describe_producers_request::TopicRequest;
+use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
+use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{
     CreateTopicsRequest, CreateTopicsResponse, DescribeProducersRequest, DescribeProducersResponse,
-    DescribeTransactionsRequest, DescribeTransactionsResponse, KafkaRequest, KafkaResponse, ListTransactionsRequest,
-    ListTransactionsResponse, StrBytes,
+    DescribeTransactionsRequest, DescribeTransactionsResponse, FetchRequest, FetchResponse, KafkaRequest,
+    KafkaResponse, ListOffsetsRequest, ListOffsetsResponse, ListTransactionsRequest, ListTransactionsResponse,
+    MetadataRequest, MetadataResponse, StrBytes,
 };
 use wasm_bindgen::prelude::*;
+
+use crate::clients::records;
+use crate::values::{from_js, to_js};
 
 #[wasm_bindgen(typescript_custom_section)]
 const OUTCOME: &str = "
@@ -70,12 +80,14 @@ const CREATE_TOPICS: i16 = 5;
 const DESCRIBE_PRODUCERS: i16 = 0;
 const DESCRIBE_TRANSACTIONS: i16 = 0;
 const LIST_TRANSACTIONS: i16 = 0;
+const METADATA: i16 = 9;
+const LIST_OFFSETS: i16 = 2;
+const FETCH: i16 = 12;
 
 /// `partitions` may be -1 for the broker's default. `configs` is an object of strings.
 #[wasm_bindgen(js_name = createTopicRequest)]
 pub fn create_topic_request(name: &str, partitions: i32, configs: JsValue) -> Result<Vec<u8>, String> {
-    let configs: BTreeMap<String, String> =
-        serde_wasm_bindgen::from_value(configs).map_err(|error| error.to_string())?;
+    let configs: BTreeMap<String, String> = from_js(configs)?;
     let mut topic = CreatableTopic::default();
     topic.name = StrBytes::from(name);
     topic.num_partitions = partitions;
@@ -164,6 +176,68 @@ pub fn describe_transactions_outcome(frame: Vec<u8>) -> Result<JsValue, String> 
     outcome(0, None, transactions.collect::<Vec<_>>())
 }
 
+#[wasm_bindgen(js_name = leadersRequest)]
+pub fn leaders_request(topic: &str) -> Result<Vec<u8>, String> {
+    let mut entry = MetadataRequestTopic::default();
+    entry.name = Some(StrBytes::from(topic));
+    let mut request = MetadataRequest::default();
+    (request.topics, request.allow_auto_topic_creation) = (Some(vec![entry]), false);
+    encode(METADATA, &request)
+}
+
+/// The leader of each partition, or -1.
+#[wasm_bindgen(js_name = leadersOutcome, unchecked_return_type = "Outcome<number[]>")]
+pub fn leaders_outcome(frame: Vec<u8>) -> Result<JsValue, String> {
+    let mut topic = decode::<MetadataResponse>(METADATA, frame)?.topics.pop().ok_or("the response has no topic")?;
+    topic.partitions.sort_by_key(|partition| partition.partition_index);
+    outcome(topic.error_code, None, topic.partitions.iter().map(|partition| partition.leader_id).collect::<Vec<_>>())
+}
+
+#[wasm_bindgen(js_name = firstOffsetRequest)]
+pub fn first_offset_request(topic: &str, partition: i32) -> Result<Vec<u8>, String> {
+    let (mut of_partition, mut of_topic) = (ListOffsetsPartition::default(), ListOffsetsTopic::default());
+    (of_partition.partition_index, of_partition.timestamp) = (partition, -2);
+    (of_topic.name, of_topic.partitions) = (StrBytes::from(topic), vec![of_partition]);
+    let mut request = ListOffsetsRequest::default();
+    (request.replica_id, request.topics) = (-1, vec![of_topic]);
+    encode(LIST_OFFSETS, &request)
+}
+
+#[wasm_bindgen(js_name = firstOffsetOutcome, unchecked_return_type = "Outcome<number>")]
+pub fn first_offset_outcome(frame: Vec<u8>) -> Result<JsValue, String> {
+    let response: ListOffsetsResponse = decode(LIST_OFFSETS, frame)?;
+    let partition = response.topics.first().and_then(|topic| topic.partitions.first());
+    let partition = partition.ok_or("the response has no partition")?;
+    outcome(partition.error_code, None, partition.offset as f64)
+}
+
+/// A fetch that does not wait for records.
+#[wasm_bindgen(js_name = fetchRequest)]
+pub fn fetch_request(topic: &str, partition: i32, offset: f64, read_uncommitted: bool) -> Result<Vec<u8>, String> {
+    let (mut of_partition, mut of_topic) = (FetchPartition::default(), FetchTopic::default());
+    (of_partition.partition, of_partition.fetch_offset) = (partition, offset as i64);
+    of_partition.partition_max_bytes = 4 << 20;
+    (of_topic.topic, of_topic.partitions) = (StrBytes::from(topic), vec![of_partition]);
+    let mut request = FetchRequest::default();
+    (request.isolation_level, request.topics) = (i8::from(!read_uncommitted), vec![of_topic]);
+    encode(FETCH, &request)
+}
+
+/// The records from `offset` on, which `js/src/kafka/records.ts` reads.
+#[wasm_bindgen(js_name = fetchOutcome, unchecked_return_type = "Outcome<Uint8Array>")]
+pub fn fetch_outcome(frame: Vec<u8>, offset: f64) -> Result<JsValue, String> {
+    let mut topic = decode::<FetchResponse>(FETCH, frame)?.responses.pop().ok_or("the response has no topic")?;
+    let data = topic.partitions.pop().ok_or("the response has no partition")?;
+    let at = TopicPartition::new(topic.topic.as_str(), data.partition_index);
+    let (code, high_watermark) = (data.error_code, data.high_watermark);
+    // The response lists aborted transactions only if the request has asked to skip them.
+    let (records, end) =
+        read_partition(data, offset as i64, Isolation::ReadCommitted).map_err(|error| error.to_string())?;
+    let mut buffer = Vec::new();
+    records::encode(&mut buffer, &Records { at, records }, end, high_watermark);
+    outcome(code, None, ByteBuf::from(buffer))
+}
+
 fn encode<M: KafkaRequest>(version: i16, request: &M) -> Result<Vec<u8>, String> {
     let frame = encode_request(1, Some("kafka-shore"), version, request).map_err(|error| error.to_string())?;
     Ok(frame.into_bytes().into())
@@ -175,8 +249,8 @@ fn decode<M: KafkaResponse>(version: i16, mut frame: Vec<u8>) -> Result<M, Strin
 }
 
 fn outcome<T: Serialize>(error_code: i16, message: Option<&StrBytes>, result: T) -> Result<JsValue, String> {
-    let outcome = Outcome { error_code, error_message: message.map(ToString::to_string), result };
-    outcome.serialize(&Serializer::json_compatible()).map_err(|error| error.to_string())
+    let usual = || ErrorCode::from_code(error_code).map(|code| code.message().to_owned());
+    Ok(to_js(&Outcome { error_code, error_message: message.map(ToString::to_string).or_else(usual), result }))
 }
 
 /// Kafka writes "none" as -1.

@@ -7,16 +7,18 @@ use std::rc::Rc;
 use bytes::Bytes;
 use js_sys::Uint8Array;
 use shore_base::{ConnId, Duration, NodeId, Wall};
+use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
 use wasm_bindgen::prelude::*;
 
-use crate::clients::{ClientEvent, Sends};
+use crate::clients::ClientEvent;
 use crate::connection::Connection;
-use crate::options::{JsNodeOptions, node_configs};
+use crate::options::NodeOptions;
 use crate::panics;
 use crate::store::Store;
+use crate::values::{from_js, to_js};
 
 #[wasm_bindgen(typescript_custom_section)]
 const OWNER: &str = "
@@ -32,6 +34,7 @@ export interface Owner {
     mute(connection: number, isMuted: boolean): void;
     /** A client that the program has opened has something for it. */
     clientEvent(client: number, event: ClientEvent): void;
+    timerExpired(timer: number): void;
     log(line: string): void;
     /** All nodes are ready, or the reason why one refuses to start. */
     booted(refusal: string | undefined): void;
@@ -55,6 +58,8 @@ extern "C" {
     fn mute(this: &Owner, connection: u32, is_muted: bool);
     #[wasm_bindgen(method, js_name = clientEvent)]
     fn client_event(this: &Owner, client: u32, event: JsValue);
+    #[wasm_bindgen(method, js_name = timerExpired)]
+    fn timer_expired(this: &Owner, timer: u32);
     #[wasm_bindgen(method)]
     fn log(this: &Owner, line: &str);
     #[wasm_bindgen(method)]
@@ -81,8 +86,7 @@ pub struct State {
     is_ready: bool,
     /// What clients did since the last turn.
     inputs: Vec<Input>,
-    pub outputs: VecDeque<Output>,
-    pub sends: Sends,
+    outputs: VecDeque<Output>,
     /// By the owner's number.
     connections: BTreeMap<u32, Connection>,
     /// The owner's number of each connection of the world.
@@ -95,11 +99,12 @@ enum Input {
     Disconnect { connection: u32 },
 }
 
-pub enum Output {
+enum Output {
     Client { client: u32, event: ClientEvent },
     Respond { connection: u32, frame: Frame },
     Close { connection: u32, reason: String },
     Mute { connection: u32, is_muted: bool },
+    Timer(u32),
     Log(String),
     Booted { refusal: Option<String> },
     Stopped,
@@ -116,16 +121,26 @@ impl Cluster {
 
     /// Starts the nodes on a store that is idle. `wall` is what its wall clock reads, in milliseconds since 1970. Fails if
     /// an option is invalid. Everything else is reported by `booted`.
-    pub fn boot(&self, store: &Store, options: JsNodeOptions, wall: f64) -> Result<(), String> {
+    pub fn boot(
+        &self,
+        store: &Store,
+        #[wasm_bindgen(unchecked_param_type = "NodeOptions")] options: JsValue,
+        wall: f64,
+    ) -> Result<(), String> {
         let store = store.share();
-        let nodes = node_configs(options, &store)?;
+        let options: NodeOptions = from_js(options)?;
+        let has_seed = options.seed.is_some();
+        let nodes = options.node_configs(&store)?;
         let mut world = World::new(nodes[0].seed);
         world.set_wall(Wall::from_millis(wall as i64));
         // Within the program, messages take no time.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency))?;
         let owner = self.owner.clone();
-        let host = Host::boot(world, nodes, store, Rc::new(move || owner.wake()));
+        let mut host = Host::boot(world, nodes, store, Rc::new(move || owner.wake()));
+        if has_seed {
+            host.make_repeatable();
+        }
         self.state.borrow_mut().host = Some(host);
         Ok(())
     }
@@ -142,9 +157,29 @@ impl Cluster {
     /// Carries out an action in text form, such as `kill-node node=2`.
     pub fn act(&self, action: &str) -> Result<(), String> {
         let action: Action = action.parse().map_err(|error: ParseActionError| error.to_string())?;
-        let mut state = self.state.borrow_mut();
-        let host = state.host.as_mut().ok_or("the cluster is not running")?;
-        host.world().act(action).map(drop)
+        self.with_world(|world| world.act(action))?.map(drop)
+    }
+
+    #[wasm_bindgen(js_name = readyBrokers)]
+    pub fn ready_brokers(&self) -> Vec<i32> {
+        let nodes = self.with_world(|world| world.snapshot().nodes).unwrap_or_default();
+        nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).map(|node| node.id.0).collect()
+    }
+
+    /// Stops or resumes the clock, and all messages within the world.
+    pub fn pause(&self, is_paused: bool) {
+        if let Some(host) = &mut self.state.borrow_mut().host {
+            host.pause(is_paused);
+        }
+    }
+
+    /// Does the next thing that is due, and returns its description.
+    pub fn step(&self) -> Result<Option<String>, String> {
+        self.with_world(|world| {
+            let (_, what) = world.next_due()?;
+            world.step();
+            Some(what.to_owned())
+        })
     }
 
     /// Forgets the nodes, their connections and everything that clients sent. The store is left as it is.
@@ -180,8 +215,9 @@ impl Cluster {
     }
 
     /// Does what is due and calls the owner with the results. Returns after how many milliseconds the next turn is due,
-    /// or `undefined` if only an input or `wake` makes it due.
-    pub fn turn(&self) -> Option<f64> {
+    /// or `undefined` if only an input or `wake` makes it due. `has_slept`: the turn is due because that time has passed.
+    pub fn turn(&self, has_slept: bool) -> Option<f64> {
+        self.state.borrow_mut().pass_time(has_slept);
         self.state.borrow_mut().take_inputs();
         loop {
             let Some(output) = self.state.borrow_mut().poll() else { break };
@@ -194,10 +230,11 @@ impl Cluster {
     fn deliver(&self, output: Output) {
         let owner = &self.owner;
         match output {
-            Output::Client { client, event } => owner.client_event(client, event.to_js()),
-            Output::Respond { connection, frame } => owner.respond(connection, to_js(&frame)),
+            Output::Client { client, event } => owner.client_event(client, to_js(&event)),
+            Output::Respond { connection, frame } => owner.respond(connection, copy_to_js(&frame)),
             Output::Close { connection, reason } => owner.close(connection, &reason),
             Output::Mute { connection, is_muted } => owner.mute(connection, is_muted),
+            Output::Timer(timer) => owner.timer_expired(timer),
             Output::Log(line) => owner.log(&line),
             Output::Booted { refusal } => owner.booted(refusal),
             Output::Stopped => owner.stopped(),
@@ -206,14 +243,27 @@ impl Cluster {
     }
 }
 
+impl Cluster {
+    /// Uses the world at the current time.
+    pub(crate) fn with_world<T>(&self, call: impl FnOnce(&mut World) -> T) -> Result<T, String> {
+        let mut state = self.state.borrow_mut();
+        let host = state.host.as_mut().ok_or("the cluster is not running")?;
+        host.catch_up();
+        Ok(call(host.world()))
+    }
+}
+
 impl State {
-    fn take_inputs(&mut self) {
+    fn pass_time(&mut self, has_slept: bool) {
         let Some(host) = &mut self.host else { return };
         let was_fast_forwarding = host.is_fast_forwarding();
-        host.pass_time();
+        host.pass_time(has_slept);
         if was_fast_forwarding && !host.is_fast_forwarding() {
             self.outputs.push_back(Output::FastForwarded);
         }
+    }
+
+    fn take_inputs(&mut self) {
         if self.is_ready {
             std::mem::take(&mut self.inputs).into_iter().for_each(|input| self.take_input(input));
         }
@@ -293,7 +343,12 @@ impl State {
             // The host has no network, so nodes connect to nobody outside.
             WorldOutput::Dial { .. } | WorldOutput::Ask { .. } | WorldOutput::HangUp { .. } => {}
             WorldOutput::Stopped { .. } => {}
-            WorldOutput::Program { client, event } => self.handle_client_event(client, event),
+            WorldOutput::Program { client, event } => {
+                let Some(world) = self.host.as_mut().map(Host::world) else { return };
+                let event = ClientEvent::of(event, world.wall().offset_from(world.now()));
+                self.outputs.extend(event.map(|event| Output::Client { client: client.0, event }));
+            }
+            WorldOutput::Timer(timer) => self.outputs.push_back(Output::Timer(timer)),
             WorldOutput::ShutDown => self.outputs.push_back(Output::Stopped),
             WorldOutput::Store { .. } => unreachable!("the host carries out store calls"),
         }
@@ -306,7 +361,7 @@ impl State {
 }
 
 /// Copies a frame out of the core's memory.
-fn to_js(frame: &Frame) -> Uint8Array {
+fn copy_to_js(frame: &Frame) -> Uint8Array {
     if let [whole] = frame.parts() {
         return Uint8Array::from(&whole[..]);
     }

@@ -7,6 +7,7 @@ mod connection;
 mod options;
 mod panics;
 mod store;
+mod values;
 
 pub use cluster::Cluster;
 pub use store::{Layout, Store};

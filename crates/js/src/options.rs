@@ -17,21 +17,17 @@ export interface NodeOptions {
     readonly controllers: Int32Array;
     readonly durability?: 'memory' | 'written' | 'synced' | undefined;
     readonly memoryBytes?: number | undefined;
+    readonly seed?: number | undefined;
     /** Broker configs, as in `server.properties`. */
     readonly configs: Readonly<Record<string, string>>;
 }
 ";
 
-#[wasm_bindgen]
-extern "C" {
-    #[wasm_bindgen(typescript_type = "NodeOptions")]
-    pub type JsNodeOptions;
-}
-
 /// See the TypeScript interface above.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct NodeOptions {
+pub struct NodeOptions {
+    pub seed: Option<u64>,
     addresses: Vec<Address>,
     controllers: Vec<i32>,
     durability: Option<String>,
@@ -45,25 +41,27 @@ struct Address {
     port: u16,
 }
 
-/// Returns the nodes of the cluster. Fails if an option or a broker config is invalid.
-pub fn node_configs(options: JsNodeOptions, store: &Store) -> Result<Vec<NodeConfig>, String> {
-    let options: NodeOptions = serde_wasm_bindgen::from_value(options.into()).map_err(|error| error.to_string())?;
-    let mut config = host::node_config(store, options.addresses.len());
-    config.static_configs.extend(options.configs);
-    check_static_configs(&config.static_configs)?;
-    if let Some(durability) = options.durability {
-        config.durability = durability.parse()?;
+impl NodeOptions {
+    /// Returns the nodes of the cluster. Fails if an option or a broker config is invalid.
+    pub fn node_configs(self, store: &Store) -> Result<Vec<NodeConfig>, String> {
+        let mut config = host::node_config(store, self.addresses.len());
+        config.seed = self.seed.unwrap_or(config.seed);
+        config.static_configs.extend(self.configs);
+        check_static_configs(&config.static_configs)?;
+        if let Some(durability) = self.durability {
+            config.durability = durability.parse()?;
+        }
+        if let Some(bytes) = self.memory_bytes {
+            config.cache_bytes = bytes;
+            config.memory_ceiling_bytes = config.memory_ceiling_bytes.map(|_| bytes);
+        }
+        let address = |(id, Address { host, port }): (i32, Address)| NodeAddress { id: NodeId(id), host, port };
+        let addresses: Vec<NodeAddress> = (1..).zip(self.addresses).map(address).collect();
+        if let [NodeAddress { host, port, .. }] = &addresses[..] {
+            (config.advertised_host, config.advertised_port) = (host.clone(), *port);
+            return Ok(vec![config]);
+        }
+        let controllers: Vec<NodeId> = self.controllers.into_iter().map(NodeId).collect();
+        Ok(config.cluster(&addresses, &NodeAddress::of_controllers(&controllers)))
     }
-    if let Some(bytes) = options.memory_bytes {
-        config.cache_bytes = bytes;
-        config.memory_ceiling_bytes = config.memory_ceiling_bytes.map(|_| bytes);
-    }
-    let address = |(id, Address { host, port }): (i32, Address)| NodeAddress { id: NodeId(id), host, port };
-    let addresses: Vec<NodeAddress> = (1..).zip(options.addresses).map(address).collect();
-    if let [NodeAddress { host, port, .. }] = &addresses[..] {
-        (config.advertised_host, config.advertised_port) = (host.clone(), *port);
-        return Ok(vec![config]);
-    }
-    let controllers: Vec<NodeId> = options.controllers.into_iter().map(NodeId).collect();
-    Ok(config.cluster(&addresses, &NodeAddress::of_controllers(&controllers)))
 }

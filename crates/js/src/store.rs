@@ -1,12 +1,18 @@
 //! The files of a cluster, as TypeScript handles them.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use js_sys::Error;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use shore_base::Uuid;
+use shore_web::browser::entropy;
 use shore_web::host;
-use shore_web::store::{Files, OpenError};
+use shore_web::store::{Files, OpenError, cluster_id_of};
 use wasm_bindgen::prelude::*;
+
+use crate::values::{from_js, to_js};
 
 #[wasm_bindgen(typescript_custom_section)]
 const OPEN_FAILURE: &str = "
@@ -17,6 +23,11 @@ export interface OpenFailure {
     /** The page that holds the store, if it is `held`, and since when, in milliseconds since 1970. */
     readonly page?: string;
     readonly since?: number;
+}
+
+export interface StoreContents {
+    readonly clusterId: string;
+    readonly files: Readonly<Record<string, Uint8Array>>;
 }
 ";
 
@@ -29,22 +40,57 @@ struct OpenFailure {
     since: Option<f64>,
 }
 
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct StoreContents {
+    cluster_id: String,
+    files: BTreeMap<String, ByteBuf>,
+}
+
 /// The files of one cluster. They outlive its nodes.
 #[wasm_bindgen]
 pub struct Store(Rc<shore_web::store::Store>);
 
 #[wasm_bindgen]
 impl Store {
+    /// The seed decides the cluster id.
     #[wasm_bindgen(js_name = inMemory)]
-    pub fn in_memory() -> Self {
-        Self(Rc::new(shore_web::store::Store::in_memory()))
+    pub fn in_memory(seed: Option<f64>) -> Self {
+        let cluster_id = cluster_id_of(seed.map_or_else(entropy, |seed| seed as u64));
+        Self(Rc::new(shore_web::store::Store::in_memory_with(cluster_id, BTreeMap::new())))
+    }
+
+    /// Copies all files. Returns null if they are not in memory.
+    #[wasm_bindgen(unchecked_return_type = "StoreContents | null")]
+    pub fn contents(&self) -> JsValue {
+        to_js(&self.0.memory_files().map(|files| StoreContents {
+            cluster_id: self.cluster_id(),
+            files: files.into_iter().map(|(name, bytes)| (name, bytes.into())).collect(),
+        }))
+    }
+
+    /// Makes this a store in memory with other contents. Nodes that are running keep the old ones.
+    pub fn replace(
+        &mut self,
+        #[wasm_bindgen(unchecked_param_type = "StoreContents")] contents: JsValue,
+    ) -> Result<(), String> {
+        let StoreContents { cluster_id, files } = from_js(contents)?;
+        let cluster_id = Uuid::parse(&cluster_id).ok_or("its cluster id is malformed")?;
+        let files = files.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect();
+        self.0 = Rc::new(shore_web::store::Store::in_memory_with(cluster_id, files));
+        Ok(())
+    }
+
+    #[wasm_bindgen(getter, js_name = isInMemory)]
+    pub fn is_in_memory(&self) -> bool {
+        self.0.is_in_memory()
     }
 
     /// Opens or creates a store in IndexedDB. `page` is the address that other pages see while this one holds the
     /// store. Rejects with an `OpenFailure`.
     pub async fn indexed(name: String, page: String) -> Result<Self, JsValue> {
         let opened = shore_web::store::Store::open_indexed(&name, &page).await;
-        opened.map(|store| Self(Rc::new(store))).map_err(|error| to_js(&error))
+        opened.map(|store| Self(Rc::new(store))).map_err(|error| open_failure(&error))
     }
 
     /// Uses files that TypeScript keeps. Rejects with the error that `files` throws.
@@ -107,7 +153,7 @@ impl Store {
     }
 }
 
-fn to_js(error: &OpenError) -> JsValue {
+fn open_failure(error: &OpenError) -> JsValue {
     let (kind, holder) = match error {
         OpenError::Held(holder) => ("held", holder.clone()),
         OpenError::Newer { .. } => ("newer", Default::default()),

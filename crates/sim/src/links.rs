@@ -42,8 +42,8 @@ pub(crate) struct Connection {
 pub(crate) enum Client {
     /// A client outside the world.
     Outside { address: String },
-    /// `own` is the number that the client gave to the connection.
-    Inside { party: Party, own: ConnId },
+    /// `own` is the number that the client gave to the connection. It runs over the links of `link_owner`.
+    Inside { party: Party, own: ConnId, link_owner: Party },
 }
 
 /// How messages travel from one party to another.
@@ -243,7 +243,7 @@ impl Connection {
     fn parties(&self) -> Option<(Party, Party)> {
         match self.client {
             Client::Outside { .. } => None,
-            Client::Inside { party, .. } => Some((party, Party::Node(self.node))),
+            Client::Inside { link_owner, .. } => Some((link_owner, Party::Node(self.node))),
         }
     }
 }

@@ -34,6 +34,8 @@ pub(crate) enum Pending {
 pub(crate) enum Sleeper {
     Node(NodeId),
     Actor(ActorId),
+    /// A timer of a program, by its number.
+    Timer(u32),
 }
 
 #[derive(Debug)]

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, NodeId, Wall};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig, default_configs, node_directory};
 use shore_log::storage::{StoreCall, StoreReply};
-use shore_sim::{Disk, Speed, World, WorldOutput};
+use shore_sim::{Disk, World, WorldOutput};
 
 use crate::browser::{entropy, now_micros};
 use crate::pace::Pace;
@@ -22,12 +22,10 @@ use crate::store::Store;
 /// The first broker.
 const NODE: NodeId = NodeId(1);
 
-/// Above this speed the clock waits for the store. A write that takes a moment would otherwise seem to take minutes.
-const MAX_SPEED_WITHOUT_WAITING: Speed = Speed(2_000);
-/// The virtual time that a store call takes at most while the clock waits for the store.
+/// The virtual time that each turn of a repeatable cluster takes. A program that is never idle lets time pass, too.
+const TURN_TIME: Duration = Duration::from_micros(50);
+/// The virtual time that a store call takes at most while time runs as fast as it can.
 const MAX_STORE_TIME: Duration = Duration::from_millis(500);
-/// Keeps conversions between real and virtual time from overflowing.
-const MAX_WAIT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The longest turn while time runs as fast as it can, in microseconds. Others need the thread, too.
 const MAX_TURN_MICROS: u64 = 10_000;
 
@@ -112,6 +110,10 @@ pub struct Host {
     outputs: VecDeque<WorldOutput>,
     /// Until then, time runs as fast as it can.
     fast_forward_to: Option<Instant>,
+    /// Neither time passes nor messages move. Only a fast-forward and single steps change the world.
+    is_paused: bool,
+    /// Set if the cluster is repeatable: the real time since its clock has last jumped.
+    since_jump: Option<Duration>,
 }
 
 impl Host {
@@ -129,6 +131,8 @@ impl Host {
             on_reply,
             outputs: VecDeque::new(),
             fast_forward_to: None,
+            is_paused: false,
+            since_jump: None,
         }
     }
 
@@ -136,14 +140,30 @@ impl Host {
         &mut self.world
     }
 
+    /// Makes the run independent of the machine's speed. While the program is busy, the clock moves by a fixed time in each turn.
+    /// While it is idle, the clock jumps from one due thing to the next, at the pace of real time.
+    pub fn make_repeatable(&mut self) {
+        self.since_jump = Some(Duration::ZERO);
+    }
+
+    pub fn pause(&mut self, is_paused: bool) {
+        self.catch_up();
+        self.is_paused = is_paused;
+    }
+
     /// The cluster's wall clock.
     pub fn wall(&self) -> Wall {
         let step = self.pace.peek(now_micros());
-        later(self.world.wall(), self.world.speed().scale(step.passed) + step.lost)
+        later(self.world.wall(), if self.follows_real_time() { step.passed + step.lost } else { Duration::ZERO })
+    }
+
+    fn follows_real_time(&self) -> bool {
+        !(self.is_paused || self.world.is_paused() || self.is_fast_forwarding() || self.since_jump.is_some())
     }
 
     /// Lets this much virtual time pass as fast as the core and the store can, over as many turns as it takes.
     pub fn fast_forward(&mut self, by: Duration) {
+        self.catch_up();
         self.fast_forward_to = Some(self.world.now() + by);
     }
 
@@ -151,34 +171,52 @@ impl Host {
         self.fast_forward_to.is_some()
     }
 
-    /// Delivers the store's replies and lets the time since the last turn pass.
-    pub fn pass_time(&mut self) {
+    /// Delivers the store's replies and lets time pass. `has_slept`: nothing has happened since [`Host::rest`].
+    pub fn pass_time(&mut self, has_slept: bool) {
         self.deliver_replies();
-        let step = self.pace.step(now_micros());
-        let until = self.world.now() + self.world.speed().scale(step.passed);
+        self.catch_up();
         if let Some(end) = self.fast_forward_to {
-            self.hurry(end.max(until));
+            self.hurry(end);
             self.fast_forward_to = Some(end).filter(|end| self.world.now() < *end);
-        } else if self.world.speed().0 > MAX_SPEED_WITHOUT_WAITING.0 {
-            self.hurry(until);
-        } else {
-            self.world.advance(until);
-        }
-        if step.lost > Duration::ZERO && !self.world.is_paused() {
-            // Records carry the time of day, whatever the cluster missed.
-            let wall = later(self.world.wall(), step.lost);
-            self.world.set_wall(wall);
+        } else if let Some(since_jump) = self.since_jump.as_mut().filter(|_| !self.is_paused) {
+            match self.world.next_due() {
+                Some((due, _)) if has_slept => {
+                    *since_jump = Duration::ZERO;
+                    self.world.advance(due);
+                }
+                _ => self.world.advance(self.world.now() + TURN_TIME),
+            }
         }
     }
 
-    /// Lets time pass from one due event to the next. Returns early if the store is busy or the turn takes too long.
+    /// Lets the real time since the last call pass, if the clock follows it.
+    pub fn catch_up(&mut self) {
+        let step = self.pace.step(now_micros());
+        if let Some(since_jump) = &mut self.since_jump {
+            *since_jump += step.passed;
+        }
+        if !self.follows_real_time() {
+            return;
+        }
+        self.world.advance(self.world.now() + step.passed);
+        if step.lost > Duration::ZERO {
+            // Records carry the time of day, whatever the cluster missed.
+            self.world.set_wall(later(self.world.wall(), step.lost));
+        }
+    }
+
+    /// Lets time pass from one due event to the next. Returns early if the store is busy, if the turn takes too long, or if the
+    /// program has to answer a client.
     fn hurry(&mut self, until: Instant) {
         let start = now_micros();
         loop {
             self.collect();
+            if self.outputs.iter().any(|output| matches!(output, WorldOutput::Program { .. } | WorldOutput::Timer(_))) {
+                return;
+            }
             let until = self.busy_since.map_or(until, |since| until.min(since + MAX_STORE_TIME));
             match self.world.next_due() {
-                Some((due, _)) if due <= until && !self.world.is_paused() => {
+                Some((due, _)) if due <= until => {
                     if now_micros() - start > MAX_TURN_MICROS {
                         return;
                     }
@@ -197,8 +235,10 @@ impl Host {
 
     fn collect(&mut self) {
         loop {
-            // Delivers messages between nodes that take no time.
-            self.world.advance(self.world.now());
+            if !self.is_paused {
+                // Delivers messages that take no time.
+                self.world.advance(self.world.now());
+            }
             let Some(output) = self.world.poll() else { return };
             match output {
                 WorldOutput::Store { node, call } => match self.store.answer(call) {
@@ -240,11 +280,15 @@ impl Host {
         if self.fast_forward_to.is_some() {
             return self.running.is_empty().then_some(Duration::ZERO);
         }
-        if self.world.is_paused() {
+        if self.is_paused || self.world.is_paused() {
             return None;
         }
         let wait = self.world.next_due().map_or(Duration::MAX, |(due, _)| due.since(self.world.now()));
-        Some(self.pace.sleep(self.world.speed().unscale(wait.min(MAX_WAIT)), has_clients))
+        Some(match self.since_jump {
+            // Only a sleep lets the clock jump, so there must be one.
+            Some(since_jump) => self.pace.sleep(wait.saturating_sub(since_jump).max(TURN_TIME), false),
+            None => self.pace.sleep(wait, has_clients),
+        })
     }
 }
 

@@ -1,13 +1,16 @@
 export { KafkaShore } from '../shore.js';
 export type {
-  Broker,
+  BrokerControl,
   CreateOptions,
   KafkaShoreEvents,
   KafkaSocket,
   Listener,
   ListenOptions,
   ProducerState,
+  RecordsOptions,
+  Snapshot,
   SocketFactory,
+  StoredRecord,
   TopicOptions,
   TransactionState,
   WasmSource,
@@ -27,60 +30,24 @@ export {
   type StoreHolder,
 } from '../errors.js';
 export { Kafka } from '../kafka/kafka.js';
+export { AssignerProtocol, PartitionAssigners } from '../kafka/assigners.js';
 export {
-  KafkaJSAggregateError,
-  KafkaJSConnectionClosedError,
-  KafkaJSCreateTopicError,
-  KafkaJSDeleteGroupsError,
-  KafkaJSError,
-  KafkaJSNonRetriableError,
-  KafkaJSNotImplemented,
-  KafkaJSNumberOfRetriesExceeded,
-  KafkaJSProtocolError,
-} from '../kafka/errors.js';
-export { logLevel, type LogEntry, type logCreator, type Logger } from '../kafka/logger.js';
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  CompressionCodecs,
+  CompressionTypes,
+  ConfigResourceTypes,
+  ConfigSource,
+  ResourcePatternTypes,
+} from '../kafka/constants.js';
+export * from '../kafka/errors.js';
+export { logLevel, type LogEntry, type logCreator, type Logger, type LoggerEntryContent } from '../kafka/logger.js';
 export { Partitioners } from '../kafka/partitioners.js';
-export { CompressionTypes, ConfigResourceTypes, ConfigSource } from '../kafka/types.js';
-export type {
-  Admin,
-  AdminEvents,
-  Batch,
-  ConfigEntries,
-  ConfigSynonyms,
-  Consumer,
-  ConsumerConfig,
-  ConsumerEvents,
-  ConsumerRunConfig,
-  ConsumerSubscribeTopic,
-  ConsumerSubscribeTopics,
-  DescribeConfigResponse,
-  EachBatchPayload,
-  EachMessagePayload,
-  GroupDescription,
-  GroupOffsets,
-  ICustomPartitioner,
-  IHeaders,
-  InstrumentationEvent,
-  IResourceConfig,
-  ITopicConfig,
-  KafkaConfig,
-  KafkaMessage,
-  Message,
-  Offsets,
-  PartitionerArgs,
-  PartitionMetadata,
-  PartitionOffset,
-  Producer,
-  ProducerBatch,
-  ProducerConfig,
-  ProducerEvents,
-  ProducerRecord,
-  RecordMetadata,
-  ResourceConfigQuery,
-  RetryOptions,
-  TopicMessages,
-  TopicOffsets,
-  TopicPartitionOffset,
-  TopicPartitions,
-  Transaction,
-} from '../kafka/types.js';
+export * from '../kafka/types/admin.js';
+export * from '../kafka/types/assigners.js';
+export * from '../kafka/types/common.js';
+export * from '../kafka/types/config.js';
+export * from '../kafka/types/consumer.js';
+export * from '../kafka/types/events.js';
+export * from '../kafka/types/producer.js';

@@ -1,258 +1,219 @@
-import type {
-  AdminCall,
-  CallOutcome,
-  ClusterDescription,
-  GroupDescription as CoreGroup,
-  GroupOffset,
-  ListedGroup,
-  ListedOffset,
-  Place,
-  Reassignment,
-  ResourceConfigs,
-  TopicDescription,
-} from '../wasm/kafka_shore.js';
-import { Connection, describeTopics, type Context } from './client.js';
-import { KafkaJSAggregateError, KafkaJSCreateTopicError, KafkaJSDeleteGroupsError, KafkaJSNonRetriableError, notImplemented } from './errors.js';
-import { Events, clientEvents } from './events.js';
-import { brokerFailure, errorOf } from './failures.js';
-import type { Logger } from './logger.js';
-import { byTopic } from './offsets.js';
-import {
-  ConfigResourceTypes,
-  type Admin,
-  type DescribeConfigResponse,
-  type GroupDescription,
-  type GroupOffsets,
-  type InstrumentationEvent,
-  type IResourceConfig,
-  type ITopicConfig,
-  type PartitionMetadata,
-  type PartitionOffset,
-  type TopicPartitions,
-} from './types.js';
+import type { AdminCall, CallOutcome, ClusterDescription, GroupOffset, Place, Reassignment, ResourceConfigs, TopicDescription } from '../wasm/kafka_shore.js';
+import { check, readArray, readConstant, readName, readNumber, readTopics } from './arguments.js';
+import { Client } from './client.js';
+import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ResourcePatternTypes } from './constants.js';
+import * as errors from './errors.js';
+import { errorOf, notImplemented, throwFirst } from './failures.js';
+import { BEGINNING, END, byTopic, fromOffsets } from './offsets.js';
+import { afterRetries } from './retry.js';
+import type { Session } from './session.js';
+import type { AclFilter, Admin, GroupOffsets, GroupOverview, IResourceConfigEntry, ResourceConfigQuery } from './types/admin.js';
+import type { AdminEvents } from './types/events.js';
 
-const EVENTS = clientEvents('admin');
+type Options<Method extends Exclude<keyof Admin, 'events'>> = NonNullable<Parameters<Admin[Method]>[0]>;
 
-/** The timestamps that stand for the end and the beginning of a partition. */
-const [END, BEGINNING] = [-1, -2];
+const DEFAULT_TIMEOUT = 5_000;
+/** How often `createTopics` looks for the leaders, in milliseconds. */
+const LEADER_POLL_INTERVAL = 20;
 
-export class AdminClient implements Admin {
-  readonly events = EVENTS;
-  readonly #context: Context;
-  readonly #events: Events<typeof EVENTS>;
-  readonly #connection: Connection;
-
-  constructor(context: Context) {
-    this.#context = context;
-    this.#events = new Events(EVENTS, context.logger);
-    this.#connection = new Connection(context, (cluster) => cluster.openAdmin(context.options));
+export class AdminClient extends Client<AdminEvents> implements Admin {
+  async listTopics() {
+    return (await this.session.describeTopics(null)).map(({ name }) => name);
   }
 
-  async connect(): Promise<void> {
-    await this.#connection.client();
-    this.#events.emit(EVENTS.CONNECT);
-  }
-
-  async disconnect(): Promise<void> {
-    await this.#connection.close();
-    this.#events.emit(EVENTS.DISCONNECT);
-  }
-
-  async listTopics(): Promise<string[]> {
-    return (await this.#describe(null)).map(({ name }) => name);
-  }
-
-  async createTopics({ topics, validateOnly = false }: { topics: ITopicConfig[]; validateOnly?: boolean; waitForLeaders?: boolean; timeout?: number }): Promise<boolean> {
-    if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError(`Invalid topics array ${topics}`);
-    const outcomes = await this.#call<CallOutcome[]>({
-      type: 'createTopics',
-      validateOnly,
-      topics: topics.map(({ topic, numPartitions = -1, replicationFactor = -1, configEntries = [] }) => ({
-        name: topic,
-        partitions: numPartitions,
-        replication: replicationFactor,
-        configs: Object.fromEntries(configEntries.map(({ name, value }) => [name, value])),
-      })),
-    });
-    const failed = outcomes.filter(({ error }) => error !== null);
-    if (failed.length > 0 && failed.every(({ error }) => error?.type === 'TOPIC_ALREADY_EXISTS')) return false;
-    if (failed.length === 0) return true;
-    const errors = failed.map(({ name, error }) => new KafkaJSCreateTopicError(brokerFailure(error!), name));
-    throw new KafkaJSAggregateError('Topic creation errors', errors);
-  }
-
-  async deleteTopics({ topics }: { topics: string[]; timeout?: number }): Promise<void> {
-    throwFirst(await this.#call<CallOutcome[]>({ type: 'deleteTopics', names: topics }));
-  }
-
-  async createPartitions({ topicPartitions, validateOnly }: Parameters<Admin['createPartitions']>[0]): Promise<boolean> {
-    if (validateOnly || topicPartitions.some(({ assignments }) => assignments)) {
-      throw notImplemented("The options 'validateOnly' and 'assignments' of admin.createPartitions()");
-    }
-    for (const { topic, count } of topicPartitions) {
-      throwFirst(await this.#call<CallOutcome[]>({ type: 'createPartitions', topic, total: count }));
-    }
+  async createTopics({ topics, validateOnly, waitForLeaders = true, timeout = DEFAULT_TIMEOUT }: Options<'createTopics'>) {
+    const wanted = readTopics('topics', topics).map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
+      name: topic,
+      partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
+      replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
+      replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(({ partition, replicas }) => [partition, readReplicas(replicas)] as const),
+      configs: readConfigs(configEntries ?? []),
+    }));
+    const outcomes = await this.#change({ type: 'createTopics', topics: wanted, validateOnly: Boolean(validateOnly) }, timeout);
+    const failures = outcomes.flatMap(({ name, error }) => (error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : []));
+    if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS')) throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
+    if (failures.length > 0) return false;
+    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(wanted.map(({ name }) => name), timeout);
     return true;
   }
 
-  async fetchTopicMetadata({ topics = null }: { topics?: string[] | null } = {}): Promise<{ topics: { name: string; partitions: PartitionMetadata[] }[] }> {
-    const found = await this.#describe(topics);
-    throwFirst(found);
+  async deleteTopics({ topics, timeout }: Options<'deleteTopics'>) {
+    await this.#change({ type: 'deleteTopics', names: readNames('topic', topics) }, timeout).then(throwFirst).catch(this.#wrapMissingTopic);
+  }
+
+  async createPartitions({ topicPartitions, validateOnly, timeout }: Options<'createPartitions'>) {
+    const calls = readTopics('topicPartitions', topicPartitions, 1).map(({ topic, count, assignments }): AdminCall => {
+      const replicas = readArray('assignments', assignments ?? []).map(readReplicas);
+      return { type: 'createPartitions', topic, total: readNumber('count', count), replicas, validateOnly: Boolean(validateOnly) };
+    });
+    throwFirst((await Promise.all(calls.map((call) => this.#change(call, timeout)))).flat());
+    return true;
+  }
+
+  async fetchTopicMetadata({ topics }: Partial<Options<'fetchTopicMetadata'>> = {}) {
+    const found = await this.session.describeTopics(topics?.length ? readNames('topic', topics) : null);
     return { topics: found.map(({ name, partitions }) => ({ name, partitions })) };
   }
 
-  describeCluster(): Promise<ClusterDescription> {
-    return this.#call({ type: 'describeCluster' });
+  describeCluster() {
+    return this.session.call<ClusterDescription>({ type: 'describeCluster' });
   }
 
-  async fetchTopicOffsets(topic: string): Promise<(PartitionOffset & { high: string; low: string })[]> {
-    const [high, low] = await Promise.all([this.#listOffsets(topic, END), this.#listOffsets(topic, BEGINNING)]);
-    return high.map(({ partition, offset }, index) => ({
-      partition,
-      offset: String(offset),
-      high: String(offset),
-      low: String(low[index]!.offset),
-    }));
+  async fetchTopicOffsets(topic: string) {
+    const places = await this.#places(topic).catch(this.#wrapMissingTopic);
+    const [high, low] = await Promise.all([this.session.listOffsets(places, END), this.session.listOffsets(places, BEGINNING)]);
+    return high.map(({ partition, offset }, index) => ({ partition, offset, high: offset, low: low[index]!.offset }));
   }
 
-  async fetchTopicOffsetsByTimestamp(topic: string, timestamp = END): Promise<PartitionOffset[]> {
-    const [found, end] = await Promise.all([this.#listOffsets(topic, timestamp), this.#listOffsets(topic, END)]);
-    return found.map(({ partition, offset }, index) => ({ partition, offset: String(offset < 0 ? end[index]!.offset : offset) }));
+  async fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number) {
+    const [places, time] = [await this.#places(topic).catch(this.#wrapMissingTopic), Number(timestamp ?? END)];
+    check(Number.isFinite(time), 'timestamp', timestamp, 'milliseconds since 1970');
+    const [end, found] = await Promise.all([this.session.listOffsets(places, END), this.session.listOffsets(places, time)]);
+    return found.map(({ partition, offset }, index) => ({ partition, offset: Number(offset) < 0 ? end[index]!.offset : offset }));
   }
 
-  async deleteTopicRecords({ topic, partitions }: { topic: string; partitions: PartitionOffset[] }): Promise<void> {
-    if (!topic) throw new KafkaJSNonRetriableError(`Invalid topic "${topic}"`);
-    if (!partitions?.length) throw new KafkaJSNonRetriableError('Invalid partitions');
-    const deleted = partitions.map(({ partition, offset }) =>
-      this.#call<CallOutcome[]>({ type: 'deleteRecords', partition: { topic, partition }, offset: Number(offset) }),
-    );
-    throwFirst((await Promise.all(deleted)).flat());
+  async deleteTopicRecords({ topic, partitions }: Options<'deleteTopicRecords'>) {
+    const wanted = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, END);
+    const { length: count } = await this.#places(topic);
+    const failureOf = ({ partition, offset }: (typeof wanted)[0], error: errors.KafkaJSError) => ({ partition, offset: String(offset), error });
+    const missing = wanted.filter(({ partition }) => partition >= count);
+    if (missing.length > 0) {
+      const error = new errors.KafkaJSBrokerNotFound(`${topic} has only ${count} partitions.`, { retriable: false });
+      throw new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: missing.map((place) => failureOf(place, error)) });
+    }
+    const outcomes = await Promise.all(wanted.map((place) => this.#change({ type: 'deleteRecords', partition: place, offset: place.offset })));
+    const failures = outcomes.flat().flatMap(({ error }, index) => (error ? failureOf(wanted[index]!, errorOf(error)) : []));
+    if (failures.length === 0) return;
+    const cause = new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: failures });
+    throw new errors.KafkaJSNonRetriableError(cause, { cause });
   }
 
-  async listGroups(): Promise<{ groups: ListedGroup[] }> {
-    const { brokers } = await this.describeCluster();
-    const groups = brokers.map(({ nodeId }) => this.#call<ListedGroup[]>({ type: 'listGroups', broker: nodeId }));
-    return { groups: (await Promise.all(groups)).flat() };
+  async listGroups() {
+    return { groups: await listGroups(this.session) };
   }
 
-  async describeGroups(groupIds: string[]): Promise<{ groups: GroupDescription[] }> {
-    return { groups: await Promise.all(groupIds.map((groupId) => describeGroup(this.#connection, groupId))) };
+  async describeGroups(groupIds: string[]) {
+    return { groups: await Promise.all(readNames('groupId', groupIds).map((groupId) => this.session.describeGroup(groupId))) };
   }
 
-  async deleteGroups(groupIds: string[]): Promise<{ groupId: string; errorCode: number }[]> {
-    if (!Array.isArray(groupIds)) throw new KafkaJSNonRetriableError(`Invalid groupIds array ${groupIds}`);
-    const outcomes = (await Promise.all(groupIds.map((group) => this.#call<CallOutcome[]>({ type: 'deleteGroup', group })))).flat();
-    const results = outcomes.map(({ name, error }) => ({ groupId: name, errorCode: error?.code ?? 0, ...(error && { error: errorOf(error) }) }));
-    const failed = results.filter(({ errorCode }) => errorCode !== 0);
-    if (failed.length > 0) throw new KafkaJSDeleteGroupsError('Error in DeleteGroups', failed);
-    return results;
+  async deleteGroups(groupIds: string[]) {
+    const outcomes = (await Promise.all(readNames('groupId', groupIds).map((group) => this.#change({ type: 'deleteGroup', group })))).flat();
+    const failed = outcomes.flatMap(({ name, error }) => (error ? { groupId: name, errorCode: error.code!, error: errorOf(error) } : []));
+    if (failed.length > 0) throw new errors.KafkaJSDeleteGroupsError('Error in DeleteGroups', failed);
+    return outcomes.map(({ name }) => ({ groupId: name, errorCode: 0 }));
   }
 
-  async fetchOffsets({ groupId, topics = [], resolveOffsets = false }: { groupId: string; topics?: string[]; resolveOffsets?: boolean }): Promise<GroupOffsets[]> {
-    if (!groupId) throw new KafkaJSNonRetriableError(`Invalid groupId ${groupId}`);
-    const partitions = topics.length === 0 ? null : (await Promise.all(topics.map((topic) => this.#places(topic)))).flat();
-    const found = await this.#call<GroupOffset[]>({ type: 'fetchGroupOffsets', group: groupId, partitions });
+  async fetchOffsets({ groupId, topics, resolveOffsets }: Options<'fetchOffsets'>) {
+    const [group, names] = [readName('groupId', groupId), readNames('topic', topics ?? [])];
+    const partitions = names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#places(topic)))).flat();
+    const found = await this.session.call<GroupOffset[]>({ type: 'fetchGroupOffsets', group, partitions });
     throwFirst(found);
-    const offsets = byTopic(found, ({ partition, offset, metadata }) => ({ partition, offset: String(offset), metadata: metadata || null }));
+    const offsets = byTopic(found, ({ partition, offset, metadata }) => ({ partition, offset, metadata: metadata || null }));
     return resolveOffsets ? Promise.all(offsets.map((one) => this.#resolve(groupId, one))) : offsets;
   }
 
-  async setOffsets({ groupId, topic, partitions }: { groupId: string; topic: string; partitions: PartitionOffset[] }): Promise<void> {
-    if (!groupId) throw new KafkaJSNonRetriableError(`Invalid groupId ${groupId}`);
-    if (!topic) throw new KafkaJSNonRetriableError(`Invalid topic ${topic}`);
-    if (!partitions?.length) throw new KafkaJSNonRetriableError('Invalid partitions');
-    const { state } = await describeGroup(this.#connection, groupId);
+  async setOffsets({ groupId, topic, partitions }: Options<'setOffsets'>) {
+    const group = readName('groupId', groupId);
+    const offsets = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, BEGINNING);
+    const { length: count } = await this.#places(topic);
+    for (const { partition } of offsets) check(partition < count, 'partition', partition, `one of the ${count} partitions of ${topic}`);
+    const { state } = await this.session.describeGroup(group);
     if (state !== 'Empty' && state !== 'Dead') {
-      throw new KafkaJSNonRetriableError(`The consumer group must have no running instances, current state: ${state}`);
+      throw new errors.KafkaJSNonRetriableError(`The consumer group must have no running instances, current state: ${state}`);
     }
-    const offsets = partitions.map(({ partition, offset }) => [{ topic, partition }, Number(offset)] as const);
-    throwFirst(await this.#call<CallOutcome[]>({ type: 'alterGroupOffsets', group: groupId, offsets }));
+    throwFirst(await this.#change({ type: 'alterGroupOffsets', group, offsets }));
   }
 
-  async resetOffsets({ groupId, topic, earliest = false }: { groupId: string; topic: string; earliest?: boolean }): Promise<void> {
-    if (!groupId) throw new KafkaJSNonRetriableError(`Invalid groupId ${groupId}`);
-    if (!topic) throw new KafkaJSNonRetriableError(`Invalid topic ${topic}`);
+  async resetOffsets({ groupId, topic, earliest }: Options<'resetOffsets'>) {
+    readName('groupId', groupId);
     const offset = String(earliest ? BEGINNING : END);
     await this.setOffsets({ groupId, topic, partitions: (await this.#places(topic)).map(({ partition }) => ({ partition, offset })) });
   }
 
-  async describeConfigs({ resources, includeSynonyms = false }: Parameters<Admin['describeConfigs']>[0]): Promise<DescribeConfigResponse> {
-    checkResources(resources);
-    const described = resources.map(async ({ type, name, configNames }) => {
-      const found = await this.#call<ResourceConfigs[]>({ type: 'describeConfigs', kind: type, name });
+  async describeConfigs({ resources, includeSynonyms }: Options<'describeConfigs'>) {
+    const described = (await this.#readResources(resources)).map(async ({ type, name, configNames }) => {
+      const names = readArray('configNames', configNames ?? []);
+      const found = await this.session.call<ResourceConfigs[]>({ type: 'describeConfigs', kind: type, name });
       throwFirst(found);
-      const { resourceType, resourceName, configEntries: all } = found[0]!;
-      const wanted = all.filter(({ configName }) => !configNames?.length || configNames.includes(configName));
+      const wanted = found[0]!.configEntries.filter(({ configName }) => names.length === 0 || names.includes(configName));
       const configEntries = includeSynonyms ? wanted : wanted.map((entry) => ({ ...entry, configSynonyms: [] }));
-      return { errorCode: 0, errorMessage: '', resourceType, resourceName, configEntries };
+      return { errorCode: 0, errorMessage: '', resourceType: type, resourceName: name, configEntries };
     });
     return { resources: await Promise.all(described), throttleTime: 0 };
   }
 
-  async alterConfigs({ resources, validateOnly = false }: { resources: IResourceConfig[]; validateOnly?: boolean }): Promise<object> {
-    checkResources(resources);
-    const altered = resources.map(async ({ type, name, configEntries }) => {
-      const configs = Object.fromEntries(configEntries.map((entry) => [entry.name, entry.value]));
-      throwFirst(await this.#call<CallOutcome[]>({ type: 'replaceConfigs', kind: type, name, configs, validateOnly }));
-      return { errorCode: 0, errorMessage: null, resourceType: type, resourceName: name };
+  async alterConfigs({ resources, validateOnly }: Options<'alterConfigs'>) {
+    const calls = (await this.#readResources(resources)).map(({ type, name, configEntries }): AdminCall => {
+      return { type: 'replaceConfigs', kind: type, name, configs: readConfigs(configEntries), validateOnly: Boolean(validateOnly) };
     });
-    return { resources: await Promise.all(altered) };
+    throwFirst((await Promise.all(calls.map((call) => this.#change(call)))).flat());
+    return { resources: resources.map(({ type, name }) => ({ errorCode: 0, errorMessage: null, resourceType: type, resourceName: name })) };
   }
 
-  async alterPartitionReassignments({ topics }: Parameters<Admin['alterPartitionReassignments']>[0]): Promise<void> {
-    const partitions = topics.flatMap(({ topic, partitionAssignment }) =>
-      partitionAssignment.map(({ partition, replicas }) => [{ topic, partition }, replicas] as const),
+  async alterPartitionReassignments({ topics, timeout }: Options<'alterPartitionReassignments'>) {
+    const partitions = readTopics('topics', topics).flatMap(({ topic, partitionAssignment }) =>
+      readArray('partitionAssignment', partitionAssignment).map(
+        ({ partition, replicas }) => [{ topic, partition: readNumber('partition', partition) }, readReplicas(replicas)] as const,
+      ),
     );
-    throwFirst(await this.#call<CallOutcome[]>({ type: 'reassign', partitions }));
+    const [whole, ...outcomes] = await this.#change({ type: 'reassign', partitions }, timeout);
+    throwFirst([whole!]);
+    const failures = outcomes.flatMap(({ name, partition, error }) =>
+      error ? new errors.KafkaJSAlterPartitionReassignmentsError(errorOf(error), name, partition!) : [],
+    );
+    if (failures.length > 0) throw new errors.KafkaJSAggregateError('Some partitions were not reassigned', failures);
   }
 
-  async listPartitionReassignments({ topics }: { topics?: TopicPartitions[] } = {}): Promise<{ topics: object[] }> {
-    const all = await this.#call<Reassignment[]>({ type: 'listReassignments' });
+  async listPartitionReassignments({ topics, timeout = DEFAULT_TIMEOUT }: Options<'listPartitionReassignments'> = {}) {
+    for (const { partitions } of readTopics('topics', topics ?? [])) readArray('partitions', partitions);
+    const all = await this.session.call<Reassignment[]>({ type: 'listReassignments' }, readNumber('timeout', timeout));
     const isWanted = ({ topic, partition }: Reassignment): boolean =>
       !topics || topics.some((wanted) => wanted.topic === topic && wanted.partitions.includes(partition));
-    const found = byTopic(all.filter(isWanted), ({ topic: _, ...reassignment }) => reassignment);
-    return { topics: found.map(({ topic, partitions }) => ({ name: topic, partitions })) };
+    // kafkajs declares `topic` and `partitionIndex`, but returns `name` and `partition`.
+    const found = byTopic(all.filter(isWanted), ({ topic: _, ...moving }) => ({ ...moving, partitionIndex: moving.partition }));
+    return { topics: found.map((entry) => ({ ...entry, name: entry.topic })) };
   }
 
-  createAcls(): Promise<boolean> {
-    return this.#askAuthorizer();
+  async createAcls({ acl }: Options<'createAcls'>) {
+    return this.#askAuthorizer({ type: 'createAcls', acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)) });
   }
 
-  describeAcls(): Promise<never> {
-    return this.#askAuthorizer();
+  async describeAcls(filter: AclFilter) {
+    return this.#askAuthorizer({ type: 'describeAcls', filter: readAcl(filter, true) });
   }
 
-  deleteAcls(): Promise<never> {
-    return this.#askAuthorizer();
+  async deleteAcls({ filters }: Options<'deleteAcls'>) {
+    return this.#askAuthorizer({ type: 'deleteAcls', acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)) });
   }
 
-  on(event: string, listener: (event: InstrumentationEvent<any>) => unknown): () => void {
-    return this.#events.on(event, listener);
+  #change(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
+    return this.session.call(call, readNumber('timeout', timeout));
   }
 
-  logger(): Logger {
-    return this.#context.logger;
+  /** In some calls, kafkajs uses up its retries on a missing topic. These clients throw the same error without the wait. */
+  readonly #wrapMissingTopic = (error: errors.KafkaJSProtocolError): never => {
+    throw error.type === 'UNKNOWN_TOPIC_OR_PARTITION' ? afterRetries(error, this.session.context.retry) : error;
+  };
+
+  /** Fails with the error of the broker, which has no authorizer. */
+  async #askAuthorizer(call: AdminCall): Promise<never> {
+    throwFirst(await this.#change(call));
+    throw notImplemented('The response of an authorizer');
   }
 
-  #call<T>(call: AdminCall): Promise<T> {
-    return this.#connection.call((cluster, client) => cluster.callAdmin(client, call));
-  }
-
-  /** Fails, because these clusters have no authorizer. */
-  async #askAuthorizer(): Promise<never> {
-    throwFirst(await this.#call<CallOutcome[]>({ type: 'describeAcls' }));
-    throw notImplemented('An authorizer');
-  }
-
-  #describe(names: string[] | null): Promise<TopicDescription[]> {
-    return describeTopics(this.#connection, names);
+  async #waitForLeaders(names: string[], timeout: number): Promise<void> {
+    for (const began = this.session.now(); ; ) {
+      const topics = await this.session.call<TopicDescription[]>({ type: 'describeTopics', names, creates: false });
+      if (topics.every(({ error, partitions }) => !error && partitions.every(({ leader }) => leader >= 0))) return;
+      if (this.session.now() - began >= timeout) throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
+      await (await this.session.host()).startTimer(LEADER_POLL_INTERVAL).done;
+    }
   }
 
   /** The partitions of a topic. */
   async #places(topic: string): Promise<Place[]> {
-    const described = await this.#describe([topic]);
-    throwFirst(described);
-    return described[0]!.partitions.map(({ partitionId }) => ({ topic, partition: partitionId }));
+    const [described] = await this.session.describeTopics([readName('topic', topic)]);
+    return described!.partitions.map(({ partitionId }) => ({ topic, partition: partitionId }));
   }
 
   /** Commits offsets instead of the stand-ins for the beginning and the end. */
@@ -266,35 +227,53 @@ export class AdminClient implements Admin {
     return { topic, partitions: resolved };
   }
 
-  async #listOffsets(topic: string, timestamp: number): Promise<ListedOffset[]> {
-    const partitions = await this.#places(topic);
-    const offsets = await this.#call<ListedOffset[]>({ type: 'listOffsets', partitions, timestamp });
-    throwFirst(offsets);
-    return offsets;
+  async #readResources<T extends Pick<ResourceConfigQuery, 'type' | 'name'>>(resources: T[]): Promise<T[]> {
+    for (const { type, name } of readArray('resources', resources, 1)) {
+      readName('resource name', name);
+      if (readConstant('resource type', type, ConfigResourceTypes) <= ConfigResourceTypes.TOPIC) continue;
+      const ids = (await this.describeCluster()).brokers.map(({ nodeId }) => String(nodeId));
+      if (!ids.includes(name)) throw new errors.KafkaJSBrokerNotFound(`There is no broker ${name}. The running brokers are ${ids.join(', ')}.`);
+    }
+    return resources;
   }
 }
 
-export async function describeGroup(connection: Connection, group: string): Promise<GroupDescription> {
-  const client = await connection.client();
-  const { members, ...description } = await client.call<CoreGroup>((cluster, id) => cluster.callAdmin(id, { type: 'describeGroup', group }));
-  const withBuffers = members.map((member) => ({
-    ...member,
-    memberMetadata: client.buffer(member.memberMetadata),
-    memberAssignment: client.buffer(member.memberAssignment),
-  }));
-  return { ...description, state: description.state as GroupDescription['state'], members: withBuffers };
-}
-
-function checkResources(resources: readonly { type: ConfigResourceTypes; name: string }[]): void {
-  if (!Array.isArray(resources)) throw new KafkaJSNonRetriableError(`Invalid resources array ${resources}`);
-  if (resources.length === 0) throw new KafkaJSNonRetriableError('Resources array cannot be empty');
-  for (const resource of resources) {
-    if (!(resource.type in ConfigResourceTypes)) throw new KafkaJSNonRetriableError(`Invalid resource type ${resource.type}: ${JSON.stringify(resource)}`);
-    if (!resource.name) throw new KafkaJSNonRetriableError(`Invalid resource name ${resource.name}: ${JSON.stringify(resource)}`);
+/** Empties all groups, for a cluster whose clients are gone. Otherwise new members would wait for the sessions to expire. */
+export async function removeAllMembers(session: Session): Promise<void> {
+  for (const { groupId: group } of await listGroups(session)) {
+    const members = (await session.describeGroup(group)).members.map(({ memberId }) => memberId);
+    if (members.length > 0) throwFirst(await session.call({ type: 'removeMembers', group, members }));
   }
 }
 
-function throwFirst(outcomes: readonly { readonly error: CallOutcome['error'] }[]): void {
-  const failed = outcomes.find(({ error }) => error !== null);
-  if (failed?.error) throw errorOf(failed.error);
+async function listGroups(session: Session): Promise<GroupOverview[]> {
+  const { brokers } = await session.call<ClusterDescription>({ type: 'describeCluster' });
+  return (await Promise.all(brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId })))).flat();
+}
+
+function readNames(what: string, names: string[]): string[] {
+  return readArray(`${what}s`, names).map((name) => readName(what, name));
+}
+
+function readReplicas(replicas: number[]): number[] {
+  return readArray('replicas', replicas).map((broker) => readNumber('replica', broker));
+}
+
+function readConfigs(entries: IResourceConfigEntry[]): Record<string, string> {
+  for (const entry of readArray('configEntries', entries)) {
+    const name = readName('config name', entry?.name);
+    check(typeof entry.value === 'string', `value of ${name}`, entry.value, 'a string');
+  }
+  return Object.fromEntries(entries.map(({ name, value }) => [name, value]));
+}
+
+function readAcl(acl: AclFilter, isFilter: boolean): AclFilter {
+  for (const field of ['resourceName', 'principal', 'host'] as const) {
+    check(typeof acl[field] === 'string' || (isFilter && acl[field] === undefined), field, acl[field], 'a string');
+  }
+  readConstant('resourceType', acl.resourceType, AclResourceTypes);
+  readConstant('resourcePatternType', acl.resourcePatternType, ResourcePatternTypes);
+  readConstant('operation', acl.operation, AclOperationTypes);
+  readConstant('permissionType', acl.permissionType, AclPermissionTypes);
+  return acl;
 }

@@ -1,87 +1,249 @@
-/** The base of all errors that these clients throw, as in kafkajs. */
-export class KafkaJSError extends Error {
-  readonly retriable: boolean;
-  readonly helpUrl?: string;
+// The error classes of kafkajs. These clients throw only some of them, but programs may name or throw any.
+// Each class spells out its name, because minifiers rename classes.
+import type { DeleteGroupsResult } from './types/admin.js';
+import type { PartitionMetadata, PartitionOffset, TopicPartition } from './types/common.js';
 
-  constructor(message: string | Error, { retriable = true, cause }: { retriable?: boolean; cause?: unknown } = {}) {
-    super(message instanceof Error ? message.message : message);
-    if (cause !== undefined) (this as { cause?: unknown }).cause = cause;
-    this.name = new.target.name;
+/** A message, or the error whose message to use. */
+type Reason = Error | string;
+
+export class KafkaJSError extends Error {
+  override readonly name: string = 'KafkaJSError';
+  readonly retriable: boolean;
+  declare readonly helpUrl?: string;
+  declare readonly cause?: Error;
+
+  constructor(reason: Reason = '', { retriable = true, cause }: KafkaJSErrorMetadata & { cause?: Error } = {}) {
+    super((reason as Error).message || String(reason), cause && { cause });
     this.retriable = retriable;
   }
 }
 
 export class KafkaJSNonRetriableError extends KafkaJSError {
-  constructor(message: string | Error, { cause }: { cause?: unknown } = {}) {
-    super(message, { retriable: false, cause });
+  override readonly name: string = 'KafkaJSNonRetriableError';
+
+  constructor(reason?: Reason, { cause }: { cause?: Error } = {}) {
+    super(reason, { retriable: false, cause });
   }
 }
 
 /** A broker has answered with an error. */
 export class KafkaJSProtocolError extends KafkaJSError {
-  readonly type: string;
-  readonly code: number;
+  override readonly name: string = 'KafkaJSProtocolError';
+  declare readonly type: string;
+  declare readonly code: number;
 
-  constructor({ type, code, message, isRetriable }: BrokerFailure) {
-    super(message, { retriable: isRetriable });
-    this.type = type;
-    this.code = code;
+  constructor(reason: Reason = '', options?: { retriable?: boolean }) {
+    const { type, code, retriable } = reason as KafkaJSProtocolError;
+    super(reason, { retriable, ...options });
+    Object.assign(this, { type, code });
   }
 }
 
-export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
-  readonly topic: string;
-
-  constructor(failure: BrokerFailure, topic: string) {
-    super(failure);
-    this.topic = topic;
-  }
-}
-
-export class KafkaJSDeleteGroupsError extends KafkaJSError {
-  readonly groups: readonly { readonly groupId: string; readonly errorCode: number }[];
-
-  constructor(message: string, groups: KafkaJSDeleteGroupsError['groups']) {
-    super(message);
-    this.groups = groups;
-  }
-}
-
+/** `cause` is the error of the last attempt. */
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
-  readonly retryCount: number;
-  readonly retryTime: number;
+  override readonly name: string = 'KafkaJSNumberOfRetriesExceeded';
+  declare readonly stack: string;
+  declare readonly retryCount: number;
+  declare readonly retryTime: number;
 
-  constructor(cause: Error, { retryCount, retryTime }: { retryCount: number; retryTime: number }) {
-    super(cause, { cause });
-    this.retryCount = retryCount;
-    this.retryTime = retryTime;
+  constructor(reason: Reason, details?: KafkaJSNumberOfRetriesExceededMetadata) {
+    super(reason, { cause: reason as Error });
+    Object.assign(this, details);
   }
 }
 
-/** The cluster has stopped or restarted. */
-export class KafkaJSConnectionClosedError extends KafkaJSError {}
+export class KafkaJSConnectionError extends KafkaJSError {
+  override readonly name: string = 'KafkaJSConnectionError';
+  declare readonly broker: string;
 
-export class KafkaJSNotImplemented extends KafkaJSNonRetriableError {}
+  constructor(reason?: Reason, details?: KafkaJSConnectionErrorMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
 
-/** Several topics have failed. */
+export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
+  override readonly name: string = 'KafkaJSConnectionClosedError';
+}
+
+export class KafkaJSRequestTimeoutError extends KafkaJSError {
+  override readonly name: string = 'KafkaJSRequestTimeoutError';
+  declare readonly broker: string;
+  declare readonly correlationId: number;
+  declare readonly createdAt: number;
+  declare readonly sentAt: number;
+  declare readonly pendingDuration: number;
+
+  constructor(reason?: Reason, details?: KafkaJSRequestTimeoutErrorMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+/** Has an error for each topic or partition that has failed. */
 export class KafkaJSAggregateError extends Error {
-  readonly errors: readonly (Error | string)[];
+  override readonly name: string = 'KafkaJSAggregateError';
+  declare readonly errors: Reason[];
 
-  constructor(message: string, errors: readonly (Error | string)[]) {
-    super(message);
-    this.name = 'KafkaJSAggregateError';
+  constructor(message: Reason, errors: Reason[]) {
+    super(String(message));
     this.errors = errors;
   }
 }
 
-export interface BrokerFailure {
-  readonly type: string;
-  readonly code: number;
-  readonly message: string;
-  readonly isRetriable: boolean;
+export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
+  override readonly name: string = 'KafkaJSCreateTopicError';
+  declare readonly topic: string;
+
+  constructor(reason: Reason, topic: string) {
+    super(reason);
+    this.topic = topic;
+  }
 }
 
-/** An option or method of kafkajs that these clients lack. */
-export function notImplemented(what: string): KafkaJSNotImplemented {
-  return new KafkaJSNotImplemented(`${what} is not available here. kafkajs itself has it: use it with the socketFactory() of the cluster.`);
+export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolError {
+  override readonly name: string = 'KafkaJSAlterPartitionReassignmentsError';
+  declare readonly topic?: string;
+  declare readonly partition?: number;
+
+  constructor(reason: Reason, topic?: string, partition?: number) {
+    super(reason);
+    Object.assign(this, { topic, partition });
+  }
 }
+
+export class KafkaJSDeleteGroupsError extends KafkaJSError {
+  override readonly name: string = 'KafkaJSDeleteGroupsError';
+  declare readonly groups: DeleteGroupsResult[];
+
+  constructor(reason: Reason, groups: KafkaJSDeleteGroupsErrorGroups[] = []) {
+    super(reason);
+    Object.assign(this, { groups });
+  }
+}
+
+export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
+  override readonly name: string = 'KafkaJSDeleteTopicRecordsError';
+  declare readonly partitions?: KafkaJSDeleteTopicRecordsErrorPartition[];
+
+  constructor({ topic, partitions }: KafkaJSDeleteTopicRecordsErrorTopic) {
+    const reasons = partitions.map(({ partition, error }) => `${topic}-${partition}: ${error.message}`);
+    super(`Records were not deleted. ${reasons.join(' ')}`, { retriable: partitions.every(({ error }) => error.retriable) });
+    this.partitions = partitions;
+  }
+}
+
+export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
+  override readonly name: string = 'KafkaJSOffsetOutOfRange';
+  declare readonly topic: string;
+  declare readonly partition: number;
+
+  constructor(reason?: Reason, details?: KafkaJSOffsetOutOfRangeMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+export class KafkaJSMemberIdRequired extends KafkaJSProtocolError {
+  override readonly name: string = 'KafkaJSMemberIdRequired';
+  declare readonly memberId: string;
+
+  constructor(reason?: Reason, details?: { memberId: string }) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+export class KafkaJSMetadataNotLoaded extends KafkaJSError {
+  override readonly name: string = 'KafkaJSMetadataNotLoaded';
+}
+
+export class KafkaJSTopicMetadataNotLoaded extends KafkaJSMetadataNotLoaded {
+  override readonly name: string = 'KafkaJSTopicMetadataNotLoaded';
+  declare readonly topic: string;
+
+  constructor(reason?: Reason, details?: KafkaJSTopicMetadataNotLoadedMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
+  override readonly name: string = 'KafkaJSStaleTopicMetadataAssignment';
+  declare readonly topic: string;
+  declare readonly unknownPartitions: number;
+
+  constructor(reason?: Reason, details?: KafkaJSStaleTopicMetadataAssignmentMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSServerDoesNotSupportApiKey';
+  declare readonly apiKey: number;
+  declare readonly apiName: string;
+
+  constructor(reason?: Reason, details?: KafkaJSServerDoesNotSupportApiKeyMetadata) {
+    super(reason);
+    Object.assign(this, details);
+  }
+}
+
+export class KafkaJSBrokerNotFound extends KafkaJSError {
+  override readonly name: string = 'KafkaJSBrokerNotFound';
+}
+
+export class KafkaJSNoBrokerAvailableError extends KafkaJSError {
+  override readonly name: string = 'KafkaJSNoBrokerAvailableError';
+}
+
+export class KafkaJSNotImplemented extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSNotImplemented';
+}
+
+export class KafkaJSGroupCoordinatorNotFound extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSGroupCoordinatorNotFound';
+}
+
+export class KafkaJSInvariantViolation extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSInvariantViolation';
+}
+
+export class KafkaJSPartialMessageError extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSPartialMessageError';
+}
+
+export class KafkaJSSASLAuthenticationError extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSSASLAuthenticationError';
+}
+
+export class KafkaJSUnsupportedMagicByteInMessageSet extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSUnsupportedMagicByteInMessageSet';
+}
+
+export class KafkaJSTimeout extends KafkaJSNonRetriableError {
+  override readonly name: string = 'KafkaJSTimeout';
+}
+
+export class KafkaJSLockTimeout extends KafkaJSTimeout {
+  override readonly name: string = 'KafkaJSLockTimeout';
+}
+
+// As in kafkajs, these three have the name of their base class.
+export class KafkaJSInvalidVarIntError extends KafkaJSNonRetriableError {}
+export class KafkaJSInvalidLongError extends KafkaJSNonRetriableError {}
+export class KafkaJSFetcherRebalanceError extends Error {}
+
+export type KafkaJSErrorMetadata = { retriable?: boolean; topic?: string; partitionId?: number; metadata?: PartitionMetadata };
+export type KafkaJSNumberOfRetriesExceededMetadata = { retryCount: number; retryTime: number };
+export type KafkaJSConnectionErrorMetadata = { broker?: string; code?: string };
+export type KafkaJSRequestTimeoutErrorMetadata = Record<'broker' | 'clientId', string> &
+  Record<'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration', number>;
+export type KafkaJSDeleteGroupsErrorGroups = { groupId: string; errorCode: number; error: KafkaJSError };
+export type KafkaJSDeleteTopicRecordsErrorTopic = { topic: string; partitions: KafkaJSDeleteTopicRecordsErrorPartition[] };
+export type KafkaJSDeleteTopicRecordsErrorPartition = PartitionOffset & { error: KafkaJSError };
+export type KafkaJSOffsetOutOfRangeMetadata = TopicPartition;
+export type KafkaJSTopicMetadataNotLoadedMetadata = { topic: string };
+export type KafkaJSStaleTopicMetadataAssignmentMetadata = { topic: string; unknownPartitions: PartitionMetadata[] };
+export type KafkaJSServerDoesNotSupportApiKeyMetadata = { apiKey: number; apiName: string };

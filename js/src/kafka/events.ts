@@ -1,9 +1,7 @@
-import type { Logger } from './logger.js';
-import type { InstrumentationEvent } from './types.js';
-import { KafkaJSNonRetriableError, notImplemented } from './errors.js';
+// The names of events, and the types of their payloads.
+import type { TopicOffsets, TopicPartition } from './types/common.js';
 
-/** The names of the events that all clients have. */
-export function clientEvents<Client extends string>(client: Client) {
+function clientEvents<Client extends string>(client: Client) {
   return {
     CONNECT: `${client}.connect`,
     DISCONNECT: `${client}.disconnect`,
@@ -13,37 +11,45 @@ export function clientEvents<Client extends string>(client: Client) {
   } as const;
 }
 
-/** These events are still missing. */
-const MISSING = /\.network\.|heartbeat|fetch|unsubscribed/;
+export const PRODUCER_EVENTS = clientEvents('producer');
+export const ADMIN_EVENTS = clientEvents('admin');
+export const CONSUMER_EVENTS = {
+  ...clientEvents('consumer'),
+  HEARTBEAT: 'consumer.heartbeat',
+  COMMIT_OFFSETS: 'consumer.commit_offsets',
+  GROUP_JOIN: 'consumer.group_join',
+  FETCH_START: 'consumer.fetch_start',
+  FETCH: 'consumer.fetch',
+  START_BATCH_PROCESS: 'consumer.start_batch_process',
+  END_BATCH_PROCESS: 'consumer.end_batch_process',
+  STOP: 'consumer.stop',
+  CRASH: 'consumer.crash',
+  REBALANCING: 'consumer.rebalancing',
+  RECEIVED_UNSUBSCRIBED_TOPICS: 'consumer.received_unsubscribed_topics',
+} as const;
 
-/** The listeners of a client. */
-export class Events<Names extends object> {
-  readonly #names: Names;
-  readonly #logger: Logger;
-  readonly #listeners = new Map<string, Set<(event: InstrumentationEvent<any>) => unknown>>();
-  #last = 0;
+export type EventNames = Partial<Record<keyof Payloads, string>>;
 
-  constructor(names: Names, logger: Logger) {
-    this.#names = names;
-    this.#logger = logger;
-  }
-
-  /** Returns a function that removes the listener. */
-  on(name: string, listener: (event: InstrumentationEvent<any>) => unknown): () => void {
-    const names: string[] = Object.values(this.#names);
-    if (!names.includes(name)) throw new KafkaJSNonRetriableError(`There is no event '${name}'. The events are ${names.join(', ')}.`);
-    if (MISSING.test(name)) throw notImplemented(`The event '${name}'`);
-    const listeners = this.#listeners.get(name) ?? new Set();
-    this.#listeners.set(name, listeners.add(listener));
-    return () => void listeners.delete(listener);
-  }
-
-  emit(type: Names[keyof Names] & string, payload: unknown = null): void {
-    const event = { id: String(this.#last++), type, timestamp: Date.now(), payload };
-    for (const listener of this.#listeners.get(type) ?? []) {
-      void (async () => listener(event))().catch((error: Error) => {
-        this.#logger.error(`A listener of ${type} has failed: ${error.message}`, { stack: error.stack });
-      });
-    }
-  }
+export interface Payloads {
+  CONNECT: null;
+  DISCONNECT: null;
+  REQUEST: Request & { duration: number; size: number };
+  REQUEST_TIMEOUT: Request;
+  REQUEST_QUEUE_SIZE: Link & { queueSize: number };
+  HEARTBEAT: Member & { groupGenerationId: number };
+  COMMIT_OFFSETS: Member & { groupGenerationId: number; topics: TopicOffsets[] };
+  GROUP_JOIN: Member & { duration: number; isLeader: boolean; leaderId: string; groupProtocol: string; memberAssignment: Record<string, number[]> };
+  FETCH_START: { nodeId: number };
+  FETCH: { nodeId: number; duration: number; numberOfBatches: number };
+  START_BATCH_PROCESS: BatchSummary;
+  END_BATCH_PROCESS: BatchSummary & { duration: number };
+  STOP: null;
+  CRASH: { groupId: string; error: Error; restart: boolean };
+  REBALANCING: Member;
+  RECEIVED_UNSUBSCRIBED_TOPICS: Member & { generationId: number } & Record<'assignedTopics' | 'topicsSubscribed' | 'topicsNotSubscribed', string[]>;
 }
+
+type Link = { broker: string; clientId: string };
+type Request = Link & { apiName: string } & Record<'apiKey' | 'apiVersion' | 'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration', number>;
+type Member = { groupId: string; memberId: string };
+type BatchSummary = TopicPartition & { batchSize: number } & Record<'highWatermark' | 'offsetLag' | 'offsetLagLow' | 'firstOffset' | 'lastOffset', string>;

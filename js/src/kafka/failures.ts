@@ -1,21 +1,31 @@
-// Converts failures that the core reports to errors.
+// Makes the errors that these clients throw.
 import type { Failure } from '../wasm/kafka_shore.js';
-import { KafkaJSError, KafkaJSProtocolError, type BrokerFailure } from './errors.js';
+import { KafkaJSError, KafkaJSNotImplemented, KafkaJSProtocolError } from './errors.js';
 
-/** kafkajs uses older names for these errors. */
-const OLD_NAMES: Readonly<Record<string, string>> = {
-  NOT_LEADER_OR_FOLLOWER: 'NOT_LEADER_FOR_PARTITION',
-  COORDINATOR_LOAD_IN_PROGRESS: 'GROUP_LOAD_IN_PROGRESS',
-  COORDINATOR_NOT_AVAILABLE: 'GROUP_COORDINATOR_NOT_AVAILABLE',
-  NOT_COORDINATOR: 'NOT_COORDINATOR_FOR_GROUP',
+/** kafkajs has older names for some errors. It also sends older requests, for which brokers choose older codes. */
+const AS_IN_KAFKAJS: Readonly<Record<string, { type: string; code?: number }>> = {
+  UNKNOWN_SERVER_ERROR: { type: 'UNKNOWN' },
+  NOT_LEADER_OR_FOLLOWER: { type: 'NOT_LEADER_FOR_PARTITION' },
+  COORDINATOR_LOAD_IN_PROGRESS: { type: 'GROUP_LOAD_IN_PROGRESS' },
+  COORDINATOR_NOT_AVAILABLE: { type: 'GROUP_COORDINATOR_NOT_AVAILABLE' },
+  NOT_COORDINATOR: { type: 'NOT_COORDINATOR_FOR_GROUP' },
+  PRODUCER_FENCED: { type: 'INVALID_PRODUCER_EPOCH', code: 47 },
+  TRANSACTION_ABORTABLE: { type: 'INVALID_TXN_STATE', code: 48 },
+  UNKNOWN_TOPIC_ID: { type: 'UNKNOWN_TOPIC_OR_PARTITION', code: 3 },
 };
 
-export function brokerFailure({ code, type, message, isRetriable }: Failure): BrokerFailure {
-  const name = type ?? 'UNKNOWN';
-  return { code: code ?? -1, type: OLD_NAMES[name] ?? name, message, isRetriable };
+/** @internal */
+export function errorOf({ code, type, message, isRetriable: retriable }: Failure): KafkaJSError {
+  if (type === null) return new KafkaJSError(message, { retriable });
+  return new KafkaJSProtocolError(Object.assign(new Error(message), { code, type, retriable }, AS_IN_KAFKAJS[type]));
 }
 
-export function errorOf(failure: Failure): KafkaJSError {
-  if (failure.code === null) return new KafkaJSError(failure.message, { retriable: failure.isRetriable });
-  return new KafkaJSProtocolError(brokerFailure(failure));
+/** @internal */
+export function throwFirst(outcomes: readonly { readonly error: Failure | null }[]): void {
+  for (const { error } of outcomes) if (error) throw errorOf(error);
+}
+
+/** For a part of kafkajs that has no meaning within a process. */
+export function notImplemented(what: string): KafkaJSNotImplemented {
+  return new KafkaJSNotImplemented(`${what} is not available in these clients: use unmodified kafkajs with shore.socketFactory().`);
 }

@@ -1,66 +1,70 @@
 import type { ClusterHost } from '../host.js';
-import type { ClientOptions } from '../wasm/kafka_shore.js';
 import { AdminClient } from './admin.js';
-import type { Context } from './client.js';
+import { MAX_INT, readName, readNumber } from './arguments.js';
+import { toPlainObject } from './client.js';
 import { ConsumerClient } from './consumer.js';
-import { notImplemented } from './errors.js';
-import { Logger, logLevel } from './logger.js';
+import { ADMIN_EVENTS } from './events.js';
+import { notImplemented } from './failures.js';
+import { createLogger, logLevel, type Logger } from './logger.js';
 import { ProducerClient } from './producer.js';
-import type { Admin, Consumer, ConsumerConfig, KafkaConfig, Producer, ProducerConfig, RetryOptions } from './types.js';
+import { readRetry } from './retry.js';
+import { Session, type Context } from './session.js';
+import type { Admin, AdminConfig } from './types/admin.js';
+import type { KafkaConfig } from './types/config.js';
+import type { Consumer, ConsumerConfig } from './types/consumer.js';
+import type { Producer, ProducerConfig } from './types/producer.js';
+
+type FindCluster = Context['findCluster'];
+
+let findNewestCluster: FindCluster;
+
+/** Makes the context of a client. It is not a private field, because that would give `Kafka` a type unlike that of kafkajs. */
+const contexts = new WeakMap<Kafka, ContextMaker>();
+
+/** Clients of a cluster in this process, with the API of kafkajs. */
+export class Kafka {
+  /** For the newest cluster of this process, or for a new one in memory. `shore.kafka()` names its cluster. */
+  constructor(config: Partial<KafkaConfig> = {}) {
+    contexts.set(this, new ContextMaker(config));
+  }
+
+  producer(config: ProducerConfig = {}): Producer {
+    return toPlainObject(new ProducerClient(contexts.get(this)!.make('Producer', config), config));
+  }
+
+  consumer(config: ConsumerConfig): Consumer {
+    const maker = contexts.get(this)!;
+    const context = maker.make('Consumer', { ...config });
+    return toPlainObject(new ConsumerClient(context, { ...config, retry: { ...maker.config.retry, ...config?.retry } }));
+  }
+
+  admin(config: AdminConfig = {}): Admin {
+    return toPlainObject(new AdminClient(contexts.get(this)!.make('Admin', config), ADMIN_EVENTS));
+  }
+
+  logger(): Logger {
+    return contexts.get(this)!.logger;
+  }
+}
 
 /**
  * Makes the clients of one cluster.
  *
  * @internal
  */
-export let kafkaOf: (config: KafkaConfig, cluster: () => Promise<ClusterHost>) => Kafka;
+export function kafkaOf(config: Partial<KafkaConfig>, host: ClusterHost): Kafka {
+  const kafka = new Kafka(config);
+  contexts.get(kafka)!.findCluster = async () => host;
+  return kafka;
+}
 
-let newestCluster: () => Promise<ClusterHost>;
-
-/** Clients of a cluster in this process, with the API of kafkajs. */
-export class Kafka {
-  readonly #config: KafkaConfig;
-  readonly #logger: Logger;
-  #cluster: () => Promise<ClusterHost> = () => newestCluster();
-
-  /** For the newest cluster of this process, or for a new one in memory. `shore.kafka()` names its cluster. */
-  constructor(config: KafkaConfig = {}) {
-    refuse('new Kafka', config, ['ssl', 'sasl', 'socketFactory']);
-    this.#config = config;
-    this.#logger = new Logger(config.logLevel ?? logLevel.INFO, config.logCreator);
-  }
-
-  static {
-    kafkaOf = (config, cluster) => {
-      const kafka = new Kafka(config);
-      kafka.#cluster = cluster;
-      return kafka;
-    };
-  }
-
-  producer(config: ProducerConfig = {}): Producer {
-    return new ProducerClient(this.#context(config), config);
-  }
-
-  consumer(config: ConsumerConfig): Consumer {
-    refuse('consumer', config, ['partitionAssigners', 'maxInFlightRequests', 'rackId']);
-    return new ConsumerClient(this.#context(config), config);
-  }
-
-  admin(config: { retry?: RetryOptions } = {}): Admin {
-    return new AdminClient(this.#context({ ...config, allowAutoTopicCreation: false }));
-  }
-
-  logger(): Logger {
-    return this.#logger;
-  }
-
-  #context({ retry, metadataMaxAge = 300_000, allowAutoTopicCreation = true }: Partial<ConsumerConfig>): Context {
-    const { initialRetryTime = 300, maxRetryTime = 30_000 } = { ...this.#config.retry, ...retry };
-    const { clientId = 'kafkajs', requestTimeout = 30_000 } = this.#config;
-    const options: ClientOptions = { clientId, requestTimeout, initialRetryTime, maxRetryTime, metadataMaxAge, allowAutoTopicCreation };
-    return { options, logger: this.#logger, cluster: () => this.#cluster() };
-  }
+/**
+ * For the admin calls of the package itself.
+ *
+ * @internal
+ */
+export function sessionOf(host: ClusterHost): Session {
+  return new Session(contexts.get(kafkaOf({ clientId: 'kafka-shore' }, host))!.make('Admin', {}), ADMIN_EVENTS);
 }
 
 /**
@@ -68,12 +72,58 @@ export class Kafka {
  *
  * @internal
  */
-export function provideCluster(find: () => Promise<ClusterHost>): void {
-  newestCluster = find;
+export function provideCluster(find: FindCluster): void {
+  findNewestCluster = find;
 }
 
-/** No option is ignored: one that has no effect here fails. */
-function refuse(what: string, config: object, names: readonly string[]): void {
-  const given = names.find((name) => (config as Record<string, unknown>)[name] !== undefined);
-  if (given !== undefined) throw notImplemented(`The option '${given}' of ${what}`);
+const REFUSED_OPTIONS = ['ssl', 'sasl', 'socketFactory'] as const;
+const SHARED_OPTIONS = 'retry metadataMaxAge allowAutoTopicCreation maxInFlightRequests';
+const OPTIONS = {
+  Kafka: `brokers clientId connectionTimeout requestTimeout enforceRequestTimeout retry logLevel logCreator authenticationTimeout
+    reauthenticationThreshold ${REFUSED_OPTIONS.join(' ')}`,
+  Producer: `createPartitioner idempotent transactionalId transactionTimeout ${SHARED_OPTIONS}`,
+  Consumer: `groupId partitionAssigners sessionTimeout rebalanceTimeout heartbeatInterval minBytes maxBytes maxBytesPerPartition
+    maxWaitTimeInMs readUncommitted rackId ${SHARED_OPTIONS}`,
+  Admin: 'retry',
+};
+
+class ContextMaker {
+  readonly config: Partial<KafkaConfig>;
+  readonly logger: Logger;
+  findCluster: FindCluster = () => findNewestCluster();
+  readonly #offsetListeners: Context['offsetListeners'] = new Set();
+
+  constructor(config: Partial<KafkaConfig>) {
+    const refused = REFUSED_OPTIONS.find((name) => config[name]);
+    if (refused) throw notImplemented(`The option '${refused}'`);
+    this.config = config;
+    this.logger = createLogger(config.logLevel ?? logLevel.INFO, config.logCreator);
+    this.#warnOfUnknownOptions('Kafka', config);
+  }
+
+  make(kind: 'Producer' | 'Consumer' | 'Admin', own: Partial<ConsumerConfig>): Context {
+    this.#warnOfUnknownOptions(kind, own);
+    const { clientId, connectionTimeout, requestTimeout, enforceRequestTimeout = true, retry } = this.config;
+    return {
+      options: {
+        clientId: readName('clientId', clientId || 'kafkajs'),
+        connectionTimeout: readNumber('connectionTimeout', connectionTimeout ?? 1_000, 1),
+        requestTimeout: enforceRequestTimeout ? readNumber('requestTimeout', requestTimeout ?? 30_000, 1) : MAX_INT,
+        metadataMaxAge: readNumber('metadataMaxAge', own.metadataMaxAge ?? 300_000),
+        allowAutoTopicCreation: kind !== 'Admin' && Boolean(own.allowAutoTopicCreation ?? true),
+      },
+      retry: readRetry({ ...retry, ...own.retry }),
+      logger: this.logger.namespace(kind),
+      offsetListeners: this.#offsetListeners,
+      findCluster: this.findCluster,
+    };
+  }
+
+  /** kafkajs ignores these, so programs that have some must still run. */
+  #warnOfUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
+    const known = OPTIONS[kind].split(/\s+/);
+    for (const name of Object.keys(config)) {
+      if (!known.includes(name)) this.logger.warn(`${kind} has no option '${name}', so it has no effect. The options are ${known.join(', ')}.`);
+    }
+  }
 }

@@ -6,57 +6,48 @@ export enum logLevel {
   DEBUG = 5,
 }
 
-export interface LogEntry {
-  readonly namespace: string;
-  readonly level: logLevel;
-  readonly label: string;
-  readonly log: { readonly timestamp: string; readonly message: string; readonly [key: string]: any };
+export interface Logger extends Record<'error' | 'warn' | 'info' | 'debug', (message: string, extra?: object) => void> {
+  /** A logger that puts this name before its messages. Without a level of its own, it follows `setLogLevel`. */
+  namespace(namespace: string, level?: logLevel): Logger;
+  setLogLevel(level: logLevel): void;
 }
 
-export type logCreator = (logLevel: logLevel) => (entry: LogEntry) => void;
+export interface LogEntry {
+  namespace: string;
+  level: logLevel;
+  label: string;
+  log: LoggerEntryContent;
+}
 
-/** Writes lines of JSON to the console, unless `logCreator` gives it another target. */
-export class Logger {
-  readonly #namespace: string;
-  readonly #write: (entry: LogEntry) => void;
-  readonly #level: { now: logLevel };
+export interface LoggerEntryContent {
+  readonly timestamp: string;
+  readonly message: string;
+  [key: string]: any;
+}
 
-  constructor(level: logLevel, create: logCreator = () => toConsole, namespace = '') {
-    this.#namespace = namespace;
-    this.#level = { now: level };
-    this.#write = create(level);
-  }
+export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
 
-  /** A logger that puts this name before its messages. */
-  namespace(namespace: string, level = this.#level.now): Logger {
-    return new Logger(level, () => this.#write, namespace);
-  }
-
-  error(message: string, extra?: object): void {
-    this.#log(logLevel.ERROR, message, extra);
-  }
-
-  warn(message: string, extra?: object): void {
-    this.#log(logLevel.WARN, message, extra);
-  }
-
-  info(message: string, extra?: object): void {
-    this.#log(logLevel.INFO, message, extra);
-  }
-
-  debug(message: string, extra?: object): void {
-    this.#log(logLevel.DEBUG, message, extra);
-  }
-
-  setLogLevel(level: logLevel): void {
-    this.#level.now = level;
-  }
-
-  #log(level: logLevel, message: string, extra: object = {}): void {
-    if (level > this.#level.now) return;
-    const log = { timestamp: new Date().toISOString(), logger: 'kafkajs', message, ...extra };
-    this.#write({ namespace: this.#namespace, level, label: logLevel[level], log });
-  }
+/** Writes lines of JSON to the console, unless `create` gives it another target. `KAFKAJS_LOG_LEVEL` overrides the level. */
+export function createLogger(level: logLevel, create: logCreator = () => toConsole): Logger {
+  const forced = logLevel[globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase() as keyof typeof logLevel] as logLevel | undefined;
+  let sharedLevel = forced ?? level;
+  const write = create(sharedLevel);
+  const loggerFor = (namespace: string, ownLevel?: logLevel): Logger => {
+    const at = (level: logLevel) => (message: string, extra?: object) => {
+      if (level > (ownLevel ?? sharedLevel)) return;
+      write({ namespace, level, label: logLevel[level], log: { timestamp: new Date().toISOString(), logger: 'kafkajs', message, ...extra } });
+    };
+    return {
+      error: at(logLevel.ERROR),
+      warn: at(logLevel.WARN),
+      info: at(logLevel.INFO),
+      debug: at(logLevel.DEBUG),
+      namespace: (name, level) => loggerFor(name, forced ?? level),
+      setLogLevel: (level) => void (sharedLevel = level),
+    };
+  };
+  // Against its own types, kafkajs gives the first logger no namespace.
+  return loggerFor(undefined!);
 }
 
 function toConsole({ namespace, level, label, log }: LogEntry): void {

@@ -1,12 +1,24 @@
 // Converts offsets between the form of kafkajs, with strings, and that of the core.
-import type { Place } from '../wasm/kafka_shore.js';
-import { KafkaJSNonRetriableError } from './errors.js';
-import type { Offsets } from './types.js';
+import type { GivenOffset, Place } from '../wasm/kafka_shore.js';
+import { check, readArray, readName, readNumber, readOffset } from './arguments.js';
+import type { Offsets, TopicPartitionOffsetAndMetadata } from './types/common.js';
 
-export function readOffset(offset: string): number {
-  const number = Number(offset);
-  if (offset !== '' && Number.isSafeInteger(number) && number >= 0) return number;
-  throw new KafkaJSNonRetriableError(`Invalid offset, expected a long received ${offset}`);
+/** The offsets and timestamps that stand for the end and the beginning of a partition. */
+export const [END, BEGINNING] = [-1, -2];
+
+export function readGivenOffset({ topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata, least = 0): GivenOffset {
+  check(metadata == null || typeof metadata === 'string', 'metadata', metadata, 'a string or null');
+  return { topic: readName('topic', topic), partition: readNumber('partition', partition), offset: readOffset(offset, least), metadata };
+}
+
+export function fromOffsets({ topics }: Offsets, least = 0): GivenOffset[] {
+  return readArray('topics', topics).flatMap(({ topic, partitions }) =>
+    readArray('partitions', partitions).map((entry) => readGivenOffset({ ...entry, topic }, least)),
+  );
+}
+
+export function toOffsets(offsets: readonly GivenOffset[]): Offsets {
+  return { topics: byTopic(offsets, ({ partition, offset }) => ({ partition, offset: String(offset) })) };
 }
 
 /** Lists the partitions of each topic. `describe` returns what the list has for a partition. */
@@ -20,13 +32,7 @@ export function byTopic<P extends Place, T>(places: Iterable<P>, describe: (plac
   return [...topics].map(([topic, partitions]) => ({ topic, partitions }));
 }
 
-export function toOffsets(offsets: readonly (readonly [Place, number])[]): Offsets {
-  const places = offsets.map(([place, offset]) => ({ ...place, offset: String(offset) }));
-  return { topics: byTopic(places, ({ partition, offset }) => ({ partition, offset })) };
-}
-
-export function fromOffsets({ topics }: Offsets): [Place, number][] {
-  return topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ partition, offset }): [Place, number] => [{ topic, partition }, readOffset(offset)]),
-  );
+/** The numbers of the partitions of each topic. */
+export function toAssignment(places: Iterable<Place>): Record<string, number[]> {
+  return Object.fromEntries(byTopic(places, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]));
 }

@@ -1,4 +1,5 @@
-import type { ICustomPartitioner } from './types.js';
+import { encoder } from '../bytes.js';
+import type { ICustomPartitioner } from './types/producer.js';
 
 /**
  * Chooses the partition by a hash of the key. Messages without a key go to the partitions in turn. A partition that the
@@ -14,12 +15,13 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
       }
       const turn = turns.get(topic) ?? 0;
       turns.set(topic, turn + 1);
-      const available = partitionMetadata.filter(({ leader }) => leader >= 0);
-      const partitions = available.length > 0 ? available : partitionMetadata;
+      const partitions = partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader) ? partitionMetadata : partitionMetadata.filter(hasLeader);
       return partitions[turn % partitions.length]!.partitionId;
     };
   };
 }
+
+const hasLeader = ({ leader }: { leader: number }): boolean => leader >= 0;
 
 const DefaultPartitioner = partitionerWith(murmur2);
 
@@ -31,10 +33,10 @@ export const Partitioners = {
   JavaCompatiblePartitioner: DefaultPartitioner,
 };
 
-const encoder = new TextEncoder();
-
-export function bytesOf(value: Uint8Array | string): Uint8Array {
-  return typeof value === 'string' ? encoder.encode(value) : value;
+function bytesOf(key: Uint8Array | string): Uint8Array {
+  if (ArrayBuffer.isView(key)) return key;
+  // Node's own method is several times as fast for short strings.
+  return globalThis.Buffer?.from(String(key)) ?? encoder.encode(key);
 }
 
 /** The hash that Kafka's clients use for keys. */

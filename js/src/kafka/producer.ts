@@ -1,175 +1,256 @@
-import type { ProducerOptions, TopicDescription, TransactionStep } from '../wasm/kafka_shore.js';
-import { Connection, Topics, type Context, type CoreClient } from './client.js';
-import { KafkaJSError, KafkaJSNonRetriableError } from './errors.js';
-import { Events, clientEvents } from './events.js';
-import type { Logger } from './logger.js';
-import { Partitioners } from './partitioners.js';
+import type { Begun, ClientEvent, TransactionStep } from '../wasm/kafka_shore.js';
+import { MAX_INT, check, readArray, readConstant, readName, readNumber } from './arguments.js';
+import { Client } from './client.js';
+import { CompressionCodecs, CompressionTypes, builtInCodec } from './constants.js';
+import { LazyClient, type CoreClient } from './core-client.js';
+import { KafkaJSConnectionClosedError, KafkaJSError, KafkaJSNonRetriableError, KafkaJSRequestTimeoutError, type KafkaJSProtocolError } from './errors.js';
+import { PRODUCER_EVENTS } from './events.js';
+import { errorOf } from './failures.js';
 import { fromOffsets } from './offsets.js';
+import { Partitioners } from './partitioners.js';
 import { encodeMessages } from './records.js';
-import {
-  CompressionTypes,
-  type InstrumentationEvent,
-  type Message,
-  type PartitionerArgs,
-  type Producer,
-  type ProducerBatch,
-  type ProducerConfig,
-  type ProducerRecord,
-  type RecordMetadata,
-  type Transaction,
-} from './types.js';
+import { afterRetries, retriesExceeded, totalRetryTime } from './retry.js';
+import type { Context } from './session.js';
+import type { PartitionMetadata } from './types/common.js';
+import type { ProducerEvents } from './types/events.js';
+import type { Message, PartitionerArgs, Producer, ProducerBatch, ProducerConfig, ProducerRecord, RecordMetadata, Transaction } from './types/producer.js';
 
-const EVENTS = clientEvents('producer');
+/** The checked arguments of a send. */
+interface Send {
+  readonly topics: ReadonlyMap<string, Message[]>;
+  readonly acks: number;
+  readonly compression: CompressionTypes;
+  readonly timeout: number;
+}
 
-export class ProducerClient implements Producer {
-  readonly events = EVENTS;
-  readonly #context: Context;
+/** Where a send gets its client from. */
+type Source = Pick<LazyClient, 'current' | 'get'>;
+type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, logStartOffset: number];
+
+export class ProducerClient extends Client<ProducerEvents> implements Producer {
   readonly #config: ProducerConfig;
-  readonly #events: Events<typeof EVENTS>;
   readonly #partitioner: (args: PartitionerArgs) => number;
-  readonly #admin: Connection;
-  readonly #topics: Topics;
-  /** Clients in the core have fixed settings, so there is one for each way to send. */
-  readonly #senders = new Map<string, Connection>();
-  readonly #transactional: Connection;
+  /** A producer of the core sends either always or never in transactions. */
+  readonly #plain: LazyClient;
+  readonly #transactional: LazyClient | undefined;
+  readonly #topics = new Map<string, { expires: number; partitions: PartitionMetadata[] }>();
+  readonly #loading = new Map<string, Promise<void>>();
+  /** Settles when the sends that wait for a client or for metadata have begun. Later sends queue up behind them. */
+  #waiting: Promise<unknown> | undefined;
   /** The client that has a producer id for transactions. */
   #initialized: CoreClient | undefined;
-  #isInTransaction = false;
-  #isConnected = false;
+  #isInTransaction: () => boolean = () => false;
+  #state: 'disconnected' | 'connected' | 'disconnecting' = 'disconnected';
+  /** Explains why the next batch without a response has none. */
+  #lastTimeout: Error | undefined;
+  #hasLoggedCodec = false;
 
   constructor(context: Context, config: ProducerConfig) {
-    this.#context = context;
+    super(context, PRODUCER_EVENTS);
+    check(!config.idempotent || context.retry.retries > 0, 'retry.retries', context.retry.retries, 'at least 1 for an idempotent producer');
     this.#config = config;
-    this.#events = new Events(EVENTS, context.logger);
     this.#partitioner = (config.createPartitioner ?? Partitioners.DefaultPartitioner)();
-    this.#admin = new Connection(context, (cluster) => cluster.openAdmin(context.options));
-    this.#topics = new Topics(this.#admin, context.options);
-    const transactional = this.#settings({ acks: -1, isIdempotent: true, transactionalId: config.transactionalId ?? null });
-    this.#transactional = new Connection(context, (cluster) => cluster.openProducer(transactional));
+    this.#plain = this.#lazyClient(null);
+    this.#transactional = config.transactionalId ? this.#lazyClient(readName('transactionalId', config.transactionalId)) : undefined;
   }
 
-  async connect(): Promise<void> {
-    await this.#admin.client();
-    this.#isConnected = true;
-    this.#events.emit(EVENTS.CONNECT);
+  override async connect(): Promise<void> {
+    await super.connect();
+    await (this.#transactional ?? this.#plain).get();
+    this.#state = 'connected';
   }
 
-  async disconnect(): Promise<void> {
-    this.#isConnected = false;
-    await Promise.all([...this.#senders.values(), this.#transactional, this.#admin].map((connection) => connection.close()));
-    this.#events.emit(EVENTS.DISCONNECT);
+  override async disconnect(): Promise<void> {
+    this.#state = 'disconnecting';
+    await this.#waiting;
+    await Promise.all([this.#plain.close(), this.#transactional?.close()]);
+    this.#state = 'disconnected';
+    await super.disconnect();
   }
 
   isIdempotent(): boolean {
-    return this.#config.idempotent ?? false;
+    return Boolean(this.#config.idempotent);
   }
 
-  send({ topic, messages, ...options }: ProducerRecord): Promise<RecordMetadata[]> {
-    return this.sendBatch({ ...options, topicMessages: [{ topic, messages }] });
+  send(record: ProducerRecord): Promise<RecordMetadata[]> {
+    return this.#send(record, [record], this.#plain);
   }
 
-  async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
-    const { acks = -1, timeout = 30_000, compression = CompressionTypes.None } = batch;
-    return this.#send(batch, this.#sender(acks, compression, timeout));
-  }
-
-  async #send({ topicMessages = [], acks = -1 }: ProducerBatch, sender: Connection | CoreClient): Promise<RecordMetadata[]> {
-    if (this.isIdempotent() && acks !== -1) {
-      throw new KafkaJSNonRetriableError('An idempotent producer needs acks -1: without the answer of all replicas, it cannot know whether to send again.');
-    }
-    const byTopic = new Map<string, Message[]>();
-    for (const { topic, messages } of topicMessages) {
-      if (!topic) throw new KafkaJSNonRetriableError('Invalid topic');
-      if (!messages) throw new KafkaJSNonRetriableError(`Invalid messages array [${messages}] for topic "${topic}"`);
-      const incomplete = messages.find(({ value }) => value === undefined);
-      if (incomplete) throw new KafkaJSNonRetriableError(`Invalid message without value for topic "${topic}": ${JSON.stringify(incomplete)}`);
-      byTopic.set(topic, [...(byTopic.get(topic) ?? []), ...messages]);
-    }
-    if (!this.#isConnected) throw new KafkaJSError('The producer is disconnected');
-    const sent = [...byTopic].map(async ([topic, messages]) => {
-      const partitionMetadata = await this.#topics.partitions(topic);
-      if (messages.length === 0) return [];
-      const records = encodeMessages(messages, (message) => this.#partitionOf(topic, partitionMetadata, message));
-      return sender.call<RecordMetadata[]>((cluster, id) => cluster.send(id, topic, records));
-    });
-    const results = (await Promise.all(sent)).flat();
-    return acks === 0 ? [] : results;
+  sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
+    return this.#send(batch, batch?.topicMessages, this.#plain);
   }
 
   async transaction(): Promise<Transaction> {
-    if (!this.#config.transactionalId) throw new KafkaJSNonRetriableError('Must provide transactional id for transactional producer');
-    if (this.#isInTransaction) throw new KafkaJSNonRetriableError('There is already an ongoing transaction for this producer. End it before you begin another one.');
-    this.#isInTransaction = true;
-    let client: CoreClient;
-    const step = (step: TransactionStep): Promise<void> => client.call((cluster, id) => cluster.transact(id, step));
-    try {
-      client = await this.#transactional.client();
-      if (this.#initialized !== client) await step({ type: 'init' });
-      this.#initialized = client;
-      client.use((cluster, id) => cluster.transact(id, { type: 'begin' }));
-    } catch (error) {
-      this.#isInTransaction = false;
-      throw error;
-    }
-    let isActive = true;
-    const check = (): void => {
-      if (!isActive) throw new KafkaJSNonRetriableError('Cannot continue to use transaction once ended');
+    if (!this.#transactional) throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
+    if (this.#isInTransaction()) throw new KafkaJSNonRetriableError('This producer has an ongoing transaction. End it before you begin another one.');
+    let [client, hasEnded] = [undefined as CoreClient | undefined, false];
+    const isActive = (this.#isInTransaction = () => !hasEnded && !client?.failure);
+    const active = (): CoreClient => {
+      if (hasEnded) throw new KafkaJSNonRetriableError('Cannot continue to use transaction once ended');
+      return client!;
     };
-    const sendBatch = async (batch: ProducerBatch): Promise<RecordMetadata[]> => {
-      check();
-      return this.#send({ ...batch, acks: -1 }, client);
+    const step = async (step: TransactionStep): Promise<void> => {
+      await this.#waiting;
+      await Promise.all(callsOf(active(), active().use((cluster, id) => cluster.transact(id, step))));
     };
     const end = async (type: 'commit' | 'abort'): Promise<void> => {
-      check();
       await step({ type });
-      isActive = this.#isInTransaction = false;
+      hasEnded = true;
     };
+    const send = async (options: ProducerBatch, topicMessages: ProducerBatch['topicMessages']) =>
+      this.#send(options, topicMessages, { current: active(), get: async () => active() });
+    try {
+      client = await this.#transactional.get();
+      if (this.#initialized !== client) await step({ type: 'init' });
+      this.#initialized = client;
+      await step({ type: 'begin' });
+    } catch (error) {
+      hasEnded = true;
+      throw error;
+    }
+    // The core takes one step at a time, but programs send the offsets of several partitions at once.
+    let sendingOffsets: Promise<unknown> = Promise.resolve();
     return {
-      sendBatch,
-      send: ({ topic, messages, ...options }) => sendBatch({ ...options, topicMessages: [{ topic, messages }] }),
+      send: (record) => send(record, [record]),
+      sendBatch: (batch) => send(batch, batch?.topicMessages),
       sendOffsets: async ({ consumerGroupId, topics }) => {
-        check();
-        await step({ type: 'sendOffsets', groupId: consumerGroupId, offsets: fromOffsets({ topics }) });
+        const [groupId, offsets] = [readName('consumerGroupId', consumerGroupId), fromOffsets({ topics })];
+        const sent = sendingOffsets.then(() => step({ type: 'sendOffsets', groupId, offsets }));
+        sendingOffsets = sent.catch(() => undefined);
+        await sent;
+        for (const listener of this.session.context.offsetListeners) listener(groupId, offsets);
       },
       commit: () => end('commit'),
       abort: () => end('abort'),
-      isActive: () => isActive,
+      isActive,
     };
   }
 
-  on(event: string, listener: (event: InstrumentationEvent<any>) => unknown): () => void {
-    return this.#events.on(event, listener);
+  async #send(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'], source: Source): Promise<RecordMetadata[]> {
+    const send = this.#readSend(options, topicMessages, source !== this.#plain || this.isIdempotent());
+    const client = source.current;
+    const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
+    const batches = isReady ? this.#begin(client, send) : await this.#beginLater(source, send);
+    try {
+      const results = await Promise.all(batches);
+      return send.acks === 0 ? [] : results;
+    } catch (error) {
+      // The topic may be gone, or have other partitions.
+      for (const topic of send.topics.keys()) this.#topics.get(topic)!.expires = 0;
+      throw this.#explain(error as KafkaJSProtocolError);
+    }
   }
 
-  logger(): Logger {
-    return this.#context.logger;
+  #readSend(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'] = [], isIdempotent: boolean): Send {
+    check(options, 'argument', options, 'an object with the messages');
+    const { acks = -1, timeout = 30_000, compression = CompressionTypes.None } = options;
+    check(acks === -1 || acks === 0 || acks === 1, 'acks', acks, '-1, 0 or 1');
+    check(!isIdempotent || acks === -1, 'acks', acks, '-1 in a transaction and for an idempotent producer');
+    const topics = new Map<string, Message[]>();
+    for (const { topic, messages } of readArray('topicMessages', topicMessages)) {
+      readName('topic', topic);
+      for (const message of readArray('messages', messages)) check(message?.value !== undefined, 'value', undefined, 'a string, a Buffer or null');
+      topics.set(topic, topics.get(topic)?.concat(messages) ?? messages);
+    }
+    if (this.#state === 'disconnecting') throw new KafkaJSNonRetriableError('The producer is disconnecting and takes no more messages');
+    if (this.#state === 'disconnected') throw new KafkaJSError('The producer is disconnected');
+    readConstant('compression', compression, CompressionTypes);
+    if (compression !== CompressionTypes.None && CompressionCodecs[compression] !== builtInCodec && !this.#hasLoggedCodec) {
+      this.#hasLoggedCodec = true;
+      this.logger().info(`The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`);
+    }
+    return { topics, acks, compression, timeout: readNumber('timeout', timeout) };
   }
 
-  #partitionOf(topic: string, partitionMetadata: TopicDescription['partitions'], message: Message): number {
-    const partition = this.#partitioner({ topic, partitionMetadata, message });
-    if (partitionMetadata.some(({ partitionId }) => partitionId === partition)) return partition;
-    throw new KafkaJSNonRetriableError(`${topic} has no partition ${partition}. It has ${partitionMetadata.length}.`);
+  #unknownTopics({ topics }: Send): string[] {
+    const now = this.session.now();
+    return [...topics.keys()].filter((topic) => (this.#topics.get(topic)?.expires ?? 0) <= now);
   }
 
-  #sender(acks: number, compression: CompressionTypes, requestTimeout: number): Connection {
-    const settings = this.#settings({ requestTimeout, acks, compression });
-    const key = [acks, compression, requestTimeout].join();
-    const sender = this.#senders.get(key) ?? new Connection(this.#context, (cluster) => cluster.openProducer(settings));
-    this.#senders.set(key, sender);
-    return sender;
+  #beginLater(source: Source, send: Send): Promise<Promise<RecordMetadata>[]> {
+    // Sends look up their topics side by side, so that they also fail together if no broker answers.
+    const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#waiting]);
+    const begun = ready.then(([client]) => this.#begin(client, send));
+    const waiting: Promise<unknown> = Promise.allSettled([this.#waiting, begun]).then(() => {
+      if (this.#waiting === waiting) this.#waiting = undefined;
+    });
+    this.#waiting = waiting;
+    return begun;
   }
 
-  #settings(own: Partial<ProducerOptions>): ProducerOptions {
-    return {
-      ...this.#context.options,
-      acks: -1,
-      compression: CompressionTypes.None,
-      isIdempotent: this.isIdempotent(),
-      retries: this.#config.retry?.retries ?? 5,
-      maxInFlight: this.#config.maxInFlightRequests ?? 5,
-      transactionalId: null,
-      transactionTimeout: this.#config.transactionTimeout ?? 60_000,
-      ...own,
+  async #loadTopics(topics: string[]): Promise<void> {
+    const load = async (topic: string): Promise<void> => {
+      const [found] = await this.session
+        .describeTopics([topic])
+        .catch((error: Error) => Promise.reject(afterRetries(error, this.session.context.retry)))
+        .finally(() => this.#loading.delete(topic));
+      this.#topics.set(topic, { expires: this.session.now() + this.session.context.options.metadataMaxAge, partitions: found!.partitions });
     };
+    for (const topic of topics) if (!this.#loading.has(topic)) this.#loading.set(topic, load(topic));
+    await Promise.all(topics.map((topic) => this.#loading.get(topic)));
   }
+
+  /** Hands the messages to the core. Returns the result of each batch. */
+  #begin(client: CoreClient, { topics, acks, compression, timeout }: Send): Promise<RecordMetadata>[] {
+    // An invalid message must fail the call before any topic gets its messages.
+    const encoded = [...topics].map(([topic, messages]) => {
+      const records = encodeMessages(messages, this.#partitionsOf(topic, messages));
+      return { topic, records: topics.size > 1 ? records.slice() : records };
+    });
+    const batches = [];
+    for (const { topic, records } of encoded) {
+      const begun = client.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
+      for (const call of callsOf<SentBatch>(client, begun)) batches.push(call.then((sent) => metadataOf(topic, sent)));
+    }
+    return batches;
+  }
+
+  #partitionsOf(topic: string, messages: readonly Message[]): number[] {
+    const partitionMetadata = this.#topics.get(topic)!.partitions;
+    return messages.map((message) => {
+      const chosen = this.#partitioner({ topic, partitionMetadata, message });
+      if (partitionMetadata[Number(chosen ?? NaN)]) return Number(chosen);
+      this.#topics.get(topic)!.expires = 0;
+      throw new KafkaJSNonRetriableError(`${topic} has no partition ${chosen}. Its partitions are 0 to ${partitionMetadata.length - 1}.`);
+    });
+  }
+
+  /** The core reports a temporary error only after its last retry. */
+  #explain(error: KafkaJSProtocolError): Error {
+    if (!error.retriable || error instanceof KafkaJSConnectionClosedError) return error;
+    const cause = error.type === 'NETWORK_EXCEPTION' ? (this.#lastTimeout ?? new KafkaJSConnectionClosedError(error)) : error;
+    queueMicrotask(() => (this.#lastTimeout = undefined));
+    return retriesExceeded(cause, this.session.context.retry);
+  }
+
+  #lazyClient(transactionalId: string | null): LazyClient {
+    const { options: client, retry } = this.session.context;
+    const options = {
+      client,
+      retry,
+      transactionalId,
+      isIdempotent: transactionalId !== null || this.isIdempotent(),
+      deliveryTimeout: Math.min(totalRetryTime(retry) * 2 + (retry.retries + 2) * client.requestTimeout, MAX_INT),
+      maxInFlight: readNumber('maxInFlightRequests', this.#config.maxInFlightRequests ?? 100, 1),
+      transactionTimeout: readNumber('transactionTimeout', this.#config.transactionTimeout ?? 60_000),
+    };
+    return new LazyClient(() => this.session.open((cluster) => cluster.openProducer(options), (event) => this.#handle(event)));
+  }
+
+  #handle(event: ClientEvent): void {
+    // The next client may meet another cluster, or one that was reset.
+    if (event.type === 'closed') for (const topic of this.#topics.values()) topic.expires = 0;
+    if (event.type === 'requestTimedOut') {
+      this.#lastTimeout = new KafkaJSRequestTimeoutError(`Request ${event.request.apiName} timed out`, this.session.describeRequest(event.request));
+    }
+  }
+}
+
+function callsOf<T>(client: CoreClient, begun: Begun): Promise<T>[] {
+  if (!Array.isArray(begun)) throw errorOf(begun);
+  return begun.map((call) => client.expect(call));
+}
+
+function metadataOf(topicName: string, [partition, baseOffset, logAppendTime, logStartOffset]: SentBatch): RecordMetadata {
+  return { topicName, partition, errorCode: 0, baseOffset: String(baseOffset), logAppendTime: String(logAppendTime), logStartOffset: String(logStartOffset) };
 }

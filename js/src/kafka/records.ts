@@ -1,103 +1,160 @@
 // Records on their way between JavaScript and the core, in the form that crates/js/src/clients/records.rs describes.
+import { decoder, encoder, slicerOf, toBuffer, viewOf } from '../bytes.js';
 import type { Buffer } from '../types.js';
-import { bytesOf } from './partitioners.js';
-import type { KafkaMessage, Message } from './types.js';
+import { check } from './arguments.js';
+import type { IHeaders, TopicPartition } from './types/common.js';
+import type { RecordBatchEntry } from './types/consumer.js';
+import type { Message } from './types/producer.js';
 
-/** Writes messages for the core, each with its partition. */
-export function encodeMessages(messages: readonly Message[], partitionOf: (message: Message) => number): Uint8Array {
-  let size = 0;
-  const parts = messages.map((message) => {
-    const key = bytesOrNull(message.key);
-    const value = bytesOrNull(message.value);
-    const headers = headersOf(message);
-    size += 24 + sizeOf(key) + sizeOf(value);
-    for (const [name, bytes] of headers) size += 8 + name.length + bytes.length;
-    return { partition: partitionOf(message), timestamp: message.timestamp, key, value, headers };
+/** Writes messages for the core, each with its partition. The bytes are valid until the next call. */
+export function encodeMessages(messages: readonly Message[], partitions: readonly number[]): Uint8Array {
+  const writer = new Writer();
+  messages.forEach(({ timestamp, key, value, headers }, index) => {
+    check(timestamp == null || Number.isFinite(Number(timestamp)), 'timestamp', timestamp, 'milliseconds since 1970');
+    writer.int(partitions[index]!);
+    writer.float(timestamp == null ? NaN : Number(timestamp));
+    writer.bytes('key', key);
+    writer.bytes('value', value);
+    if (headers) writeHeaders(writer, headers);
+    else writer.int(0);
   });
-  const buffer = new Uint8Array(size);
-  const view = new DataView(buffer.buffer);
-  let at = 0;
-  const put = (bytes: Uint8Array | null): void => {
-    view.setInt32(at, bytes ? bytes.length : -1, true);
-    at += 4;
-    if (!bytes) return;
-    buffer.set(bytes, at);
-    at += bytes.length;
-  };
-  for (const { partition, timestamp, key, value, headers } of parts) {
-    view.setInt32(at, partition, true);
-    view.setFloat64(at + 4, timestamp === undefined ? NaN : Number(timestamp), true);
-    at += 12;
-    put(key);
-    put(value);
-    view.setUint32(at, headers.length, true);
-    at += 4;
-    for (const [name, bytes] of headers) {
-      put(name);
-      put(bytes);
-    }
-  }
-  return buffer;
-}
-
-function bytesOrNull(value: Uint8Array | string | null | undefined): Uint8Array | null {
-  return value === null || value === undefined ? null : bytesOf(value);
-}
-
-function sizeOf(bytes: Uint8Array | null): number {
-  return bytes ? bytes.length : 0;
+  return writer.finish();
 }
 
 /** A header with several values becomes several headers. */
-function headersOf({ headers = {} }: Message): [Uint8Array, Uint8Array][] {
-  return Object.entries(headers).flatMap(([name, value]) => {
-    const values = Array.isArray(value) ? value : value === undefined ? [] : [value];
-    return values.map((one): [Uint8Array, Uint8Array] => [bytesOf(name), bytesOf(one)]);
-  });
+function writeHeaders(writer: Writer, headers: IHeaders): void {
+  const pairs = Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value]));
+  writer.int(pairs.length);
+  for (const part of pairs.flat()) writer.bytes('header', part);
+}
+
+/** Holds all but the largest sends, so that they allocate nothing. */
+let shared: { bytes: Buffer; view: DataView } | undefined;
+
+function allocate(size: number): NonNullable<typeof shared> {
+  const bytes = toBuffer(new Uint8Array(size));
+  return { bytes, view: viewOf(bytes) };
+}
+
+class Writer {
+  #memory = (shared ??= allocate(1 << 20));
+  #at = 0;
+
+  int(value: number): void {
+    this.#reserve(4).view.setInt32(this.#at, value, true);
+    this.#at += 4;
+  }
+
+  float(value: number): void {
+    this.#reserve(8).view.setFloat64(this.#at, value, true);
+    this.#at += 8;
+  }
+
+  bytes(what: string, value: unknown): void {
+    if (value == null) return this.int(-1);
+    const start = this.#at + 4;
+    let length: number;
+    if (typeof value === 'string') {
+      const { bytes } = this.#reserve(4 + 3 * value.length);
+      // Node's own method is several times as fast for short strings.
+      length = bytes.write?.(value, start) ?? encoder.encodeInto(value, bytes.subarray(start)).written;
+    } else {
+      check(ArrayBuffer.isView(value) && value.byteLength === (value as Uint8Array).length, what, value, 'a string, a Buffer or null');
+      length = value.byteLength;
+      this.#reserve(4 + length).bytes.set(value as Uint8Array, start);
+    }
+    this.int(length);
+    this.#at += length;
+  }
+
+  finish(): Uint8Array {
+    return new Uint8Array(this.#memory.bytes.buffer, 0, this.#at);
+  }
+
+  #reserve(size: number): NonNullable<typeof shared> {
+    const { bytes } = this.#memory;
+    if (this.#at + size > bytes.length) {
+      this.#memory = allocate(2 * this.#at + size);
+      this.#memory.bytes.set(bytes.subarray(0, this.#at));
+    }
+    return this.#memory;
+  }
 }
 
 /** The records of a partition that were read together. */
-export interface ReadRecords {
-  readonly topic: string;
-  readonly partition: number;
+export interface ReadRecords extends TopicPartition {
   /** The offset after them. */
   readonly position: number;
-  /** How many records follow. */
-  readonly lag: number;
-  readonly messages: KafkaMessage[];
+  readonly highWatermark: number;
+  readonly messages: RecordBatchEntry[];
 }
 
-const decoder = new TextDecoder();
+const BATCH_HEADER_BYTES = 61;
 
 /** Reads what the core has written. Keys and values share its memory. */
-export function decodeRecords(buffer: Uint8Array, toBuffer: (bytes: Uint8Array) => Buffer): ReadRecords[] {
-  const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
+  const [view, slice] = [viewOf(buffer), slicerOf(buffer)];
   let at = 0;
-  const int = (): number => view.getInt32((at += 4) - 4, true);
-  const float = (): number => view.getFloat64((at += 8) - 8, true);
+  const skip = (length: number): number => (at += length) - length;
+  const int = (): number => view.getInt32(skip(4), true);
+  const float = (): number => view.getFloat64(skip(8), true);
   const bytes = (): Buffer | null => {
     const length = int();
-    return length < 0 ? null : toBuffer(buffer.subarray(at, (at += length)));
+    return length < 0 ? null : slice(skip(length), length);
   };
-  const text = (): string => {
-    const length = int();
-    return decoder.decode(buffer.subarray(at, (at += length)));
+  const text = (): string => decoder.decode(bytes()!);
+  const headers = (): IHeaders => {
+    const count = int();
+    if (count === 0) return {};
+    // A map, because a header may have the name of a property that all objects have.
+    const byName = new Map<string, Buffer | Buffer[]>();
+    for (let index = 0; index < count; index += 1) {
+      const [name, value] = [text(), bytes()!];
+      byName.set(name, byName.has(name) ? [byName.get(name)!, value].flat() : value);
+    }
+    return Object.fromEntries(byName);
   };
   const read: ReadRecords[] = [];
   while (at < buffer.length) {
-    const [topic, partition, position, lag, count] = [text(), int(), float(), float(), int()];
-    const messages: KafkaMessage[] = [];
-    for (let index = 0; index < count; index += 1) {
-      const [offset, timestamp, key, value] = [String(float()), String(float()), bytes(), bytes()];
-      const headers: KafkaMessage['headers'] = {};
+    const [topic, partition, position, highWatermark, count] = [text(), int(), float(), float(), int()];
+    const messages = [];
+    while (messages.length < count) {
+      const batchContext = readBatchHeader(view, skip(BATCH_HEADER_BYTES));
       for (let left = int(); left > 0; left -= 1) {
-        const [name, header] = [text(), bytes()!];
-        const known = headers[name];
-        headers[name] = known === undefined ? header : [...(Array.isArray(known) ? known : [known]), header];
+        messages.push({
+          offset: String(float()),
+          timestamp: String(float()),
+          key: bytes(),
+          value: bytes(),
+          headers: headers(),
+          attributes: 0,
+          magicByte: batchContext.magicByte,
+          isControlRecord: false,
+          batchContext,
+        });
       }
-      messages.push({ offset, timestamp, key, value, headers, attributes: 0 });
     }
-    read.push({ topic, partition, position, lag, messages });
+    read.push({ topic, partition, position, highWatermark, messages });
   }
   return read;
+}
+
+/** The header is in Kafka's own format, which is big-endian. */
+function readBatchHeader(view: DataView, start: number) {
+  const long = (at: number): string => String(view.getBigInt64(start + at));
+  const attribute = (bit: number): number => (view.getInt16(start + 21) >> bit) & 1;
+  return {
+    firstOffset: long(0),
+    partitionLeaderEpoch: view.getInt32(start + 12),
+    magicByte: view.getInt8(start + 16),
+    timestampType: attribute(3),
+    inTransaction: attribute(4) === 1,
+    isControlBatch: attribute(5) === 1,
+    lastOffsetDelta: view.getInt32(start + 23),
+    firstTimestamp: long(27),
+    maxTimestamp: long(35),
+    producerId: long(43),
+    producerEpoch: view.getInt16(start + 51),
+    firstSequence: view.getInt32(start + 53),
+  };
 }

@@ -8,43 +8,47 @@ use shore_wire::messages::alter_configs_request::{
     AlterConfigsResource as ReplacedResource, AlterableConfig as ReplacedConfig,
 };
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
-use shore_wire::messages::create_partitions_request::CreatePartitionsTopic;
-use shore_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use shore_wire::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
+use shore_wire::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
 use shore_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use shore_wire::messages::delete_topics_request::DeleteTopicState;
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use shore_wire::messages::{
     AlterConfigsRequest, AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    DeleteRecordsRequest, DeleteTopicsRequest, DescribeAclsRequest, DescribeConfigsRequest,
-    IncrementalAlterConfigsRequest, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, OffsetCommitRequest,
+    DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
+    LeaveGroupRequest, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, OffsetCommitRequest,
     OffsetFetchRequest, StrBytes,
 };
 
 use super::{AdminCall, AdminResult, CALL_TIMEOUT, ConfigResource, NewTopic};
 use crate::cluster::TopicPartition;
+use crate::consumer::Isolation;
 use crate::error::{ClientError, is_retriable};
 use crate::network::decode;
 
 /// The resource type of topics.
 pub(super) const TOPIC: i8 = 2;
 
-/// How long the controller may take to create, change or delete something.
-const REQUEST_TIMEOUT_MS: i32 = 30_000;
-
-pub(super) fn create_topics(topics: &[NewTopic], validate_only: bool) -> CreateTopicsRequest {
+pub(super) fn create_topics(topics: &[NewTopic], validate_only: bool, timeout_ms: i32) -> CreateTopicsRequest {
     let mut request = CreateTopicsRequest::default();
-    request.timeout_ms = REQUEST_TIMEOUT_MS;
+    request.timeout_ms = timeout_ms;
     request.validate_only = validate_only;
     for new in topics {
         let mut topic = CreatableTopic::default();
         topic.name = StrBytes::from(new.name.as_str());
         topic.num_partitions = new.partitions;
         topic.replication_factor = new.replication;
+        for (partition, brokers) in &new.replicas {
+            let mut assignment = CreatableReplicaAssignment::default();
+            (assignment.partition_index, assignment.broker_ids) = (*partition, brokers.clone());
+            topic.assignments.push(assignment);
+        }
         for (name, value) in &new.configs {
             let mut config = CreatableTopicConfig::default();
             config.name = StrBytes::from(name.as_str());
@@ -56,9 +60,9 @@ pub(super) fn create_topics(topics: &[NewTopic], validate_only: bool) -> CreateT
     request
 }
 
-pub(super) fn delete_topics(names: &[String], version: i16) -> DeleteTopicsRequest {
+pub(super) fn delete_topics(names: &[String], version: i16, timeout_ms: i32) -> DeleteTopicsRequest {
     let mut request = DeleteTopicsRequest::default();
-    request.timeout_ms = REQUEST_TIMEOUT_MS;
+    request.timeout_ms = timeout_ms;
     for name in names {
         if version >= 6 {
             let mut topic = DeleteTopicState::default();
@@ -71,18 +75,30 @@ pub(super) fn delete_topics(names: &[String], version: i16) -> DeleteTopicsReque
     request
 }
 
-pub(super) fn create_partitions(name: &str, total: i32) -> CreatePartitionsRequest {
+pub(super) fn create_partitions(
+    name: &str,
+    total: i32,
+    replicas: &[Vec<i32>],
+    validate_only: bool,
+    timeout_ms: i32,
+) -> CreatePartitionsRequest {
     let mut topic = CreatePartitionsTopic::default();
     topic.name = StrBytes::from(name);
     topic.count = total;
-    topic.assignments = None;
+    let assignment = |brokers: &Vec<i32>| {
+        let mut assignment = CreatePartitionsAssignment::default();
+        assignment.broker_ids.clone_from(brokers);
+        assignment
+    };
+    topic.assignments = (!replicas.is_empty()).then(|| replicas.iter().map(assignment).collect());
     let mut request = CreatePartitionsRequest::default();
-    request.timeout_ms = REQUEST_TIMEOUT_MS;
+    request.validate_only = validate_only;
+    request.timeout_ms = timeout_ms;
     request.topics = vec![topic];
     request
 }
 
-pub(super) fn delete_records(at: &TopicPartition, offset: i64) -> DeleteRecordsRequest {
+pub(super) fn delete_records(at: &TopicPartition, offset: i64, timeout_ms: i32) -> DeleteRecordsRequest {
     let mut partition = DeleteRecordsPartition::default();
     partition.partition_index = at.partition;
     partition.offset = offset;
@@ -90,14 +106,17 @@ pub(super) fn delete_records(at: &TopicPartition, offset: i64) -> DeleteRecordsR
     topic.name = StrBytes::from(at.topic.as_str());
     topic.partitions = vec![partition];
     let mut request = DeleteRecordsRequest::default();
-    request.timeout_ms = REQUEST_TIMEOUT_MS;
+    request.timeout_ms = timeout_ms;
     request.topics = vec![topic];
     request
 }
 
-pub(super) fn reassign(partitions: &[(TopicPartition, Vec<i32>)]) -> AlterPartitionReassignmentsRequest {
+pub(super) fn reassign(
+    partitions: &[(TopicPartition, Vec<i32>)],
+    timeout_ms: i32,
+) -> AlterPartitionReassignmentsRequest {
     let mut request = AlterPartitionReassignmentsRequest::default();
-    request.timeout_ms = REQUEST_TIMEOUT_MS;
+    request.timeout_ms = timeout_ms;
     for (at, replicas) in partitions {
         let mut partition = ReassignablePartition::default();
         (partition.partition_index, partition.replicas) = (at.partition, Some(replicas.clone()));
@@ -163,12 +182,14 @@ pub(super) fn describe_configs(ConfigResource { kind, name }: &ConfigResource) -
     request
 }
 
-/// Asks for all ACLs.
-pub(super) fn describe_acls() -> DescribeAclsRequest {
-    const ANY: i8 = 1;
-    let mut request = DescribeAclsRequest::default();
-    (request.resource_type_filter, request.pattern_type_filter) = (ANY, ANY);
-    (request.operation, request.permission_type) = (ANY, ANY);
+pub(super) fn remove_members(group: &str, members: &[String]) -> LeaveGroupRequest {
+    let mut request = LeaveGroupRequest::default();
+    request.group_id = StrBytes::from(group);
+    for id in members {
+        let mut member = MemberIdentity::default();
+        member.member_id = StrBytes::from(id.as_str());
+        request.members.push(member);
+    }
     request
 }
 
@@ -184,9 +205,17 @@ pub(super) fn describe_topics(names: Option<&[String]>, creates: bool) -> Metada
     request
 }
 
-pub(super) fn list_offsets(partitions: &[TopicPartition], timestamp: i64, version: i16) -> ListOffsetsRequest {
+pub(super) fn list_offsets(
+    partitions: &[TopicPartition],
+    timestamp: i64,
+    isolation: Isolation,
+    version: i16,
+) -> ListOffsetsRequest {
     let mut request = ListOffsetsRequest::default();
     request.replica_id = -1;
+    if version >= 2 {
+        request.isolation_level = isolation.code();
+    }
     if version >= 10 {
         request.timeout_ms = CALL_TIMEOUT.as_millis() as i32;
     }
@@ -255,7 +284,10 @@ pub(super) fn decode_result(call: &AdminCall, version: i16, frame: Bytes) -> Res
         AdminCall::AlterTopicConfigs { .. } => AdminResult::AlterConfigs(decode(version, frame)?),
         AdminCall::ReplaceConfigs { .. } => AdminResult::ReplaceConfigs(decode(version, frame)?),
         AdminCall::DescribeConfigs { .. } => AdminResult::DescribeConfigs(decode(version, frame)?),
-        AdminCall::DescribeAcls => AdminResult::DescribeAcls(decode(version, frame)?),
+        AdminCall::CreateAcls(_) => AdminResult::CreateAcls(decode(version, frame)?),
+        AdminCall::DeleteAcls(_) => AdminResult::DeleteAcls(decode(version, frame)?),
+        AdminCall::RemoveMembers { .. } => AdminResult::RemoveMembers(decode(version, frame)?),
+        AdminCall::DescribeAcls(_) => AdminResult::DescribeAcls(decode(version, frame)?),
         AdminCall::ListReassignments => AdminResult::ListReassignments(decode(version, frame)?),
         AdminCall::DescribeCluster => AdminResult::DescribeCluster(decode(version, frame)?),
         AdminCall::DescribeTopics { .. } => AdminResult::DescribeTopics(decode(version, frame)?),
@@ -295,6 +327,7 @@ pub(super) fn retriable_code(call: &AdminCall, result: &AdminResult) -> Option<i
             let codes = response.topics.iter().map(|topic| topic.error_code);
             codes.filter(|code| is_created || *code != ErrorCode::UnknownTopicOrPartition.code()).collect()
         }
+        AdminResult::RemoveMembers(response) => vec![response.error_code],
         AdminResult::ListGroups(response) => vec![response.error_code],
         AdminResult::DeleteGroup(response) => response.results.iter().map(|group| group.error_code).collect(),
         AdminResult::FetchGroupOffsets(response) => vec![response.error_code],
@@ -317,6 +350,8 @@ pub(super) fn retriable_code(call: &AdminCall, result: &AdminResult) -> Option<i
         AdminResult::ListReassignments(response) => vec![response.error_code],
         // For these, every error is a result: a retry might only report that the topic has been deleted.
         AdminResult::ReplaceConfigs(_)
+        | AdminResult::CreateAcls(_)
+        | AdminResult::DeleteAcls(_)
         | AdminResult::DescribeAcls(_)
         | AdminResult::DeleteTopics(_)
         | AdminResult::DescribeConfigs(_)

@@ -1,5 +1,6 @@
 //! The admin client. Each call sends one request to the responsible broker, and retries temporary errors.
 
+mod acls;
 mod messages;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -8,25 +9,29 @@ use bytes::Bytes;
 use core::time::Duration;
 use shore_base::Instant;
 use shore_wire::messages::{
-    AlterConfigsResponse, AlterPartitionReassignmentsResponse, CreatePartitionsResponse, CreateTopicsResponse,
-    DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsResponse, DeleteTopicsResponse, DescribeAclsResponse,
-    DescribeClusterRequest, DescribeClusterResponse, DescribeConfigsResponse, DescribeGroupsRequest,
-    DescribeGroupsResponse, FindCoordinatorRequest, IncrementalAlterConfigsResponse, KafkaMessage, KafkaRequest,
-    ListGroupsRequest, ListGroupsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
-    MetadataResponse, OffsetCommitResponse, OffsetFetchResponse, StrBytes,
+    AlterConfigsResponse, AlterPartitionReassignmentsResponse, CreateAclsResponse, CreatePartitionsResponse,
+    CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsResponse,
+    DeleteTopicsResponse, DescribeAclsResponse, DescribeClusterRequest, DescribeClusterResponse,
+    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest,
+    IncrementalAlterConfigsResponse, KafkaMessage, KafkaRequest, LeaveGroupResponse, ListGroupsRequest,
+    ListGroupsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataResponse,
+    OffsetCommitResponse, OffsetFetchResponse, StrBytes,
 };
 
+pub use self::acls::Acl;
+use self::acls::{create_acls, delete_acls, describe_acls};
 use self::messages::{
     OFFSETS_BY_NAME, OFFSETS_OF_ONE_GROUP, TOPIC, alter_configs, alter_offsets, create_partitions, create_topics,
-    decode_result, delete_records, delete_topics, describe_acls, describe_configs, describe_topics, fetch_offsets,
-    list_offsets, reassign, replace_configs, retriable_code,
+    decode_result, delete_records, delete_topics, describe_configs, describe_topics, fetch_offsets, list_offsets,
+    reassign, remove_members, replace_configs, retriable_code,
 };
 use crate::cluster::{Cluster, TopicPartition};
 use crate::config::ClientConfig;
+use crate::consumer::Isolation;
 use crate::coordinator::{CoordinatorType, decode_coordinator, find_coordinator};
 use crate::error::{ClientError, is_retriable, is_stale_metadata};
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network, Target};
+use crate::network::{Arrival, Network, Reports, Target};
 
 /// Identifies a call and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +43,8 @@ pub struct NewTopic {
     pub name: String,
     pub partitions: i32,
     pub replication: i16,
+    /// The brokers of each partition. Without any, the controller chooses them.
+    pub replicas: Vec<(i32, Vec<i32>)>,
     pub configs: BTreeMap<String, String>,
 }
 
@@ -55,6 +62,9 @@ pub enum AdminCall {
     CreatePartitions {
         topic: String,
         total: i32,
+        /// The brokers of each new partition. Without any, the controller chooses them.
+        replicas: Vec<Vec<i32>>,
+        validate_only: bool,
     },
     /// Deletes all records before `offset`. -1 means the high watermark.
     DeleteRecords {
@@ -79,7 +89,9 @@ pub enum AdminCall {
     DescribeConfigs {
         resource: ConfigResource,
     },
-    DescribeAcls,
+    CreateAcls(Vec<Acl>),
+    DescribeAcls(Acl),
+    DeleteAcls(Vec<Acl>),
     ListReassignments,
     DescribeCluster,
     /// Describes these topics, or all of them. `creates`: as a producer does, this call creates topics that are missing.
@@ -97,6 +109,11 @@ pub enum AdminCall {
     DeleteGroup {
         group: String,
     },
+    /// Removes members from a group, without waiting until their sessions expire.
+    RemoveMembers {
+        group: String,
+        members: Vec<String>,
+    },
     /// Returns the committed offsets of these partitions, or of all.
     FetchGroupOffsets {
         group: String,
@@ -112,7 +129,17 @@ pub enum AdminCall {
     ListOffsets {
         partitions: Vec<TopicPartition>,
         timestamp: i64,
+        isolation: Isolation,
     },
+}
+
+/// The time limits of a call.
+#[derive(Clone, Copy, Debug)]
+pub struct CallOptions {
+    /// How long the cluster may take to create, change or delete something.
+    pub timeout: Duration,
+    /// After this time, a response with a temporary error is the result.
+    pub retry_for: Duration,
 }
 
 /// A topic or a broker, whose configs a call reads or changes.
@@ -135,6 +162,9 @@ pub enum AdminResult {
     AlterConfigs(IncrementalAlterConfigsResponse),
     ReplaceConfigs(AlterConfigsResponse),
     DescribeAcls(DescribeAclsResponse),
+    CreateAcls(CreateAclsResponse),
+    DeleteAcls(DeleteAclsResponse),
+    RemoveMembers(LeaveGroupResponse),
     ListReassignments(ListPartitionReassignmentsResponse),
     DescribeConfigs(DescribeConfigsResponse),
     DescribeCluster(DescribeClusterResponse),
@@ -172,6 +202,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug)]
 struct PendingCall {
     call: AdminCall,
+    timeout_ms: i32,
+    retry_until: Instant,
     deadline: Instant,
     attempts: u32,
     not_before: Instant,
@@ -201,6 +233,10 @@ impl Admin {
     }
 
     pub fn call(&mut self, now: Instant, call: AdminCall) -> CallId {
+        self.call_with(now, call, CallOptions { timeout: Duration::from_secs(30), retry_for: CALL_TIMEOUT })
+    }
+
+    pub fn call_with(&mut self, now: Instant, call: AdminCall, options: CallOptions) -> CallId {
         self.now = now;
         self.needs_pump = true;
         let id = CallId(self.next_call);
@@ -210,7 +246,9 @@ impl Admin {
         }
         let pending = PendingCall {
             call,
-            deadline: now + CALL_TIMEOUT,
+            timeout_ms: options.timeout.as_millis() as i32,
+            retry_until: now + options.retry_for,
+            deadline: now + CALL_TIMEOUT.max(options.timeout).max(options.retry_for),
             attempts: 0,
             not_before: now,
             in_flight: 0,
@@ -223,6 +261,10 @@ impl Admin {
 
     pub fn cluster(&self) -> &Cluster {
         &self.network.cluster
+    }
+
+    pub fn reports(&mut self) -> &mut Reports {
+        &mut self.network.reports
     }
 
     /// How many calls have no result yet.
@@ -241,6 +283,7 @@ impl Admin {
         self.network.handle(now, input);
         while let Some(arrival) = self.network.next_arrival() {
             match arrival {
+                Arrival::Disconnected(target) => self.forget_coordinator(target),
                 Arrival::ClusterChanged => {}
                 Arrival::Response { purpose: Purpose::Coordinator(id), version, frame } => {
                     self.handle_coordinator(id, version, frame);
@@ -288,14 +331,19 @@ impl Admin {
 
     /// Sends the next request of a call, if the responsible broker is ready.
     fn send_request(&mut self, id: CallId) {
+        let timeout_ms = self.calls[&id].timeout_ms;
         let sent = match self.calls[&id].call.clone() {
             AdminCall::CreateTopics { topics, validate_only } => {
-                self.send_to_any(id, |_| create_topics(&topics, validate_only))
+                self.send_to_any(id, |_| create_topics(&topics, validate_only, timeout_ms))
             }
-            AdminCall::DeleteTopics { names } => self.send_to_any(id, |version| delete_topics(&names, version)),
-            AdminCall::CreatePartitions { topic, total } => self.send_to_any(id, |_| create_partitions(&topic, total)),
-            AdminCall::DeleteRecords { partition, offset } => self.delete_records(id, &partition, offset),
-            AdminCall::Reassign { partitions } => self.send_to_any(id, |_| reassign(&partitions)),
+            AdminCall::DeleteTopics { names } => {
+                self.send_to_any(id, |version| delete_topics(&names, version, timeout_ms))
+            }
+            AdminCall::CreatePartitions { topic, total, replicas, validate_only } => {
+                self.send_to_any(id, |_| create_partitions(&topic, total, &replicas, validate_only, timeout_ms))
+            }
+            AdminCall::DeleteRecords { partition, offset } => self.delete_records(id, &partition, offset, timeout_ms),
+            AdminCall::Reassign { partitions } => self.send_to_any(id, |_| reassign(&partitions, timeout_ms)),
             AdminCall::AlterTopicConfigs { topic, configs } => {
                 self.send_to_any(id, |_| alter_configs(TOPIC, &topic, &configs))
             }
@@ -303,8 +351,17 @@ impl Admin {
                 self.send_about(id, &resource, |_| replace_configs(&resource, &configs, validate_only))
             }
             AdminCall::DescribeConfigs { resource } => self.send_about(id, &resource, |_| describe_configs(&resource)),
-            AdminCall::DescribeAcls => self.send_to_any(id, |_| describe_acls()),
-            AdminCall::ListReassignments => self.send_to_any(id, |_| ListPartitionReassignmentsRequest::default()),
+            AdminCall::CreateAcls(acls) => self.send_to_any(id, |_| create_acls(&acls)),
+            AdminCall::DescribeAcls(filter) => self.send_to_any(id, |_| describe_acls(&filter)),
+            AdminCall::DeleteAcls(filters) => self.send_to_any(id, |_| delete_acls(&filters)),
+            AdminCall::RemoveMembers { group, members } => {
+                self.send_to_coordinator(id, &group, i16::MAX, |_| remove_members(&group, &members))
+            }
+            AdminCall::ListReassignments => self.send_to_any(id, |_| {
+                let mut request = ListPartitionReassignmentsRequest::default();
+                request.timeout_ms = timeout_ms;
+                request
+            }),
             AdminCall::DescribeCluster => self.send_to_any(id, |_| DescribeClusterRequest::default()),
             AdminCall::DescribeTopics { names, creates } => {
                 self.send_to_any(id, |_| describe_topics(names.as_deref(), creates))
@@ -329,7 +386,9 @@ impl Admin {
             AdminCall::AlterGroupOffsets { group, offsets } => {
                 self.send_to_coordinator(id, &group, OFFSETS_BY_NAME, |_| alter_offsets(&group, &offsets))
             }
-            AdminCall::ListOffsets { partitions, timestamp } => self.list_offsets(id, &partitions, timestamp),
+            AdminCall::ListOffsets { partitions, timestamp, isolation } => {
+                self.list_offsets(id, &partitions, timestamp, isolation)
+            }
         };
         if let Err(error) = sent {
             self.finish(id, Err(error));
@@ -410,9 +469,15 @@ impl Admin {
         Ok(())
     }
 
-    fn delete_records(&mut self, id: CallId, at: &TopicPartition, offset: i64) -> Result<(), ClientError> {
+    fn delete_records(
+        &mut self,
+        id: CallId,
+        at: &TopicPartition,
+        offset: i64,
+        timeout_ms: i32,
+    ) -> Result<(), ClientError> {
         match self.network.cluster.leader(&at.topic, at.partition).map(|partition| partition.leader) {
-            Some(leader) => self.send_to(id, Target::Broker(leader), |_| delete_records(at, offset)),
+            Some(leader) => self.send_to(id, Target::Broker(leader), |_| delete_records(at, offset, timeout_ms)),
             None => {
                 self.network.refresh_metadata();
                 self.network.fetch_metadata_if_needed(self.now);
@@ -421,7 +486,13 @@ impl Admin {
         }
     }
 
-    fn list_offsets(&mut self, id: CallId, partitions: &[TopicPartition], timestamp: i64) -> Result<(), ClientError> {
+    fn list_offsets(
+        &mut self,
+        id: CallId,
+        partitions: &[TopicPartition],
+        timestamp: i64,
+        isolation: Isolation,
+    ) -> Result<(), ClientError> {
         let known = &self.calls[&id].offsets;
         let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
         for at in partitions.iter().filter(|at| !known.contains_key(at)) {
@@ -432,7 +503,9 @@ impl Admin {
         }
         self.network.fetch_metadata_if_needed(self.now);
         for (leader, partitions) in by_leader {
-            self.send_to(id, Target::Broker(leader), |version| list_offsets(&partitions, timestamp, version))?;
+            self.send_to(id, Target::Broker(leader), |version| {
+                list_offsets(&partitions, timestamp, isolation, version)
+            })?;
         }
         Ok(())
     }
@@ -454,7 +527,7 @@ impl Admin {
         match decode_result(&pending.call, version, frame) {
             Err(error) => self.finish(id, Err(error)),
             Ok(AdminResult::ListOffsets(found)) => self.handle_offsets(id, found),
-            Ok(result) => match retriable_code(&pending.call, &result) {
+            Ok(result) => match retriable_code(&pending.call, &result).filter(|_| self.now < pending.retry_until) {
                 Some(code) => {
                     pending.coordinator = None;
                     if is_stale_metadata(code) {
@@ -479,6 +552,13 @@ impl Admin {
         } else if pending.in_flight == 0 {
             self.network.refresh_metadata();
             self.retry_later(id);
+        }
+    }
+
+    /// A coordinator that has closed its connection may be down for good, and have a successor.
+    fn forget_coordinator(&mut self, target: Target) {
+        for pending in self.calls.values_mut() {
+            pending.coordinator.take_if(|node| target == Target::Broker(*node));
         }
     }
 

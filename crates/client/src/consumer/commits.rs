@@ -1,6 +1,6 @@
 //! Commits offsets.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use core::time::Duration;
@@ -12,16 +12,25 @@ use shore_wire::messages::{OffsetCommitRequest, OffsetCommitResponse, StrBytes};
 use super::position::PartitionState;
 use super::{Consumer, ConsumerEvent, Purpose};
 use crate::cluster::TopicPartition;
-use crate::error::{ClientError, is_retriable, is_wrong_coordinator};
+use crate::error::{ClientError, is_retriable, is_stale_metadata, is_wrong_coordinator};
 use crate::network::decode;
+
+/// The offset of the next record to read in a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Commit {
+    pub at: TopicPartition,
+    pub offset: i64,
+    /// A text that the coordinator keeps with the offset.
+    pub metadata: String,
+}
 
 /// The state of offset commits.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Commits {
     /// A commit has to be sent, or sent again.
     pub needed: bool,
-    /// The offsets that the owner wants to have committed. Without any, the positions are committed.
-    pub given: BTreeMap<TopicPartition, i64>,
+    /// The owner's commits without a result, oldest first. Without any, the positions are committed.
+    pub given: VecDeque<Vec<Commit>>,
     pub in_flight: bool,
     /// When the next automatic commit is due.
     next_auto: Option<Instant>,
@@ -77,13 +86,13 @@ impl Consumer {
     }
 
     /// The given offsets, or else the positions that differ from the committed offsets.
-    fn uncommitted(&self) -> Vec<(TopicPartition, i64)> {
-        if !self.commits.given.is_empty() {
-            return self.commits.given.clone().into_iter().collect();
+    fn uncommitted(&self) -> Vec<Commit> {
+        if let Some(given) = self.commits.given.front() {
+            return given.clone();
         }
         let moved = |(at, slot): (&TopicPartition, &PartitionState)| {
             let position = slot.position().filter(|position| slot.committed != Some(*position))?;
-            Some((at.clone(), position))
+            Some(Commit { at: at.clone(), offset: position, metadata: String::new() })
         };
         self.partitions.iter().filter_map(moved).collect()
     }
@@ -95,7 +104,7 @@ impl Consumer {
             return;
         }
         let Some(target) = self.coordinator_ready() else { return };
-        let newest = self.newest_version_for(offsets.iter().map(|(at, _)| &*at.topic));
+        let newest = self.newest_version_for(offsets.iter().map(|commit| &*commit.at.topic));
         let Some(version) = self.network.version::<OffsetCommitRequest>(target, newest) else { return };
         let mut request = OffsetCommitRequest::default();
         request.group_id = self.group_id();
@@ -105,26 +114,27 @@ impl Consumer {
         if version >= 7 && subscribed {
             request.group_instance_id = self.instance_id();
         }
-        for of_topic in offsets.chunk_by(|(left, _), (right, _)| left.topic == right.topic) {
-            let name = &of_topic[0].0.topic;
+        for of_topic in offsets.chunk_by(|left, right| left.at.topic == right.at.topic) {
+            let name = &of_topic[0].at.topic;
             let mut topic = OffsetCommitRequestTopic::default();
             match version >= TOPIC_ID_VERSION {
                 true => topic.topic_id = self.network.cluster.topic_id(name),
                 false => topic.name = StrBytes::from(name.as_str()),
             }
-            for (at, offset) in of_topic {
+            for Commit { at, offset, metadata } in of_topic {
                 let mut partition = OffsetCommitRequestPartition::default();
                 partition.partition_index = at.partition;
                 partition.committed_offset = *offset;
-                partition.committed_metadata = Some(StrBytes::from(""));
+                partition.committed_metadata = Some(StrBytes::from(metadata.as_str()));
                 topic.partitions.push(partition);
             }
             request.topics.push(topic);
         }
+        let offsets = offsets.into_iter().map(|commit| (commit.at, commit.offset)).collect();
         let purpose = Purpose::Commit { generation: self.generation, offsets };
-        if self.network.send(self.now, target, version, &request, purpose).is_ok() {
-            self.commits.in_flight = true;
-            self.commits.needed = false;
+        match self.network.send(self.now, target, version, &request, purpose) {
+            Ok(()) => (self.commits.in_flight, self.commits.needed) = (true, false),
+            Err(error) => self.fail_commit(error),
         }
     }
 
@@ -144,13 +154,11 @@ impl Consumer {
         let Some(code) = codes.into_iter().find(|code| *code != 0) else {
             self.commits.attempts = 0;
             for (at, offset) in &offsets {
-                if self.commits.given.get(at) == Some(offset) {
-                    self.commits.given.remove(at);
-                }
                 if let Some(slot) = self.partitions.get_mut(at) {
                     slot.committed = Some(*offset);
                 }
             }
+            self.commits.given.pop_front();
             self.commits.needed |= !self.commits.given.is_empty();
             self.events.push_back(ConsumerEvent::Committed { offsets });
             return;
@@ -172,15 +180,18 @@ impl Consumer {
             }
             return;
         }
-        match is_retriable(code) {
+        // The owner may have named a partition that never exists.
+        let is_hopeless =
+            !self.commits.given.is_empty() && is_stale_metadata(code) && self.commits.attempts >= MAX_FINAL_ATTEMPTS;
+        match is_retriable(code) && !is_hopeless {
             true => self.retry_commit(),
             false => self.fail_commit(ClientError::from_code(code)),
         }
     }
 
     fn fail_commit(&mut self, error: ClientError) {
-        self.commits.needed = false;
-        self.commits.given.clear();
+        self.commits.given.pop_front();
+        self.commits.needed = !self.commits.given.is_empty();
         self.events.push_back(ConsumerEvent::CommitFailed { error });
     }
 

@@ -26,13 +26,19 @@ pub struct ConsumerConfig {
     /// How long a rebalance waits for this member, if that is not `max_poll_interval`.
     pub rebalance_timeout: Option<Duration>,
     pub max_poll_records: u32,
+    /// Whether to fetch more while the owner processes records. A seek has to wait for such a fetch.
+    pub fetches_ahead: bool,
     pub fetch_min_bytes: i32,
     pub fetch_max_wait: Duration,
     pub fetch_max_bytes: i32,
     pub max_partition_fetch_bytes: i32,
     /// `partition.assignment.strategy`, in order of preference. If all assignors are cooperative, the member keeps its
-    /// partitions during a rebalance.
+    /// partitions during a rebalance. Without any, the owner assigns: see [`super::ConsumerEvent::NeedsProtocols`].
     pub assignors: Vec<Assignor>,
+    /// `client.rack`.
+    pub rack: String,
+    /// Limits the heartbeats, commits and other requests in flight to the coordinator. Each broker gets one fetch at a time.
+    pub max_in_flight: u32,
 }
 
 impl Default for ConsumerConfig {
@@ -50,11 +56,14 @@ impl Default for ConsumerConfig {
             max_poll_interval: Duration::from_secs(300),
             rebalance_timeout: None,
             max_poll_records: 500,
+            fetches_ahead: true,
             fetch_min_bytes: 1,
             fetch_max_wait: Duration::from_millis(500),
             fetch_max_bytes: 52_428_800,
             max_partition_fetch_bytes: 1_048_576,
             assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
+            rack: String::new(),
+            max_in_flight: u32::MAX,
         }
     }
 }

@@ -21,9 +21,18 @@ pub(super) enum Coordinator {
 impl Consumer {
     /// The coordinator, if it is ready for requests.
     pub(super) fn coordinator_ready(&mut self) -> Option<Target> {
+        self.coordinator_ready_below(self.config.max_in_flight)
+    }
+
+    /// The same for a request that cannot wait for others in flight.
+    pub(super) fn coordinator_connected(&mut self) -> Option<Target> {
+        self.coordinator_ready_below(u32::MAX)
+    }
+
+    fn coordinator_ready_below(&mut self, in_flight: u32) -> Option<Target> {
         let Coordinator::Known(id) = self.coordinator else { return None };
         let target = Target::Coordinator(id);
-        self.network.ensure_ready(self.now, target).then_some(target)
+        self.network.ensure_ready_below(self.now, target, in_flight).then_some(target)
     }
 
     pub(super) fn find_coordinator(&mut self) {
@@ -52,6 +61,13 @@ impl Consumer {
                 self.fail("finding the coordinator", ClientError::from_code(code));
             }
             _ => self.forget_coordinator(),
+        }
+    }
+
+    /// A coordinator that has closed its connection may be down for good, and have a successor.
+    pub(super) fn handle_disconnect(&mut self, target: Target) {
+        if matches!(self.coordinator, Coordinator::Known(id) if target == Target::Coordinator(id)) {
+            self.forget_coordinator();
         }
     }
 

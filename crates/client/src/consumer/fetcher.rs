@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use shore_base::Instant;
+use shore_base::{Duration, Instant};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::fetch_response::PartitionData;
-use shore_wire::messages::{FetchRequest, FetchResponse};
+use shore_wire::messages::{FetchRequest, FetchResponse, StrBytes};
 
 use super::fetch_session::{FetchPosition, TopicKeys};
 use super::position::Position;
-use super::records::{Aborted, read_records};
+use super::records::read_partition;
 use super::{Consumer, ConsumerEvent, Isolation, Purpose, Records};
 use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_stale_metadata};
@@ -67,6 +67,9 @@ impl Consumer {
         request.min_bytes = self.config.fetch_min_bytes;
         request.max_bytes = self.config.fetch_max_bytes;
         request.isolation_level = self.config.isolation.code();
+        if version >= 11 {
+            request.rack_id = StrBytes::from(self.config.rack.as_str());
+        }
         let requested: BTreeMap<TopicPartition, i64> =
             partitions.iter().map(|(at, position)| (at.clone(), position.offset)).collect();
         let keys = TopicKeys { cluster: &self.network.cluster, by_id: version >= 13 };
@@ -96,7 +99,8 @@ impl Consumer {
             request.topics.push(topic);
         }
         let purpose = Purpose::Fetch { node, requested };
-        match self.network.send(self.now, target, version, &request, purpose) {
+        let timeout = self.config.client.request_timeout.max(self.config.fetch_max_wait + Duration::from_secs(1));
+        match self.network.send_within(self.now, target, version, &request, purpose, timeout) {
             Ok(()) => session.in_flight = true,
             Err(error) => self.fail("fetching", error),
         }
@@ -186,11 +190,8 @@ impl Consumer {
             Isolation::ReadUncommitted => data.high_watermark,
             Isolation::ReadCommitted => data.last_stable_offset,
         });
-        let aborted = Aborted::new(match self.config.isolation {
-            Isolation::ReadUncommitted => Vec::new(),
-            Isolation::ReadCommitted => data.aborted_transactions.unwrap_or_default(),
-        });
-        match read_records(&data.records.unwrap_or_default(), requested, aborted) {
+        slot.high_watermark = Some(data.high_watermark);
+        match read_partition(data, requested, self.config.isolation) {
             Ok((records, end)) => {
                 slot.buffer.extend(records);
                 *fetch = end;

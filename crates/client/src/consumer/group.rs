@@ -30,6 +30,8 @@ pub(super) enum Membership {
         members: Vec<Member>,
         assignor: Assignor,
     },
+    /// The leader waits until its owner has assigned the partitions.
+    OwnerAssigning,
     Syncing,
     /// The member has received its new partitions, and switches to them when the owner is back in poll.
     Assigned(Vec<TopicPartition>),
@@ -47,7 +49,7 @@ impl Membership {
             Self::Out => "out",
             Self::Unjoined { .. } => "unjoined",
             Self::Joining { .. } => "joining",
-            Self::Assigning { .. } => "assigning",
+            Self::Assigning { .. } | Self::OwnerAssigning => "assigning",
             Self::Syncing => "syncing",
             Self::Assigned(_) => "assigned",
             Self::Stable => "stable",
@@ -166,7 +168,13 @@ impl Consumer {
 
     /// Whether the coordinator accepts commits. It does not while the group rebalances.
     pub(super) fn may_commit(&self) -> bool {
-        !matches!(self.membership, Membership::Joining { .. } | Membership::Assigning { .. } | Membership::Syncing)
+        !matches!(
+            self.membership,
+            Membership::Joining { .. }
+                | Membership::Assigning { .. }
+                | Membership::OwnerAssigning
+                | Membership::Syncing
+        )
     }
 
     fn send_heartbeat(&mut self) {

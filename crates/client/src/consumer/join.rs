@@ -12,6 +12,7 @@ use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse, StrBytes, SyncGr
 
 use super::assignor::{Assignor, Member};
 use super::group::Membership;
+use super::owner_assignor::OwnerProtocols;
 use super::protocol::{self, Subscription};
 use super::{Consumer, ConsumerEvent, Purpose};
 use crate::cluster::TopicPartition;
@@ -22,6 +23,7 @@ impl Consumer {
     /// Commits offsets, gives up partitions, then joins. Waits until the owner has processed its records. A cooperative
     /// member gives up only partitions of topics that it no longer subscribes to.
     pub(super) fn prepare_to_join(&mut self) {
+        self.ask_for_protocols();
         if !self.in_poll && !self.partitions.is_empty() {
             return;
         }
@@ -46,6 +48,7 @@ impl Consumer {
     }
 
     fn send_join(&mut self) {
+        let Some(protocols) = self.protocols() else { return };
         let Some(target) = self.coordinator_ready() else { return };
         let Some(version) = self.network.version::<JoinGroupRequest>(target, 9) else { return };
         let mut request = JoinGroupRequest::default();
@@ -59,10 +62,10 @@ impl Consumer {
             request.group_instance_id = self.instance_id();
         }
         request.protocol_type = StrBytes::from("consumer");
-        for assignor in &self.config.assignors {
+        for (name, metadata) in protocols {
             let mut protocol = JoinGroupRequestProtocol::default();
-            protocol.name = StrBytes::from(assignor.name());
-            protocol.metadata = self.subscription(*assignor).encode();
+            protocol.name = StrBytes::from(name);
+            protocol.metadata = metadata;
             request.protocols.push(protocol);
         }
         let attempts = match self.membership {
@@ -73,6 +76,16 @@ impl Consumer {
         if self.network.send_within(self.now, target, version, &request, Purpose::Join, timeout).is_ok() {
             self.membership = Membership::Joining { attempts };
         }
+    }
+
+    /// The name and the encoded subscription of each assignor. `None` while the owner has to provide them.
+    fn protocols(&mut self) -> Option<Vec<(String, Bytes)>> {
+        if self.has_owner_assignors() {
+            let OwnerProtocols::Known(protocols) = &self.owner_protocols else { return None };
+            return Some(protocols.clone());
+        }
+        let protocol = |&assignor: &Assignor| (assignor.name().to_owned(), self.subscription(assignor).encode());
+        Some(self.config.assignors.iter().map(protocol).collect())
     }
 
     /// The subscription that this member sends for an assignor.
@@ -116,12 +129,17 @@ impl Consumer {
         self.member_id = response.member_id.into_string();
         self.generation = response.generation_id;
         self.next_heartbeat = self.now + self.config.heartbeat_interval;
-        let is_leader = response.leader.as_bytes() == self.member_id.as_bytes();
-        let name = response.protocol_name.map(|name| name.into_string()).unwrap_or_default();
-        if !is_leader || (version >= 9 && response.skip_assignment) {
+        self.leader_id = response.leader.into_string();
+        self.protocol = response.protocol_name.map(|name| name.into_string()).unwrap_or_default();
+        self.owner_protocols = OwnerProtocols::Unknown;
+        if self.leader_id != self.member_id || (version >= 9 && response.skip_assignment) {
             self.assigned_counts = None;
-            return self.send_sync(&name, Vec::new());
+            return self.send_sync(Vec::new());
         }
+        if self.has_owner_assignors() {
+            return self.ask_for_assignment(response.members);
+        }
+        let name = &self.protocol;
         match self.config.assignors.iter().find(|assignor| assignor.name() == name) {
             Some(&assignor) => self.lead_group(assignor, &response.members),
             None => {
@@ -164,21 +182,15 @@ impl Consumer {
         }
         let counts: BTreeMap<String, i32> =
             topics.filter_map(|topic| Some((topic.clone(), cluster.partition_count(topic)?))).collect();
-        let name = assignor.name();
-        let of_member = |(member, partitions): (String, Vec<_>)| {
-            let mut assignment = SyncGroupRequestAssignment::default();
-            assignment.member_id = StrBytes::from(member);
-            assignment.assignment = protocol::encode_assignment(&partitions);
-            assignment
-        };
+        let of_member = |(member, partitions): (String, Vec<_>)| (member, protocol::encode_assignment(&partitions));
         let assignments = assignor.assign(&counts, members).into_iter().map(of_member).collect();
         self.assigned_counts = Some(counts);
-        self.send_sync(name, assignments);
+        self.send_sync(assignments);
     }
 
-    /// Sends SyncGroup. `protocol` is the assignor that the group chose; from version 5 on, members repeat it.
-    fn send_sync(&mut self, protocol: &str, assignments: Vec<SyncGroupRequestAssignment>) {
-        let Some(target) = self.coordinator_ready() else { return self.rejoin_later() };
+    /// Sends SyncGroup. The leader adds the encoded assignment of each member.
+    pub(super) fn send_sync(&mut self, assignments: Vec<(String, Bytes)>) {
+        let Some(target) = self.coordinator_connected() else { return self.rejoin_later() };
         let Some(version) = self.network.version::<SyncGroupRequest>(target, 5) else { return };
         let mut request = SyncGroupRequest::default();
         request.group_id = self.group_id();
@@ -189,9 +201,13 @@ impl Consumer {
         }
         if version >= 5 {
             request.protocol_type = Some(StrBytes::from("consumer"));
-            request.protocol_name = Some(StrBytes::from(protocol));
+            request.protocol_name = Some(StrBytes::from(self.protocol.as_str()));
         }
-        request.assignments = assignments;
+        for (member, encoded) in assignments {
+            let mut assignment = SyncGroupRequestAssignment::default();
+            (assignment.member_id, assignment.assignment) = (StrBytes::from(member), encoded);
+            request.assignments.push(assignment);
+        }
         let timeout = self.rebalance_request_timeout();
         let purpose = Purpose::Sync { generation: self.generation };
         self.membership = match self.network.send_within(self.now, target, version, &request, purpose, timeout) {
@@ -237,7 +253,13 @@ impl Consumer {
         self.add_partitions(&partitions);
         self.last_assignment.clone_from(&partitions);
         self.commits.begin(self.now, self.config.auto_commit);
-        self.events.push_back(ConsumerEvent::Assigned { generation: self.generation, partitions });
+        self.events.push_back(ConsumerEvent::Assigned {
+            generation: self.generation,
+            member_id: self.member_id.clone(),
+            leader_id: self.leader_id.clone(),
+            protocol: self.protocol.clone(),
+            partitions,
+        });
         if has_lost {
             self.rejoin();
         }
@@ -246,6 +268,6 @@ impl Consumer {
     /// Whether the member keeps its partitions during a rebalance. As in Java, all its assignors have to be
     /// cooperative.
     fn is_cooperative(&self) -> bool {
-        self.config.assignors.iter().all(|assignor| assignor.is_cooperative())
+        !self.has_owner_assignors() && self.config.assignors.iter().all(|assignor| assignor.is_cooperative())
     }
 }

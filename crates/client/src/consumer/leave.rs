@@ -46,7 +46,7 @@ impl Consumer {
         if self.config.group_instance_id.is_some() || self.member_id.is_empty() {
             return false;
         }
-        let Some(target) = self.coordinator_ready() else { return false };
+        let Some(target) = self.coordinator_connected() else { return false };
         let Some(version) = self.network.version::<LeaveGroupRequest>(target, 5) else { return false };
         let mut request = LeaveGroupRequest::default();
         request.group_id = self.group_id();

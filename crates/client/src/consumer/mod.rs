@@ -4,8 +4,8 @@
 //! the consumer take part in rebalances and commit automatically, because asking for more records means that the owner
 //! has processed the previous ones. Heartbeats continue while the owner works.
 //!
-//! - `coordinator`, `group`, `join`, `leave`: membership in the group; `assignor`, `protocol`: how its leader assigns
-//!   partitions
+//! - `coordinator`, `group`, `join`, `leave`: membership in the group; `assignor`, `owner_assignor`, `protocol`: how its
+//!   leader assigns partitions
 //! - `start_offsets`, `position`, `commits`: where the consumer reads, and the offsets that it commits
 //! - `fetcher`, `fetch_session`, `records`: fetching records
 
@@ -18,6 +18,7 @@ mod fetcher;
 mod group;
 mod join;
 mod leave;
+mod owner_assignor;
 mod position;
 pub mod protocol;
 mod records;
@@ -30,16 +31,19 @@ use core::time::Duration;
 use shore_base::Instant;
 
 pub use assignor::Assignor;
+pub use commits::Commit;
 pub use config::{ConsumerConfig, Isolation, OffsetReset};
+pub use records::read_partition;
 
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network};
+use crate::network::{Arrival, Network, Reports};
 use commits::Commits;
 use coordinator::Coordinator;
 use fetch_session::Sessions;
 use group::Membership;
+use owner_assignor::OwnerProtocols;
 use position::{PartitionState, Position};
 
 /// A record that the consumer read.
@@ -50,6 +54,8 @@ pub struct ConsumedRecord {
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
     pub headers: Vec<(String, Option<Bytes>)>,
+    /// The header of the record's batch, in Kafka's format.
+    pub batch_header: Bytes,
 }
 
 /// Records of one partition, in order.
@@ -73,7 +79,20 @@ pub enum ConsumerEvent {
     /// The member now has exactly these partitions.
     Assigned {
         generation: i32,
+        member_id: String,
+        leader_id: String,
+        /// The name of the assignor.
+        protocol: String,
         partitions: Vec<TopicPartition>,
+    },
+    /// A member without assignors has to join, once the owner is in poll. The owner answers with [`Consumer::offer_protocols`].
+    NeedsProtocols,
+    /// A member without assignors leads the group. The owner answers with [`Consumer::assign_members`].
+    NeedsAssignment {
+        generation: i32,
+        protocol: String,
+        /// The id and the encoded subscription of each member.
+        members: Vec<(String, Bytes)>,
     },
     /// The member gave up these partitions, because of a rebalance or because it leaves.
     Revoked {
@@ -118,6 +137,10 @@ pub struct Consumer {
     membership: Membership,
     member_id: String,
     generation: i32,
+    /// The leader and the assignor of the generation.
+    leader_id: String,
+    protocol: String,
+    owner_protocols: OwnerProtocols,
     /// The last assignment, for the sticky assignor.
     last_assignment: Vec<TopicPartition>,
     /// If this member leads the group: the partition counts for which it made the assignment.
@@ -167,6 +190,9 @@ impl Consumer {
             membership: Membership::Out,
             member_id: String::new(),
             generation: -1,
+            leader_id: String::new(),
+            protocol: String::new(),
+            owner_protocols: OwnerProtocols::Unknown,
             last_assignment: Vec::new(),
             assigned_counts: None,
             next_heartbeat: Instant::ZERO,
@@ -265,6 +291,13 @@ impl Consumer {
         true
     }
 
+    /// Continues to read a partition where `auto.offset.reset` says.
+    pub fn seek_to_reset(&mut self, now: Instant, at: &TopicPartition) {
+        self.now = now;
+        self.needs_pump = true;
+        self.reset(at);
+    }
+
     /// Goes back to the committed offsets of all partitions.
     pub fn rewind(&mut self, now: Instant) {
         self.now = now;
@@ -281,9 +314,10 @@ impl Consumer {
         self.needs_pump = true;
     }
 
-    /// Commits these offsets and no others.
-    pub fn commit_offsets(&mut self, now: Instant, offsets: impl IntoIterator<Item = (TopicPartition, i64)>) {
-        self.commits.given.extend(offsets);
+    /// Commits these offsets, which must not be empty. Each call ends with one event, in the order of the calls. An owner that
+    /// uses this method commits in no other way.
+    pub fn commit_offsets(&mut self, now: Instant, commits: Vec<Commit>) {
+        self.commits.given.push_back(commits);
         self.commit(now);
     }
 
@@ -314,6 +348,11 @@ impl Consumer {
         Some((slot.end? - slot.position()?).max(0))
     }
 
+    /// The high watermark as of the last fetch.
+    pub fn high_watermark(&self, at: &TopicPartition) -> Option<i64> {
+        self.partitions.get(at)?.high_watermark
+    }
+
     pub fn is_paused(&self, at: &TopicPartition) -> bool {
         self.partitions.get(at).is_some_and(|slot| slot.paused)
     }
@@ -341,11 +380,16 @@ impl Consumer {
         &self.network.cluster
     }
 
+    pub fn reports(&mut self) -> &mut Reports {
+        &mut self.network.reports
+    }
+
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
         while let Some(arrival) = self.network.next_arrival() {
             match arrival {
+                Arrival::Disconnected(target) => self.handle_disconnect(target),
                 Arrival::ClusterChanged => self.rejoin_for_new_partitions(),
                 Arrival::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
                 Arrival::Failed { purpose } => self.handle_lost_request(purpose),
@@ -387,7 +431,9 @@ impl Consumer {
             return;
         }
         self.pump_positions();
-        self.pump_fetches();
+        if self.in_poll || self.config.fetches_ahead {
+            self.pump_fetches();
+        }
     }
 
     fn handle_response(&mut self, purpose: Purpose, version: i16, frame: Bytes) {

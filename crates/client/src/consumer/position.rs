@@ -35,12 +35,13 @@ pub(super) struct PartitionState {
     /// The end of the readable records at the last fetch: the high watermark, or the last stable offset with
     /// `read_committed`.
     pub end: Option<i64>,
+    pub high_watermark: Option<i64>,
     pub committed: Option<i64>,
 }
 
 impl PartitionState {
     pub fn new(state: Position) -> Self {
-        Self { state, paused: false, buffer: VecDeque::new(), end: None, committed: None }
+        Self { state, paused: false, buffer: VecDeque::new(), end: None, high_watermark: None, committed: None }
     }
 
     pub fn seek_to(&mut self, offset: i64) {

@@ -4,19 +4,32 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_wire::batch::{BatchError, BatchView, Header, batches};
+use shore_wire::batch::{BATCH_HEADER, BatchError, BatchView, Header, batches};
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::fetch_response::AbortedTransaction;
+use shore_wire::messages::fetch_response::{AbortedTransaction, PartitionData};
 
-use super::ConsumedRecord;
+use super::{ConsumedRecord, Isolation};
 use crate::error::ClientError;
 
 /// The largest decompressed batch that a consumer accepts, in bytes.
 const MAX_BATCH_BYTES: usize = 256 << 20;
 
+/// Returns the records from offset `from` on, and the offset after the last batch. Skips markers and aborted records.
+pub fn read_partition(
+    data: PartitionData,
+    from: i64,
+    isolation: Isolation,
+) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
+    let aborted = Aborted::new(match isolation {
+        Isolation::ReadUncommitted => Vec::new(),
+        Isolation::ReadCommitted => data.aborted_transactions.unwrap_or_default(),
+    });
+    read_records(&data.records.unwrap_or_default(), from, aborted)
+}
+
 /// Tracks which of the fetched batches belong to aborted transactions.
 #[derive(Default)]
-pub(super) struct Aborted {
+struct Aborted {
     /// Aborted transactions that begin after the current batch, in reverse order.
     to_come: Vec<AbortedTransaction>,
     /// Producers whose current transaction is aborted.
@@ -25,7 +38,7 @@ pub(super) struct Aborted {
 
 impl Aborted {
     /// With `read_uncommitted`, `transactions` is empty.
-    pub fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
+    fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| Reverse(transaction.first_offset));
         Self { to_come: transactions, producers: BTreeSet::new() }
     }
@@ -55,12 +68,7 @@ fn is_abort_marker(batch: &BatchView<'_>) -> bool {
     batch.is_control() && batch.records(MAX_BATCH_BYTES).ok().is_some_and(|records| aborts(records) == Some(true))
 }
 
-/// Returns the records from offset `from` on, and the offset after the last batch. Skips markers and aborted records.
-pub(super) fn read_records(
-    bytes: &[u8],
-    from: i64,
-    mut aborted: Aborted,
-) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
+fn read_records(bytes: &[u8], from: i64, mut aborted: Aborted) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
     let bad = |error: &dyn core::fmt::Display| ClientError::BadResponse(error.to_string());
     let mut records = Vec::new();
     let mut end = from;
@@ -78,19 +86,26 @@ pub(super) fn read_records(
         if aborted.has(&batch) || batch.is_control() {
             continue;
         }
-        for record in &batch.records(MAX_BATCH_BYTES).map_err(|error| bad(&error))? {
+        let of_batch = batch.records(MAX_BATCH_BYTES).map_err(|error| bad(&error))?;
+        // The records share one copy of their batch, so that none of them needs an allocation or keeps the whole response.
+        let copy = Bytes::from([&batch.bytes()[..BATCH_HEADER], of_batch.payload()].concat());
+        let share = |part: &[u8]| {
+            let start = BATCH_HEADER + (part.as_ptr().addr() - of_batch.payload().as_ptr().addr());
+            copy.slice(start..start + part.len())
+        };
+        for record in &of_batch {
             let record = record.map_err(|error| bad(&error))?;
             if record.offset < from {
                 continue;
             }
-            let header =
-                |header: Header<'_>| (header.key_text().into_owned(), header.value.map(Bytes::copy_from_slice));
+            let header = |header: Header<'_>| (header.key_text().into_owned(), header.value.map(share));
             records.push(ConsumedRecord {
                 offset: record.offset,
                 timestamp: record.timestamp,
-                key: record.key.map(Bytes::copy_from_slice),
-                value: record.value.map(Bytes::copy_from_slice),
+                key: record.key.map(share),
+                value: record.value.map(share),
                 headers: record.headers.map(header).collect(),
+                batch_header: copy.slice(..BATCH_HEADER),
             });
         }
     }

@@ -55,7 +55,7 @@ impl<T> Network<T> {
             request.allow_auto_topic_creation = self.config.allow_auto_create_topics;
         }
         let frame = self.encode(version, &request).expect("Metadata encodes");
-        self.enqueue(now, target, version, frame, Sent::Metadata, self.config.request_timeout);
+        self.enqueue::<MetadataRequest>(now, target, version, frame, Sent::Metadata, self.config.request_timeout);
         self.metadata.in_flight = true;
     }
 
@@ -69,7 +69,7 @@ impl<T> Network<T> {
                     self.metadata.attempts = 0;
                     self.metadata.stale = false;
                     // Limits how often metadata is fetched.
-                    self.metadata.not_before = now + self.config.retry_backoff;
+                    self.metadata.not_before = now + self.config.retry_backoff.initial;
                 } else {
                     self.retry_metadata(now);
                 }

@@ -1,6 +1,7 @@
 //! Connections, API versions and metadata, for all clients. The counterpart of Kafka's `NetworkClient`.
 
 mod metadata;
+mod reports;
 mod versions;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -12,10 +13,11 @@ use shore_wire::frame::{Frame, decode_response, encode_request, response_correla
 use shore_wire::messages::{KafkaRequest, KafkaResponse};
 
 use crate::cluster::Cluster;
-use crate::config::ClientConfig;
+use crate::config::{Backoff, ClientConfig};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
 use metadata::Metadata;
+pub use reports::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
 pub(crate) use versions::Features;
 
 /// Where a connection leads. The coordinator has its own connection, so that a long fetch does not delay heartbeats.
@@ -33,6 +35,8 @@ pub(crate) enum Arrival<T> {
     Response { purpose: T, version: i16, frame: Bytes },
     /// The request gets no response, because its connection closed or timed out.
     Failed { purpose: T },
+    /// A connection has closed, or could not be opened. `ClusterChanged` follows.
+    Disconnected(Target),
     /// The metadata or a connection changed. Requests that had to wait may be possible now.
     ClusterChanged,
 }
@@ -51,6 +55,7 @@ pub(crate) struct Network<T> {
     metadata: Metadata,
     /// The newest features that a broker has reported.
     pub features: Features,
+    pub reports: Reports,
     random: Random,
     closed: bool,
 }
@@ -90,8 +95,7 @@ enum ConnState {
 
 #[derive(Clone)]
 struct InFlight<T> {
-    correlation_id: i32,
-    version: i16,
+    request: RequestInfo,
     deadline: Instant,
     purpose: Sent<T>,
 }
@@ -118,6 +122,7 @@ impl<T> Network<T> {
             arrivals: VecDeque::new(),
             metadata: Metadata::default(),
             features: Features::default(),
+            reports: Reports::default(),
             random,
             closed: false,
         }
@@ -146,20 +151,19 @@ impl<T> Network<T> {
             }
             return false;
         };
-        self.conns.get(&conn).is_some_and(|connection| {
-            matches!(connection.state, ConnState::Ready { .. })
-                && (connection.in_flight.len() as u64) < u64::from(limit)
-        })
+        self.conns
+            .get(&conn)
+            .is_some_and(|connection| connection.is_ready() && (connection.in_flight.len() as u64) < u64::from(limit))
     }
 
     /// Returns the ready broker with the fewest requests in flight. If there is none, connects to one.
     pub fn any_ready_target(&mut self, now: Instant) -> Option<Target> {
-        let ready = |connection: &&Connection<T>| matches!(connection.state, ConnState::Ready { .. });
+        let ready = |connection: &&Connection<T>| connection.is_ready();
         let least = self.conns.values().filter(ready).min_by_key(|connection| connection.in_flight.len());
         if let Some(connection) = least {
             return Some(connection.target);
         }
-        let dialling = self.conns.values().any(|connection| !matches!(connection.state, ConnState::Ready { .. }));
+        let dialling = self.conns.values().any(|connection| !connection.is_ready());
         if !dialling && let Some(target) = self.next_target(now) {
             self.ensure_ready(now, target);
         }
@@ -189,19 +193,21 @@ impl<T> Network<T> {
         timeout: Duration,
     ) -> Result<(), ClientError> {
         let frame = self.encode(version, request)?;
-        self.enqueue(now, target, version, frame, Sent::Client(purpose), timeout);
+        self.enqueue::<M>(now, target, version, frame, Sent::Client(purpose), timeout);
         Ok(())
     }
 
     /// Sends a request that gets no response (`acks=0`).
     pub fn send_without_response<M: KafkaRequest>(
         &mut self,
+        now: Instant,
         target: Target,
         version: i16,
         request: &M,
     ) -> Result<(), ClientError> {
         let frame = self.encode(version, request)?;
-        self.next_correlation = self.next_correlation.wrapping_add(1) & i32::MAX;
+        let request = self.begin_request(now, target, M::API_KEY.value(), version);
+        self.report(target, ReportKind::Completed { request, size: 0 });
         if let Some(conn) = self.targets.get(&target).and_then(|route| route.conn) {
             self.outputs.push_back(ConnOutput::Send(conn, frame));
         }
@@ -262,22 +268,18 @@ impl<T> Network<T> {
         self.targets.clear();
     }
 
-    /// The backoff before a retry. `attempts` counts from 1. As in Kafka, it varies by up to a fifth.
+    /// The backoff before a retry. `attempts` counts from 1.
     pub fn backoff(&mut self, attempts: u32) -> Duration {
-        let (initial, max) = (self.config.retry_backoff, self.config.retry_backoff_max);
-        self.jittered(initial, max, attempts)
+        self.backoff_with(self.config.retry_backoff, attempts)
     }
 
-    fn jittered(&mut self, initial: Duration, max: Duration, attempts: u32) -> Duration {
-        let grown = initial.as_micros() as u64 * (1 << attempts.saturating_sub(1).min(16));
-        let capped = grown.min(max.as_micros() as u64);
-        Duration::from_micros(capped * 4 / 5 + self.random.below(capped * 2 / 5 + 1))
+    pub fn backoff_with(&mut self, backoff: Backoff, attempts: u32) -> Duration {
+        backoff.after(attempts, &mut self.random)
     }
 
     /// When a request can be sent to any broker. `None` while that depends on a connection that is being opened.
     fn next_route(&self) -> Option<Instant> {
-        let is_ready = |connection: &Connection<T>| matches!(connection.state, ConnState::Ready { .. });
-        if self.conns.values().any(is_ready) {
+        if self.conns.values().any(Connection::is_ready) {
             return Some(Instant::ZERO);
         }
         if !self.conns.is_empty() {
@@ -293,7 +295,7 @@ impl<T> Network<T> {
             .map_err(|error| ClientError::BadResponse(format!("cannot encode a request: {error}")))
     }
 
-    fn enqueue(
+    fn enqueue<M: KafkaRequest>(
         &mut self,
         now: Instant,
         target: Target,
@@ -302,20 +304,30 @@ impl<T> Network<T> {
         purpose: Sent<T>,
         timeout: Duration,
     ) {
+        let request = self.begin_request(now, target, M::API_KEY.value(), version);
         let conn = self.targets.get(&target).and_then(|route| route.conn).expect("the target is ready");
         let connection = self.conns.get_mut(&conn).expect("a target has a connection");
-        let correlation_id = self.next_correlation;
-        self.next_correlation = self.next_correlation.wrapping_add(1) & i32::MAX;
-        connection.in_flight.push_back(InFlight { correlation_id, version, deadline: now + timeout, purpose });
+        connection.in_flight.push_back(InFlight { request, deadline: now + timeout, purpose });
         self.outputs.push_back(ConnOutput::Send(conn, frame));
     }
 
+    /// Uses up the correlation id with which a request was encoded.
+    fn begin_request(&mut self, now: Instant, target: Target, api_key: i16, version: i16) -> RequestInfo {
+        let request = RequestInfo { api_key, version, correlation_id: self.next_correlation, sent_at: now };
+        self.next_correlation = self.next_correlation.wrapping_add(1) & i32::MAX;
+        self.report(target, ReportKind::Sent(request));
+        request
+    }
+
+    fn address(&self, target: Target) -> Option<&(String, u16)> {
+        match target {
+            Target::Bootstrap(index) => self.config.bootstrap.get(index as usize),
+            Target::Broker(id) | Target::Coordinator(id) => self.cluster.brokers.get(&id),
+        }
+    }
+
     fn dial(&mut self, now: Instant, target: Target) {
-        let address = match target {
-            Target::Bootstrap(index) => self.config.bootstrap.get(index as usize).cloned(),
-            Target::Broker(id) | Target::Coordinator(id) => self.cluster.brokers.get(&id).cloned(),
-        };
-        let Some((host, port)) = address else {
+        let Some((host, port)) = self.address(target).cloned() else {
             // The address is unknown. The client tries again after the metadata is updated.
             self.targets.remove(&target);
             self.metadata.stale = true;
@@ -358,19 +370,20 @@ impl<T> Network<T> {
     fn handle_response(&mut self, now: Instant, conn: ConnId, frame: Bytes) {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
         let target = connection.target;
-        let expected = connection.in_flight.front().map(|sent| sent.correlation_id);
+        let expected = connection.in_flight.front().map(|sent| sent.request.correlation_id);
         if expected.is_none() || response_correlation_id(&frame) != expected {
             // The broker has violated the protocol.
             self.close_connection(now, conn);
             return;
         }
         let Some(sent) = connection.in_flight.pop_front() else { return };
+        self.report(target, ReportKind::Completed { request: sent.request, size: frame.len() as u32 });
         match sent.purpose {
             Sent::Client(purpose) => {
-                self.arrivals.push_back(Arrival::Response { purpose, version: sent.version, frame });
+                self.arrivals.push_back(Arrival::Response { purpose, version: sent.request.version, frame });
             }
-            Sent::ApiVersions => self.handle_versions(now, conn, target, sent.version, frame),
-            Sent::Metadata => self.handle_metadata(now, conn, sent.version, frame),
+            Sent::ApiVersions => self.handle_versions(now, conn, target, sent.request.version, frame),
+            Sent::Metadata => self.handle_metadata(now, conn, sent.request.version, frame),
         }
     }
 
@@ -400,11 +413,17 @@ impl<T> Network<T> {
     fn handle_closed(&mut self, now: Instant, conn: ConnId) {
         let Some(connection) = self.conns.remove(&conn) else { return };
         let failures = self.targets.get(&connection.target).map_or(0, |route| route.failures) + 1;
-        let backoff = self.jittered(self.config.reconnect_backoff, self.config.reconnect_backoff_max, failures);
+        let backoff = self.backoff_with(self.config.reconnect_backoff, failures);
         if let Some(route) = self.targets.get_mut(&connection.target) {
             *route = Route { conn: None, failures, not_before: now + backoff, needed: false };
         }
+        if !connection.is_ready() && self.is_blocked_by(connection.target) {
+            self.report(connection.target, ReportKind::Unreachable);
+        }
         for sent in connection.in_flight {
+            if sent.deadline <= now {
+                self.report(connection.target, ReportKind::TimedOut(sent.request));
+            }
             match sent.purpose {
                 Sent::Client(purpose) => self.arrivals.push_back(Arrival::Failed { purpose }),
                 Sent::Metadata => {
@@ -416,7 +435,22 @@ impl<T> Network<T> {
         }
         // The broker may have left the cluster.
         self.metadata.stale = true;
-        self.arrivals.push_back(Arrival::ClusterChanged);
+        self.arrivals.extend([Arrival::Disconnected(connection.target), Arrival::ClusterChanged]);
+    }
+
+    /// Whether no other broker can replace a target that has refused a connection.
+    fn is_blocked_by(&self, target: Target) -> bool {
+        // With an open connection, the client dials only brokers that it needs.
+        let is_needed = !matches!(target, Target::Bootstrap(_)) && self.conns.values().any(Connection::is_ready);
+        let has_failed =
+            |address| self.targets.keys().any(|&other| self.is_failing(other) && self.address(other) == Some(address));
+        is_needed || self.config.bootstrap.iter().all(has_failed)
+    }
+}
+
+impl<T> Connection<T> {
+    fn is_ready(&self) -> bool {
+        matches!(self.state, ConnState::Ready { .. })
     }
 }
 

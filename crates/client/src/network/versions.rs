@@ -57,7 +57,7 @@ impl<T> Network<T> {
             request.client_software_version = StrBytes::from(env!("CARGO_PKG_VERSION"));
         }
         let frame = self.encode(version, &request).expect("ApiVersions encodes");
-        self.enqueue(now, target, version, frame, Sent::ApiVersions, self.config.request_timeout);
+        self.enqueue::<ApiVersionsRequest>(now, target, version, frame, Sent::ApiVersions, self.config.request_timeout);
     }
 
     pub(super) fn handle_versions(&mut self, now: Instant, conn: ConnId, target: Target, version: i16, frame: Bytes) {

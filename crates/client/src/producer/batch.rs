@@ -5,7 +5,7 @@ use shore_base::Instant;
 use shore_wire::batch::{BatchBuilder, BatchOptions, Header};
 use shore_wire::compress::Codec;
 
-use super::{Record, SendId};
+use super::{Record, SendId, SendOptions};
 
 /// The size of a batch header in bytes.
 pub(super) const OVERHEAD: u64 = 61;
@@ -40,6 +40,8 @@ pub(super) struct Batch {
     pub records: Vec<Queued>,
     pub size: u64,
     pub created: Instant,
+    /// Set if the owner has put the batch together. Such a batch is never split.
+    pub options: Option<SendOptions>,
     /// No more records can be added.
     pub full: bool,
     /// The batch was split off a batch that the broker found too large.
@@ -82,6 +84,7 @@ impl Batch {
             size: OVERHEAD + first.size,
             records: vec![first],
             created: now,
+            options: None,
             full: false,
             is_piece: false,
             in_flight: false,
@@ -96,6 +99,10 @@ impl Batch {
 
     pub fn has_room_for(&self, queued: &Queued, batch_size: u64) -> bool {
         !self.full && self.stamp.is_none() && self.attempts == 0 && self.size + queued.size <= batch_size
+    }
+
+    pub fn may_split(&self) -> bool {
+        self.records.len() > 1 && self.options.is_none()
     }
 
     pub fn push(&mut self, queued: Queued) {

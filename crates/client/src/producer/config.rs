@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use shore_wire::compress::Codec;
 
-use crate::config::ClientConfig;
+use crate::config::{Backoff, ClientConfig};
 
 /// The producer's configs. The defaults are those of Kafka's Java producer.
 #[derive(Clone, Debug)]
@@ -23,6 +23,8 @@ pub struct ProducerConfig {
     pub compression: Codec,
     pub delivery_timeout: Duration,
     pub retries: u32,
+    /// The backoff of batches, if it is not that of all other requests.
+    pub batch_backoff: Option<Backoff>,
     /// `max.block.ms`: how long a record may wait for its topic's metadata.
     pub max_block: Duration,
     /// `transactional.id`. Needs idempotence. With an id, the producer sends only in transactions.
@@ -45,11 +47,27 @@ impl Default for ProducerConfig {
             compression: Codec::None,
             delivery_timeout: Duration::from_secs(120),
             retries: i32::MAX as u32,
+            batch_backoff: None,
             max_block: Duration::from_secs(60),
             transactional_id: None,
             transaction_timeout: Duration::from_secs(60),
         }
     }
+}
+
+impl ProducerConfig {
+    pub(super) fn send_options(&self) -> SendOptions {
+        SendOptions { acks: self.acks, compression: self.compression, timeout: self.client.request_timeout }
+    }
+}
+
+/// The configs that [`Producer::send_batches`](super::Producer::send_batches) takes with each call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SendOptions {
+    pub acks: Acks,
+    pub compression: Codec,
+    /// How long the leader may wait for its followers.
+    pub timeout: Duration,
 }
 
 /// `acks`: how many replicas must have a record before the producer reports it as delivered.

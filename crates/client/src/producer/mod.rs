@@ -23,14 +23,14 @@ use bytes::Bytes;
 use core::fmt;
 use shore_base::{Instant, Random};
 
-pub use config::{Acks, ProducerConfig};
+pub use config::{Acks, ProducerConfig, SendOptions};
 use partitioner::partition_for_key;
 pub use transactions::{TransactionCall, TransactionError, TransactionState};
 
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network};
+use crate::network::{Arrival, Network, Reports};
 use batch::{Batch, BatchId, Queued};
 use identity::Identity;
 use partitioner::Sticky;
@@ -231,6 +231,46 @@ impl Producer {
         Ok(id)
     }
 
+    /// Sends one batch to each of these partitions, whatever its size. So a partition gets all its records or none. Returns
+    /// the id of the first record of each batch that has one. One event reports the result of each.
+    pub fn send_batches(
+        &mut self,
+        now: Instant,
+        batches: impl IntoIterator<Item = (TopicPartition, Vec<Record>)>,
+        options: SendOptions,
+    ) -> Result<Vec<SendId>, SendError> {
+        assert!(!self.config.idempotence || options.acks == Acks::All, "idempotence needs acks=all");
+        self.now = now;
+        if self.closing {
+            return Err(SendError::Closed);
+        }
+        self.check_send().map_err(SendError::Transaction)?;
+        self.needs_pump = true;
+        Ok(batches.into_iter().filter_map(|(at, records)| self.add_batch(at, records, options)).collect())
+    }
+
+    fn add_batch(&mut self, at: TopicPartition, records: Vec<Record>, options: SendOptions) -> Option<SendId> {
+        let index = usize::try_from(at.partition).expect("the partition is not negative");
+        let (first, count) = (self.next_id, records.len());
+        let mut queued = (first..).zip(records).map(|(id, record)| Queued::new(SendId(id), record));
+        self.next_batch += 1;
+        let mut batch = Batch::new(BatchId(self.next_batch), self.now, queued.next()?);
+        batch.records.reserve(count - 1);
+        queued.for_each(|queued| batch.push(queued));
+        (batch.full, batch.options) = (true, Some(options));
+        self.next_id += count as u64;
+        self.unfinished += count as u64;
+        self.buffered += batch.size - batch::OVERHEAD;
+        self.network.track_topic(&at.topic);
+        let partitions = &mut self.topics.entry(at.topic.clone()).or_default().partitions;
+        partitions.resize_with(partitions.len().max(index + 1), PartitionQueue::default);
+        partitions[index].batches.push_back(batch);
+        if let Some(transactions) = &mut self.transactions {
+            transactions.add_partition(at);
+        }
+        Some(SendId(first))
+    }
+
     /// Sends all records without waiting for `linger`. Finished when [`Producer::unfinished`] is 0.
     pub fn flush(&mut self, now: Instant) {
         self.now = now;
@@ -264,6 +304,10 @@ impl Producer {
         &self.network.cluster
     }
 
+    pub fn reports(&mut self) -> &mut Reports {
+        &mut self.network.reports
+    }
+
     /// The producer id and epoch, once the broker has assigned them.
     pub fn producer_id(&self) -> Option<(i64, i16)> {
         self.identity.known()
@@ -274,6 +318,7 @@ impl Producer {
         self.network.handle(now, input);
         while let Some(arrival) = self.network.next_arrival() {
             match arrival {
+                Arrival::Disconnected(_) => {}
                 Arrival::ClusterChanged => self.place_waiting(),
                 Arrival::Response { purpose: Purpose::InitProducerId, version, frame } => {
                     self.handle_producer_id(version, frame);

@@ -65,12 +65,13 @@ impl Producer {
                 };
                 self.acknowledge(at, index, receipt);
             }
-            Some(ErrorCode::MessageTooLarge) if self.queue(at).batches[index].records.len() > 1 => {
+            Some(ErrorCode::MessageTooLarge) if self.queue(at).batches[index].may_split() => {
                 self.split(at, index);
             }
             _ if self.may_retry(at, index, result) => {
                 let attempts = self.queue(at).batches[index].attempts;
-                let not_before = self.now + self.network.backoff(attempts);
+                let backoff = self.config.batch_backoff.unwrap_or(self.config.client.retry_backoff);
+                let not_before = self.now + self.network.backoff_with(backoff, attempts);
                 self.queue(at).batches[index].not_before = not_before;
             }
             // A previous request, whose response was lost, has appended the batch.

@@ -12,7 +12,7 @@ use super::queue::PartitionQueue;
 use super::{Acks, Producer, Purpose, Receipt};
 use crate::cluster::TopicPartition;
 use crate::error::ClientError;
-use crate::network::Target;
+use crate::network::{ReportLevel, Target};
 
 /// A batch in flight.
 #[derive(Clone, Debug)]
@@ -35,6 +35,24 @@ impl Producer {
             }
         }
         self.network.fetch_metadata_if_needed(self.now);
+        if self.network.reports.level == ReportLevel::Everything {
+            self.report_queue_sizes();
+        }
+    }
+
+    fn report_queue_sizes(&mut self) {
+        let mut sizes: BTreeMap<i32, u32> = BTreeMap::new();
+        for (topic, queue) in &self.topics {
+            for (partition, queue) in (0..).zip(&queue.partitions) {
+                let Some(leader) = self.network.cluster.leader(topic, partition) else { continue };
+                let behind_others = queue.next_unsent().filter(|index| *index > 0);
+                *sizes.entry(leader.leader).or_default() +=
+                    behind_others.map_or(0, |index| queue.batches.len() - index) as u32;
+            }
+        }
+        for (leader, size) in sizes {
+            self.network.report_queue_size(Target::Broker(leader), size);
+        }
     }
 
     /// The batches that can be sent now, at most one per partition, by leader.
@@ -91,14 +109,20 @@ impl Producer {
             return false;
         };
         let identity = self.identity.known();
-        let (codec, transactional) = (self.config.compression, self.transactions.is_some());
+        let transactional = self.transactions.is_some();
+        let (first, index) = &batches[0];
+        let own_options = self.queue(first).batches[*index].options;
+        let options = own_options.unwrap_or(self.config.send_options());
         let mut request = ProduceRequest::default();
         request.transactional_id = self.transactions.as_ref().map(|transactions| transactions.id());
-        request.acks = self.config.acks.code();
-        request.timeout_ms = self.config.client.request_timeout.as_millis() as i32;
+        request.acks = options.acks.code();
+        request.timeout_ms = options.timeout.as_millis() as i32;
         let mut sent: Vec<Sent> = Vec::new();
         let mut bytes = 0;
         for (at, index) in batches {
+            if self.queue(&at).batches[index].options != own_options {
+                continue;
+            }
             let size = self.queue(&at).batches[index].size;
             if !sent.is_empty() && bytes + size > u64::from(self.config.max_request_size) {
                 break;
@@ -107,13 +131,13 @@ impl Producer {
             let batch = self.queue(&at).mark_sent(index, identity);
             let mut data = PartitionProduceData::default();
             data.index = at.partition;
-            data.records = Some(batch.encode(codec, transactional));
+            data.records = Some(batch.encode(options.compression, transactional));
             let batch = batch.id;
             self.add_to_request(&mut request, version, &at.topic, data);
             sent.push(Sent { at, batch });
         }
-        if self.config.acks == Acks::None {
-            let result = self.network.send_without_response(target, version, &request);
+        if options.acks == Acks::None {
+            let result = self.network.send_without_response(self.now, target, version, &request);
             for sent in sent {
                 if let Some(batch) = self.take(&sent) {
                     self.finish(&sent.at, batch, result.clone().map(|()| Receipt::NONE));

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize, Serializer};
-use shore_client::{AdminCall, AdminResult, ConfigResource, NewTopic};
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use shore_client::{Acl, Admin, AdminCall, AdminResult, CallOptions, ConfigResource, Isolation, NewTopic};
+use shore_sim::ProgramClient;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
 use shore_wire::messages::alter_configs_response::AlterConfigsResourceResponse;
@@ -15,31 +16,38 @@ use shore_wire::messages::describe_groups_response::DescribedGroupMember;
 use shore_wire::messages::list_groups_response::ListedGroup as ListedGroupMessage;
 use wasm_bindgen::prelude::*;
 
-use super::{Failure, Place};
+use super::consumer::GivenOffset;
+use super::events::Failure;
+use super::{CLOSED, Place, duration};
+use crate::cluster::Cluster;
+use crate::values::from_js;
 
 #[wasm_bindgen(typescript_custom_section)]
 const ADMIN_CALLS: &str = "
 export type AdminCall =
     | { readonly type: 'createTopics'; readonly topics: readonly NewTopic[]; readonly validateOnly: boolean }
     | { readonly type: 'deleteTopics'; readonly names: readonly string[] }
-    | { readonly type: 'createPartitions'; readonly topic: string; readonly total: number }
+    | { readonly type: 'createPartitions'; readonly topic: string; readonly total: number; readonly replicas: number[][]; readonly validateOnly: boolean }
     /** Without names, all topics. */
     | { readonly type: 'describeTopics'; readonly names: readonly string[] | null; readonly creates: boolean }
     | { readonly type: 'describeCluster' }
-    /** The time -1 stands for the end, -2 for the beginning. */
     | { readonly type: 'describeConfigs'; readonly kind: number; readonly name: string }
     /** Removes all overrides but these. */
     | { readonly type: 'replaceConfigs'; readonly kind: number; readonly name: string; readonly configs: Readonly<Record<string, string>>; readonly validateOnly: boolean }
-    | { readonly type: 'describeAcls' | 'listReassignments' }
+    | { readonly type: 'createAcls' | 'deleteAcls'; readonly acls: readonly object[] }
+    | { readonly type: 'describeAcls'; readonly filter: object }
+    | { readonly type: 'removeMembers'; readonly group: string; readonly members: readonly string[] }
+    | { readonly type: 'listReassignments' }
     /** Moves a partition to these brokers. */
     | { readonly type: 'reassign'; readonly partitions: readonly (readonly [Place, readonly number[]])[] }
     | { readonly type: 'listGroups'; readonly broker: number }
     | { readonly type: 'describeGroup' | 'deleteGroup'; readonly group: string }
     /** Without partitions, all that the group has committed. */
     | { readonly type: 'fetchGroupOffsets'; readonly group: string; readonly partitions: readonly Place[] | null }
-    | { readonly type: 'alterGroupOffsets'; readonly group: string; readonly offsets: readonly (readonly [Place, number])[] }
+    | { readonly type: 'alterGroupOffsets'; readonly group: string; readonly offsets: readonly GivenOffset[] }
     /** Deletes the records before an offset. -1 stands for the end. */
     | { readonly type: 'deleteRecords'; readonly partition: Place; readonly offset: number }
+    /** The time -1 stands for the end, -2 for the beginning. */
     | { readonly type: 'listOffsets'; readonly partitions: readonly Place[]; readonly timestamp: number };
 
 /** -1 stands for the default of the brokers. */
@@ -47,12 +55,14 @@ export interface NewTopic {
     readonly name: string;
     readonly partitions: number;
     readonly replication: number;
+    readonly replicas: readonly (readonly [number, readonly number[]])[];
     readonly configs: Readonly<Record<string, string>>;
 }
 
-/** What became of a topic, partition or group. */
+/** The result for one topic, partition or group. */
 export interface CallOutcome {
     readonly name: string;
+    readonly partition: number | null;
     readonly error: Failure | null;
 }
 
@@ -111,17 +121,46 @@ export interface GroupDescription {
 }
 
 export interface GroupOffset extends Place {
-    readonly offset: number;
+    readonly offset: string;
     readonly metadata: string | null;
     readonly error: Failure | null;
 }
 
 export interface ListedOffset {
     readonly partition: number;
-    readonly offset: number;
+    readonly offset: string;
     readonly error: Failure | null;
 }
 ";
+
+#[wasm_bindgen]
+impl Cluster {
+    #[wasm_bindgen(js_name = openAdmin)]
+    pub fn open_admin(
+        &self,
+        #[wasm_bindgen(unchecked_param_type = "ClientOptions")] options: JsValue,
+    ) -> Result<u32, String> {
+        self.open(&from_js(options)?, |client| ProgramClient::Admin(Box::new(Admin::new(client))))
+    }
+
+    /// Returns the number of the call. The cluster has `timeout` for a change, and temporary errors are retried for `retry_for`.
+    #[wasm_bindgen(js_name = callAdmin)]
+    pub fn call_admin(
+        &self,
+        admin: u32,
+        #[wasm_bindgen(unchecked_param_type = "AdminCall")] call: JsValue,
+        timeout: u32,
+        retry_for: u32,
+    ) -> Result<f64, String> {
+        let call = from_js::<Call>(call)?.into();
+        let options = CallOptions { timeout: duration(timeout), retry_for: duration(retry_for) };
+        let id = self.with_client(admin, |client, clock| match client {
+            ProgramClient::Admin(admin) => Some(admin.call_with(clock.now, call, options)),
+            _ => None,
+        });
+        Ok(id.ok_or(CLOSED)?.0 as f64)
+    }
+}
 
 /// `AdminCall` in the TypeScript above.
 #[derive(Deserialize)]
@@ -129,19 +168,22 @@ export interface ListedOffset {
 pub enum Call {
     CreateTopics { topics: Vec<JsNewTopic>, validate_only: bool },
     DeleteTopics { names: Vec<String> },
-    CreatePartitions { topic: String, total: i32 },
+    CreatePartitions { topic: String, total: i32, replicas: Vec<Vec<i32>>, validate_only: bool },
     DescribeTopics { names: Option<Vec<String>>, creates: bool },
     DescribeCluster,
     DescribeConfigs { kind: i8, name: String },
     ReplaceConfigs { kind: i8, name: String, configs: BTreeMap<String, String>, validate_only: bool },
-    DescribeAcls,
+    CreateAcls { acls: Vec<JsAcl> },
+    DescribeAcls { filter: JsAcl },
+    DeleteAcls { acls: Vec<JsAcl> },
+    RemoveMembers { group: String, members: Vec<String> },
     ListReassignments,
     Reassign { partitions: Vec<(Place, Vec<i32>)> },
     ListGroups { broker: i32 },
     DescribeGroup { group: String },
     DeleteGroup { group: String },
     FetchGroupOffsets { group: String, partitions: Option<Vec<Place>> },
-    AlterGroupOffsets { group: String, offsets: Vec<(Place, i64)> },
+    AlterGroupOffsets { group: String, offsets: Vec<GivenOffset> },
     DeleteRecords { partition: Place, offset: i64 },
     ListOffsets { partitions: Vec<Place>, timestamp: f64 },
 }
@@ -151,30 +193,52 @@ pub struct JsNewTopic {
     name: String,
     partitions: i32,
     replication: i16,
+    replicas: Vec<(i32, Vec<i32>)>,
     configs: BTreeMap<String, String>,
+}
+
+#[derive(Deserialize)]
+pub struct JsAcl(#[serde(with = "AclFields")] Acl);
+
+#[derive(Deserialize)]
+#[serde(remote = "Acl", rename_all = "camelCase")]
+struct AclFields {
+    resource_type: i8,
+    resource_name: Option<String>,
+    resource_pattern_type: i8,
+    principal: Option<String>,
+    host: Option<String>,
+    operation: i8,
+    permission_type: i8,
 }
 
 impl From<Call> for AdminCall {
     fn from(call: Call) -> Self {
         match call {
             Call::CreateTopics { topics, validate_only } => {
-                let topic = |JsNewTopic { name, partitions, replication, configs }: JsNewTopic| NewTopic {
+                let topic = |JsNewTopic { name, partitions, replication, replicas, configs }: JsNewTopic| NewTopic {
                     name,
                     partitions,
                     replication,
+                    replicas,
                     configs,
                 };
                 Self::CreateTopics { topics: topics.into_iter().map(topic).collect(), validate_only }
             }
             Call::DeleteTopics { names } => Self::DeleteTopics { names },
-            Call::CreatePartitions { topic, total } => Self::CreatePartitions { topic, total },
+            Call::CreatePartitions { topic, total, replicas, validate_only } => {
+                Self::CreatePartitions { topic, total, replicas, validate_only }
+            }
             Call::DescribeTopics { names, creates } => Self::DescribeTopics { names, creates },
             Call::DescribeCluster => Self::DescribeCluster,
             Call::DescribeConfigs { kind, name } => Self::DescribeConfigs { resource: ConfigResource { kind, name } },
             Call::ReplaceConfigs { kind, name, configs, validate_only } => {
                 Self::ReplaceConfigs { resource: ConfigResource { kind, name }, configs, validate_only }
             }
-            Call::DescribeAcls => Self::DescribeAcls,
+            Call::CreateAcls { acls } => Self::CreateAcls(acls.into_iter().map(|acl| acl.0).collect()),
+            Call::DescribeAcls { filter } => Self::DescribeAcls(filter.0),
+            Call::DeleteAcls { acls } => Self::DeleteAcls(acls.into_iter().map(|acl| acl.0).collect()),
+            Call::RemoveMembers { group, members } => Self::RemoveMembers { group, members },
             Call::ListReassignments => Self::ListReassignments,
             Call::Reassign { partitions } => Self::Reassign {
                 partitions: partitions.into_iter().map(|(place, replicas)| (place.into(), replicas)).collect(),
@@ -186,14 +250,14 @@ impl From<Call> for AdminCall {
                 group,
                 partitions: partitions.map(|partitions| partitions.into_iter().map(Into::into).collect()),
             },
-            Call::AlterGroupOffsets { group, offsets } => Self::AlterGroupOffsets {
-                group,
-                offsets: offsets.into_iter().map(|(place, offset)| (place.into(), offset)).collect(),
-            },
+            Call::AlterGroupOffsets { group, offsets } => {
+                Self::AlterGroupOffsets { group, offsets: offsets.into_iter().map(GivenOffset::into_pair).collect() }
+            }
             Call::DeleteRecords { partition, offset } => Self::DeleteRecords { partition: partition.into(), offset },
             Call::ListOffsets { partitions, timestamp } => Self::ListOffsets {
                 partitions: partitions.into_iter().map(Into::into).collect(),
                 timestamp: timestamp as i64,
+                isolation: Isolation::ReadCommitted,
             },
         }
     }
@@ -217,6 +281,7 @@ pub enum Results {
 #[serde(rename_all = "camelCase")]
 pub struct CallOutcome {
     name: String,
+    partition: Option<i32>,
     error: Option<Failure>,
 }
 
@@ -321,21 +386,15 @@ pub struct MemberDescription {
     member_id: String,
     client_id: String,
     client_host: String,
-    #[serde(serialize_with = "as_bytes")]
-    member_metadata: Bytes,
-    #[serde(serialize_with = "as_bytes")]
-    member_assignment: Bytes,
-}
-
-fn as_bytes<S: Serializer>(bytes: &Bytes, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_bytes(bytes)
+    member_metadata: ByteBuf,
+    member_assignment: ByteBuf,
 }
 
 #[derive(Serialize)]
 pub struct GroupOffset {
     topic: String,
     partition: i32,
-    offset: i64,
+    offset: String,
     metadata: Option<String>,
     error: Option<Failure>,
 }
@@ -344,7 +403,7 @@ pub struct GroupOffset {
 #[serde(rename_all = "camelCase")]
 pub struct ListedOffset {
     partition: i32,
-    offset: i64,
+    offset: String,
     error: Option<Failure>,
 }
 
@@ -352,6 +411,7 @@ pub struct ListedOffset {
 pub fn results(result: AdminResult) -> Results {
     let outcome = |name: Option<&StrBytes>, error_code: i16, message: Option<&StrBytes>| CallOutcome {
         name: name.map(ToString::to_string).unwrap_or_default(),
+        partition: None,
         error: Failure::of_code(error_code, message),
     };
     match result {
@@ -426,12 +486,23 @@ pub fn results(result: AdminResult) -> Results {
         AdminResult::DescribeAcls(response) => {
             Results::Outcomes(vec![outcome(None, response.error_code, response.error_message.as_ref())])
         }
+        AdminResult::CreateAcls(response) => Results::Outcomes(
+            response.results.iter().map(|acl| outcome(None, acl.error_code, acl.error_message.as_ref())).collect(),
+        ),
+        AdminResult::DeleteAcls(response) => Results::Outcomes(
+            (response.filter_results.iter())
+                .map(|filter| outcome(None, filter.error_code, filter.error_message.as_ref()))
+                .collect(),
+        ),
+        AdminResult::RemoveMembers(response) => Results::Outcomes(vec![outcome(None, response.error_code, None)]),
         AdminResult::Reassign(response) => {
             let all = outcome(None, response.error_code, response.error_message.as_ref());
             let partitions =
                 response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
-            let partitions =
-                partitions.map(|(topic, at)| outcome(Some(&topic.name), at.error_code, at.error_message.as_ref()));
+            let partitions = partitions.map(|(topic, at)| CallOutcome {
+                partition: Some(at.partition_index),
+                ..outcome(Some(&topic.name), at.error_code, at.error_message.as_ref())
+            });
             Results::Outcomes(std::iter::once(all).chain(partitions).collect())
         }
         AdminResult::ListReassignments(response) => {
@@ -459,8 +530,8 @@ pub fn results(result: AdminResult) -> Results {
                 member_id: member.member_id.into_string(),
                 client_id: member.client_id.into_string(),
                 client_host: member.client_host.into_string(),
-                member_metadata: member.member_metadata,
-                member_assignment: member.member_assignment,
+                member_metadata: ByteBuf::from(member.member_metadata),
+                member_assignment: ByteBuf::from(member.member_assignment),
             };
             Results::Group(GroupDescription {
                 // kafkajs asks in a version in which a missing group is no error.
@@ -480,7 +551,7 @@ pub fn results(result: AdminResult) -> Results {
                 topic.partitions.into_iter().map(move |partition| GroupOffset {
                     topic: topic.name.to_string(),
                     partition: partition.partition_index,
-                    offset: partition.committed_offset,
+                    offset: partition.committed_offset.to_string(),
                     metadata: partition.metadata.map(|metadata| metadata.into_string()),
                     error: Failure::of_code(partition.error_code, None),
                 })
@@ -503,7 +574,7 @@ pub fn results(result: AdminResult) -> Results {
             (offsets.into_iter())
                 .map(|(at, found)| ListedOffset {
                     partition: at.partition,
-                    offset: found.map_or(-1, |(offset, _)| offset),
+                    offset: found.map_or(-1, |(offset, _)| offset).to_string(),
                     error: found.err().and_then(|code| Failure::of_code(code, None)),
                 })
                 .collect(),

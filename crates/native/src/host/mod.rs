@@ -379,7 +379,7 @@ impl<'a> Host<'a> {
             WorldOutput::BootFailed { reason, .. } => return Err(format!("cannot start: {reason}")),
             WorldOutput::Stopped { .. } => {}
             // Only clients over TCP.
-            WorldOutput::Program { .. } => {}
+            WorldOutput::Program { .. } | WorldOutput::Timer(_) => {}
             WorldOutput::ShutDown => self.stopped = true,
         }
         Ok(())

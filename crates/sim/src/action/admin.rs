@@ -67,7 +67,7 @@ impl AdminAction {
     fn call(self, world: &World) -> AdminCall {
         match self {
             Self::CreateTopic { name, partitions, replication, config: configs } => AdminCall::CreateTopics {
-                topics: vec![NewTopic { name, partitions, replication, configs }],
+                topics: vec![NewTopic { name, partitions, replication, replicas: Vec::new(), configs }],
                 validate_only: false,
             },
             Self::DeleteTopic { name } => AdminCall::DeleteTopics { names: vec![name] },
@@ -76,7 +76,9 @@ impl AdminAction {
                 let configs = reset.into_iter().map(|name| (name, None)).chain(set).collect();
                 AdminCall::AlterTopicConfigs { topic, configs }
             }
-            Self::CreatePartitions { topic, total } => AdminCall::CreatePartitions { topic, total },
+            Self::CreatePartitions { topic, total } => {
+                AdminCall::CreatePartitions { topic, total, replicas: Vec::new(), validate_only: false }
+            }
             Self::DeleteRecords { topic, partition, offset } => {
                 AdminCall::DeleteRecords { partition: TopicPartition::new(topic, partition), offset }
             }

@@ -58,8 +58,12 @@ impl World {
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),
             LinkAction::SetLatency { of: Some(end), latency, jitter } => {
                 let end = self.party(&end)?;
-                let clients =
-                    self.actors.keys().map(|&actor| Party::Actor(actor)).filter(|_| matches!(end, Party::Node(_)));
+                let clients = self
+                    .actors
+                    .keys()
+                    .chain(self.link_owners.values())
+                    .map(|&actor| Party::Actor(actor))
+                    .filter(|_| matches!(end, Party::Node(_)));
                 let others: Vec<Party> = self.nodes.keys().map(|&node| Party::Node(node)).chain(clients).collect();
                 for other in others {
                     self.links.set_latency(end, other, latency, jitter);
@@ -71,7 +75,10 @@ impl World {
 
     fn party(&self, end: &LinkEnd) -> Result<Party, String> {
         match end {
-            LinkEnd::Client(name) => self.find_actor(name).map(Party::Actor),
+            LinkEnd::Client(name) => match self.link_owners.get(name) {
+                Some(owner) => Ok(Party::Actor(*owner)),
+                None => self.find_actor(name).map(Party::Actor),
+            },
             LinkEnd::Node(node) if self.nodes.contains_key(node) => Ok(Party::Node(*node)),
             LinkEnd::Node(node) => Err(format!("there is no node {node}")),
         }

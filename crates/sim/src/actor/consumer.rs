@@ -206,7 +206,7 @@ impl ConsumerActor {
 pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
     let pairs = |partitions: Vec<TopicPartition>| partitions.into_iter().map(|at| (at.topic, at.partition)).collect();
     match event {
-        ConsumerEvent::Assigned { generation, partitions } => {
+        ConsumerEvent::Assigned { generation, partitions, .. } => {
             ActorEvent::Assigned { generation, partitions: pairs(partitions) }
         }
         ConsumerEvent::Revoked { partitions } => ActorEvent::Revoked { partitions: pairs(partitions) },
@@ -219,6 +219,9 @@ pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
             ActorEvent::Committed { offsets }
         }
         ConsumerEvent::CommitFailed { error } => ActorEvent::CommitFailed { error: error.to_string() },
+        ConsumerEvent::NeedsProtocols | ConsumerEvent::NeedsAssignment { .. } => {
+            ActorEvent::Problem("the consumer has no assignor".to_owned())
+        }
         ConsumerEvent::NoOffset { at } => ActorEvent::Problem(format!("there is no offset to start from in {at}")),
         ConsumerEvent::Failed { what, error } => ActorEvent::Problem(format!("{what}: {error}")),
     }

@@ -3,7 +3,9 @@
 use std::collections::VecDeque;
 
 use shore_base::Instant;
-use shore_client::{Admin, AdminEvent, Consumer, ConsumerEvent, Input, Output, Producer, ProducerEvent};
+use shore_client::{
+    Admin, AdminEvent, Consumer, ConsumerEvent, Input, Output, Producer, ProducerEvent, Report, Reports,
+};
 
 use crate::event::ActorEvent;
 
@@ -15,6 +17,16 @@ pub enum ProgramClient {
     Admin(Box<Admin>),
 }
 
+impl ProgramClient {
+    pub fn reports(&mut self) -> &mut Reports {
+        match self {
+            Self::Producer(producer) => producer.reports(),
+            Self::Consumer(consumer) => consumer.reports(),
+            Self::Admin(admin) => admin.reports(),
+        }
+    }
+}
+
 /// An event that a client reports to its program.
 #[derive(Clone, Debug)]
 pub enum ProgramEvent {
@@ -23,6 +35,7 @@ pub enum ProgramEvent {
     /// There are records for a program that has asked for some in vain.
     HasRecords,
     Admin(AdminEvent),
+    Network(Report),
     /// The client is closed.
     Closed,
 }
@@ -75,7 +88,8 @@ impl ProgramActor {
         {
             self.events.push_back(ProgramEvent::HasRecords);
         }
-        std::mem::take(&mut self.events).into_iter()
+        let reports = self.client.reports().take().into_iter().map(ProgramEvent::Network);
+        reports.chain(std::mem::take(&mut self.events))
     }
 
     pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {

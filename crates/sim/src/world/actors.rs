@@ -3,8 +3,8 @@
 use shore_base::Random;
 use shore_client::{ClientConfig, Input, Output};
 
-use super::World;
-use crate::actor::{Actor, ActorId, Clock, ConsumerActor, ProducerActor, Role};
+use super::{World, WorldOutput};
+use crate::actor::{Actor, ActorId, Clock, ConsumerActor, ProducerActor, ProgramEvent, Role};
 use crate::event::{ActorEvent, EventKind};
 use crate::links::Party;
 use crate::node::NodeSlot;
@@ -120,6 +120,9 @@ impl World {
         self.queue.set_wake(Sleeper::Actor(id), None);
         if let Role::Producer(producer) = &actor.role {
             self.generated_records.insert(actor.name.clone(), producer.next_record());
+        }
+        if let Role::Program(_) = actor.role {
+            self.outputs.push_back(WorldOutput::Program { client: id, event: ProgramEvent::Closed });
         }
         for conn in actor.conns.into_values() {
             self.close_for_node(conn);

@@ -41,7 +41,7 @@ impl World {
         }
         // Connecting to an unknown address fails like a refused connection.
         let listener = listener.unwrap_or((NodeId(-1), Role::Broker));
-        let conn = self.links.open(listener, Client::Inside { party, own });
+        let conn = self.links.open(listener, Client::Inside { party, own, link_owner: self.link_owner(party) });
         if let Some(conns) = self.conns_of(party) {
             conns.insert(own, conn);
         }
@@ -96,7 +96,7 @@ impl World {
     pub(super) fn notify_client_of_close(&mut self, conn: ConnId) {
         self.notify_client(conn, News::Closed);
         let Some(connection) = self.links.get(conn) else { return };
-        if let Client::Inside { party, own } = connection.client
+        if let Client::Inside { party, own, .. } = connection.client
             && let Some(conns) = self.conns_of(party)
         {
             conns.remove(&own);
@@ -112,7 +112,7 @@ impl World {
 
     fn notify_client(&mut self, conn: ConnId, news: News) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.client_gone) else { return };
-        let Client::Inside { party, own: conn } = connection.client else { return };
+        let Client::Inside { party, own: conn, .. } = connection.client else { return };
         match party {
             Party::Actor(id) => {
                 let clock = self.clock();

@@ -45,6 +45,8 @@ pub enum WorldOutput {
     Store { node: NodeId, call: StoreCall },
     /// A client has something for its program.
     Program { client: ActorId, event: ProgramEvent },
+    /// A timer of [`World::set_timer`] has expired.
+    Timer(u32),
     /// A line of the node's log.
     Log { node: NodeId, line: String },
     /// The node is registered and serves clients.
@@ -76,6 +78,8 @@ pub struct World {
     /// The connections to nodes outside the world: the node that opened each, and its number. `None` if the host opens none.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: BTreeMap<ActorId, Actor>,
+    /// The first client of programs with each client id. The later ones share its links, so that a fault reaches them all.
+    pub(crate) link_owners: BTreeMap<String, ActorId>,
     next_actor: u32,
     /// How many records producers that are gone have generated, by name. The next producer with the name continues there, so
     /// that no record comes twice.
@@ -111,6 +115,7 @@ impl World {
             links: Links::new(seed),
             peers: None,
             actors: BTreeMap::new(),
+            link_owners: BTreeMap::new(),
             next_actor: 1,
             generated_records: BTreeMap::new(),
             next_action: 1,
@@ -310,6 +315,7 @@ impl World {
                         self.trace.note(self.now, Mark::Wake, &[1, u64::from(actor.0)], &[]);
                         self.wake_actor(actor);
                     }
+                    Sleeper::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
                 }
             }
         }

@@ -1,14 +1,18 @@
 //! Clients of programs outside of the world. They live on its clock.
 
+use shore_base::Duration;
 use shore_client::ClientConfig;
 
 use super::{World, WorldOutput};
-use crate::actor::{ActorId, Clock, ProgramActor, ProgramClient, ProgramEvent, Role};
+use crate::actor::{ActorId, Clock, ProgramActor, ProgramClient, Role};
+use crate::links::Party;
+use crate::queue::Sleeper;
 
 impl World {
     /// Adds a client for a program. [`WorldOutput::Program`] brings its events.
     pub fn open_client(&mut self, client_id: &str, open: impl FnOnce(ClientConfig) -> ProgramClient) -> ActorId {
         let client = open(self.client_config(client_id));
+        self.link_owners.entry(client_id.to_owned()).or_insert(ActorId(self.next_actor));
         self.add_actor(client_id.to_owned(), Role::Program(Box::new(ProgramActor::new(client))))
     }
 
@@ -21,7 +25,7 @@ impl World {
         Some(result)
     }
 
-    /// Closes a client cleanly. [`ProgramEvent::Closed`] follows.
+    /// Closes a client cleanly. [`crate::ProgramEvent::Closed`] follows.
     pub fn close_client(&mut self, id: ActorId) {
         let clock = self.clock();
         if let Some(actor) = self.actors.get_mut(&id) {
@@ -30,13 +34,28 @@ impl World {
         self.drive_actor(id);
     }
 
+    /// Closes a client at once. It sends nothing more.
+    pub fn abort_client(&mut self, client: ActorId) {
+        self.remove_actor(client);
+    }
+
+    /// Starts a timer, or cancels it with `None`. The program chooses the number.
+    pub fn set_timer(&mut self, timer: u32, after: Option<Duration>) {
+        self.queue.set_wake(Sleeper::Timer(timer), after.map(|after| (self.now + after, "a timer of a program")));
+    }
+
+    /// The party whose links a client uses.
+    pub(super) fn link_owner(&self, party: Party) -> Party {
+        let Party::Actor(id) = party else { return party };
+        let owner = self.actors.get(&id).and_then(|actor| self.link_owners.get(&actor.name));
+        owner.map_or(party, |owner| Party::Actor(*owner))
+    }
+
     /// Passes the events of a client on to its program.
     pub(super) fn tell_program(&mut self, client: ActorId) {
         let Some(actor) = self.actors.get_mut(&client) else { return };
-        let is_done = actor.is_done();
         let Role::Program(program) = &mut actor.role else { return };
-        let closed = is_done.then_some(ProgramEvent::Closed);
-        let events = program.take_events().chain(closed);
+        let events = program.take_events();
         self.outputs.extend(events.map(|event| WorldOutput::Program { client, event }));
     }
 }

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use bytes::Bytes;
 use js_sys::Promise;
 use shore_base::{NodeId, Random, Uuid};
 use shore_broker::node_directory;
@@ -38,7 +39,15 @@ enum Backend {
 impl Store {
     /// An empty store that ends with this program.
     pub fn in_memory() -> Self {
-        Self::new(fresh_cluster_id(), Backend::Memory(RefCell::default()))
+        Self::in_memory_with(fresh_cluster_id(), BTreeMap::new())
+    }
+
+    pub fn in_memory_with(cluster_id: Uuid, files: BTreeMap<String, Bytes>) -> Self {
+        let mut memory = MemoryStore::new();
+        for (name, bytes) in files {
+            memory.apply(StoreOp::Replace { file: name.as_str().into(), bytes }).expect("any file can be replaced");
+        }
+        Self::new(cluster_id, Backend::Memory(RefCell::new(memory)))
     }
 
     /// A store in IndexedDB. `page` is the address that other tabs see while this one holds the store.
@@ -186,5 +195,9 @@ impl Store {
 }
 
 fn fresh_cluster_id() -> Uuid {
-    Uuid::random(&mut Random::stream(browser::entropy(), "cluster id"))
+    cluster_id_of(browser::entropy())
+}
+
+pub fn cluster_id_of(seed: u64) -> Uuid {
+    Uuid::random(&mut Random::stream(seed, "cluster id"))
 }

@@ -13,6 +13,8 @@ async function main() {
   await producer.disconnect();
   await shore.close();
   await assert.rejects(shore.reset(), KafkaShoreError);
+  const { order } = await import('./order.mjs');
+  await order(require('kafka-shore'));
   console.log('first light');
 }
 

@@ -18,12 +18,9 @@ pub enum Assignor {
     /// Like `Sticky`, for members that keep their partitions during a rebalance. A partition that moves stays
     /// unassigned until its old member has given it up.
     CooperativeSticky,
-    /// The round-robin assignor of kafkajs, which has a name of its own.
-    KafkaJs,
 }
 
 impl Assignor {
-    /// Those of Apache Kafka.
     pub const ALL: [Self; 4] = [Self::Range, Self::RoundRobin, Self::Sticky, Self::CooperativeSticky];
 
     /// The name in JoinGroup.
@@ -33,7 +30,6 @@ impl Assignor {
             Self::RoundRobin => "roundrobin",
             Self::Sticky => "sticky",
             Self::CooperativeSticky => "cooperative-sticky",
-            Self::KafkaJs => "RoundRobinAssigner",
         }
     }
 
@@ -54,7 +50,7 @@ impl Assignor {
             members.iter().map(|member| (member.id.clone(), Vec::new())).collect();
         match self {
             Self::Range => range(counts, &members, &mut assignment),
-            Self::RoundRobin | Self::KafkaJs => round_robin(counts, &members, &mut assignment),
+            Self::RoundRobin => round_robin(counts, &members, &mut assignment),
             Self::Sticky => sticky::assign(counts, &members, &mut assignment, false),
             Self::CooperativeSticky => sticky::assign(counts, &members, &mut assignment, true),
         }

@@ -68,7 +68,7 @@ fn verdict(step: &Step, code: ErrorCode) -> Verdict {
 impl Producer {
     /// Repeats a step whose connection closed before the response.
     pub(in crate::producer) fn handle_lost_step(&mut self, step: Step) {
-        let not_before = self.now + self.config.client.retry_backoff;
+        let not_before = self.now + self.config.client.retry_backoff.initial;
         let Some(transactions) = self.finish_step() else { return };
         if !step.finds_coordinator() {
             transactions.find_coordinator_of(&step, Instant::ZERO);
@@ -228,7 +228,7 @@ impl Producer {
     fn handle_error(&mut self, step: &Step, code: i16) {
         let error = ClientError::from_code(code);
         let Some(code) = ErrorCode::from_code(code) else { return self.fail_fatally(error) };
-        let mut backoff = self.config.client.retry_backoff;
+        let mut backoff = self.config.client.retry_backoff.initial;
         let Some(transactions) = &mut self.transactions else { return };
         let verdict = verdict(step, code);
         match verdict {

@@ -121,7 +121,7 @@ impl Producer {
             let ready = self.network.ensure_ready_below(self.now, target, self.config.max_in_flight);
             if !ready && self.network.is_failing(target) {
                 // Another broker may be the coordinator by now.
-                let not_before = self.now + self.config.client.retry_backoff;
+                let not_before = self.now + self.config.client.retry_backoff.initial;
                 transactions.find_coordinator_of(step, not_before);
                 return true;
             }

@@ -1,0 +1,87 @@
+//! Reports about requests and connections, for owners that measure them.
+
+use std::collections::BTreeMap;
+
+use shore_base::Instant;
+
+use super::{Network, Target};
+
+/// Collects the reports that the owner has asked for. By default there are none.
+#[derive(Clone, Debug, Default)]
+pub struct Reports {
+    pub level: ReportLevel,
+    collected: Vec<Report>,
+    /// The last reported size of each queue.
+    queue_sizes: BTreeMap<Target, u32>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReportLevel {
+    #[default]
+    Nothing,
+    Failures,
+    Everything,
+}
+
+#[derive(Clone, Debug)]
+pub struct Report {
+    /// `None` for a bootstrap address.
+    pub node: Option<i32>,
+    /// Host and port.
+    pub address: String,
+    pub kind: ReportKind,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum ReportKind {
+    Sent(RequestInfo),
+    /// `size` is that of the response in bytes, or 0 for a request that gets none.
+    Completed {
+        request: RequestInfo,
+        size: u32,
+    },
+    TimedOut(RequestInfo),
+    /// The client has failed to connect to a broker that it needs, or to every broker that it knows.
+    Unreachable,
+    /// This many batches wait because too many requests are in flight.
+    QueueSize(u32),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct RequestInfo {
+    pub api_key: i16,
+    pub version: i16,
+    pub correlation_id: i32,
+    pub sent_at: Instant,
+}
+
+impl Reports {
+    pub fn take(&mut self) -> Vec<Report> {
+        core::mem::take(&mut self.collected)
+    }
+}
+
+impl<T> Network<T> {
+    pub(super) fn report(&mut self, target: Target, kind: ReportKind) {
+        let level = match kind {
+            ReportKind::TimedOut(_) | ReportKind::Unreachable => ReportLevel::Failures,
+            _ => ReportLevel::Everything,
+        };
+        if self.reports.level < level {
+            return;
+        }
+        let node = match target {
+            Target::Bootstrap(_) => None,
+            Target::Broker(id) | Target::Coordinator(id) => Some(id),
+        };
+        let address = self.address(target).map(|(host, port)| format!("{host}:{port}")).unwrap_or_default();
+        self.reports.collected.push(Report { node, address, kind });
+    }
+
+    /// Reports the size of a queue if it has changed.
+    pub fn report_queue_size(&mut self, target: Target, size: u32) {
+        if self.reports.queue_sizes.insert(target, size).unwrap_or(0) != size {
+            self.report(target, ReportKind::QueueSize(size));
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! The calls of consumers. A consumer that is closed ignores them.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use serde::Deserialize;
+use serde_bytes::ByteBuf;
+use shore_base::{Duration, Instant};
+use shore_client::{Commit, Consumer, ConsumerConfig, Isolation, OffsetReset, TopicPartition};
+use shore_sim::ProgramClient;
+use wasm_bindgen::prelude::*;
+
+use super::{ClientOptions, duration, records};
+use crate::cluster::Cluster;
+use crate::values::from_js;
+
+#[wasm_bindgen(typescript_custom_section)]
+const CONSUMER: &str = "
+export interface ConsumerOptions {
+    readonly client: ClientOptions;
+    readonly groupId: string;
+    /** Whether to read a topic from its beginning if the group has not committed an offset. */
+    readonly topics: ReadonlyMap<string, boolean>;
+    readonly sessionTimeout: number;
+    readonly rebalanceTimeout: number;
+    readonly heartbeatInterval: number;
+    readonly maxBytesPerPartition: number;
+    readonly minBytes: number;
+    readonly maxBytes: number;
+    readonly maxWaitTime: number;
+    readonly maxInFlight: number;
+    readonly readUncommitted: boolean;
+    readonly rackId: string;
+}
+
+export interface GivenOffset extends Place {
+    readonly offset: number;
+    readonly metadata?: string | null;
+}
+";
+
+const FOREVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ConsumerOptions {
+    client: ClientOptions,
+    group_id: String,
+    topics: BTreeMap<String, bool>,
+    session_timeout: u32,
+    rebalance_timeout: u32,
+    heartbeat_interval: u32,
+    max_bytes_per_partition: i32,
+    min_bytes: i32,
+    max_bytes: i32,
+    max_wait_time: u32,
+    max_in_flight: u32,
+    read_uncommitted: bool,
+    rack_id: String,
+}
+
+#[derive(Deserialize)]
+pub struct GivenOffset {
+    topic: String,
+    partition: i32,
+    offset: i64,
+    metadata: Option<String>,
+}
+
+impl GivenOffset {
+    pub fn into_pair(self) -> (TopicPartition, i64) {
+        (TopicPartition::new(self.topic, self.partition), self.offset)
+    }
+
+    fn into_commit(mut self) -> Commit {
+        let (metadata, (at, offset)) = (self.metadata.take().unwrap_or_default(), self.into_pair());
+        Commit { at, offset, metadata }
+    }
+}
+
+#[wasm_bindgen]
+impl Cluster {
+    #[wasm_bindgen(js_name = openConsumer)]
+    pub fn open_consumer(
+        &self,
+        #[wasm_bindgen(unchecked_param_type = "ConsumerOptions")] options: JsValue,
+    ) -> Result<u32, String> {
+        let options: ConsumerOptions = from_js(options)?;
+        let topics: Vec<String> = options.topics.keys().cloned().collect();
+        let reset = |is_earliest: bool| if is_earliest { OffsetReset::Earliest } else { OffsetReset::Latest };
+        // Messages take no time here, so empty fetches without a wait would never let the clock move.
+        let max_wait = if options.min_bytes == 0 { 1 } else { options.max_wait_time.max(1) };
+        let id = self.open(&options.client, |client| {
+            ProgramClient::Consumer(Box::new(Consumer::new(ConsumerConfig {
+                client,
+                group_id: Some(options.group_id),
+                topic_offset_resets: options.topics.into_iter().map(|(topic, first)| (topic, reset(first))).collect(),
+                isolation: if options.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
+                // The program commits and assigns.
+                auto_commit: None,
+                assignors: Vec::new(),
+                session_timeout: duration(options.session_timeout),
+                heartbeat_interval: duration(options.heartbeat_interval.max(1)),
+                max_poll_interval: FOREVER,
+                rebalance_timeout: Some(duration(options.rebalance_timeout)),
+                max_poll_records: u32::MAX,
+                fetches_ahead: false,
+                fetch_min_bytes: options.min_bytes.max(1),
+                fetch_max_wait: duration(max_wait),
+                fetch_max_bytes: options.max_bytes,
+                max_partition_fetch_bytes: options.max_bytes_per_partition,
+                max_in_flight: options.max_in_flight,
+                rack: options.rack_id,
+                ..ConsumerConfig::default()
+            })))
+        })?;
+        self.with_consumer(id, |consumer, now| consumer.subscribe(now, &topics));
+        Ok(id)
+    }
+
+    /// Reports that the last records are processed, and takes the next ones, which `js/src/kafka/records.ts` reads. Without
+    /// any, the event `hasRecords` follows.
+    #[wasm_bindgen(js_name = pollRecords)]
+    pub fn poll_records(&self, consumer: u32) -> Option<Vec<u8>> {
+        self.with_consumer(consumer, |consumer, now| {
+            let mut buffer = Vec::new();
+            for taken in consumer.poll_records(now)? {
+                let (position, high_watermark) = (consumer.position(&taken.at), consumer.high_watermark(&taken.at));
+                records::encode(&mut buffer, &taken, position.unwrap_or_default(), high_watermark.unwrap_or_default());
+            }
+            Some(buffer)
+        })?
+    }
+
+    /// Continues to read at this offset. With a negative one, the subscription decides between beginning and end.
+    pub fn seek(&self, consumer: u32, topic: &str, partition: i32, offset: f64) {
+        let at = TopicPartition::new(topic, partition);
+        self.with_consumer(consumer, |consumer, now| match offset < 0.0 {
+            true => consumer.seek_to_reset(now, &at),
+            false => drop(consumer.seek(now, &at, offset as i64)),
+        });
+    }
+
+    #[wasm_bindgen(js_name = setPaused)]
+    pub fn set_paused(&self, consumer: u32, topic: &str, partition: i32, is_paused: bool) {
+        let partitions = [TopicPartition::new(topic, partition)];
+        self.with_consumer(consumer, |consumer, now| match is_paused {
+            true => consumer.pause(now, &partitions),
+            false => consumer.resume(now, &partitions),
+        });
+    }
+
+    /// Commits at least one offset. The event `committed` follows.
+    pub fn commit(
+        &self,
+        consumer: u32,
+        #[wasm_bindgen(unchecked_param_type = "readonly GivenOffset[]")] offsets: JsValue,
+    ) -> Result<(), String> {
+        let commits = from_js::<Vec<GivenOffset>>(offsets)?.into_iter().map(GivenOffset::into_commit).collect();
+        self.with_consumer(consumer, |consumer, now| consumer.commit_offsets(now, commits));
+        Ok(())
+    }
+
+    /// Answers the event `needsProtocols` with the name and the metadata of each assigner.
+    #[wasm_bindgen(js_name = offerProtocols)]
+    pub fn offer_protocols(
+        &self,
+        consumer: u32,
+        #[wasm_bindgen(unchecked_param_type = "[string, Uint8Array][]")] protocols: JsValue,
+    ) -> Result<(), String> {
+        let protocols = named_bytes(protocols)?;
+        self.with_consumer(consumer, |consumer, now| consumer.offer_protocols(now, protocols));
+        Ok(())
+    }
+
+    /// Answers the event `needsAssignment` with the id and the assignment of members.
+    #[wasm_bindgen(js_name = assignMembers)]
+    pub fn assign_members(
+        &self,
+        consumer: u32,
+        generation: i32,
+        #[wasm_bindgen(unchecked_param_type = "[string, Uint8Array][]")] assignments: JsValue,
+    ) -> Result<(), String> {
+        let assignments = named_bytes(assignments)?;
+        self.with_consumer(consumer, |consumer, now| consumer.assign_members(now, generation, assignments));
+        Ok(())
+    }
+}
+
+impl Cluster {
+    fn with_consumer<T>(&self, id: u32, call: impl FnOnce(&mut Consumer, Instant) -> T) -> Option<T> {
+        self.with_client(id, |client, clock| match client {
+            ProgramClient::Consumer(consumer) => Some(call(consumer, clock.now)),
+            _ => None,
+        })
+    }
+}
+
+fn named_bytes(pairs: JsValue) -> Result<Vec<(String, Bytes)>, String> {
+    let pairs: Vec<(String, ByteBuf)> = from_js(pairs)?;
+    Ok(pairs.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect())
+}

@@ -1,0 +1,154 @@
+//! The calls of producers.
+
+use serde::Deserialize;
+use shore_client::{
+    Acks, GroupMetadata, Producer, ProducerConfig, SendError, SendOptions, TopicPartition, TransactionError,
+};
+use shore_sim::{Clock, Codec, ProgramClient};
+use wasm_bindgen::prelude::*;
+
+use super::consumer::GivenOffset;
+use super::events::Failure;
+use super::{ClientOptions, Retry, duration, records};
+use crate::cluster::Cluster;
+use crate::values::{from_js, to_js};
+
+#[wasm_bindgen(typescript_custom_section)]
+const PRODUCER: &str = "
+export interface ProducerOptions {
+    readonly client: ClientOptions;
+    readonly retry: Retry;
+    readonly deliveryTimeout: number;
+    readonly isIdempotent: boolean;
+    readonly maxInFlight: number;
+    readonly transactionalId: string | null;
+    readonly transactionTimeout: number;
+}
+
+export type TransactionStep =
+    | { readonly type: 'init' | 'begin' | 'commit' | 'abort' }
+    | { readonly type: 'sendOffsets'; readonly groupId: string; readonly offsets: readonly GivenOffset[] };
+
+/** The numbers of the calls that have begun, or the reason why the producer refuses. */
+export type Begun = number[] | Failure;
+";
+
+/// The number of each step of a transaction. Only one runs at a time.
+pub const TRANSACTION_CALL: f64 = -1.0;
+/// Brokers recognize only the last five batches of a producer as retries.
+const MAX_IDEMPOTENT_IN_FLIGHT: u32 = 5;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ProducerOptions {
+    client: ClientOptions,
+    retry: Retry,
+    delivery_timeout: u32,
+    is_idempotent: bool,
+    max_in_flight: u32,
+    transactional_id: Option<String>,
+    transaction_timeout: u32,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+enum TransactionStep {
+    Init,
+    Begin,
+    Commit,
+    Abort,
+    SendOffsets { group_id: String, offsets: Vec<GivenOffset> },
+}
+
+#[wasm_bindgen]
+impl Cluster {
+    #[wasm_bindgen(js_name = openProducer)]
+    pub fn open_producer(
+        &self,
+        #[wasm_bindgen(unchecked_param_type = "ProducerOptions")] options: JsValue,
+    ) -> Result<u32, String> {
+        let options: ProducerOptions = from_js(options)?;
+        let limit = if options.is_idempotent { MAX_IDEMPOTENT_IN_FLIGHT } else { u32::MAX };
+        self.open(&options.client, |client| {
+            ProgramClient::Producer(Box::new(Producer::new(ProducerConfig {
+                client,
+                idempotence: options.is_idempotent,
+                retries: options.retry.retries,
+                batch_backoff: Some(options.retry.backoff()),
+                delivery_timeout: duration(options.delivery_timeout),
+                max_in_flight: options.max_in_flight.min(limit),
+                transactional_id: options.transactional_id,
+                transaction_timeout: duration(options.transaction_timeout),
+                ..ProducerConfig::default()
+            })))
+        })
+    }
+
+    /// Sends records to a topic, with one call for each partition. `js/src/kafka/records.ts` writes `records`.
+    #[wasm_bindgen(unchecked_return_type = "Begun")]
+    pub fn send(
+        &self,
+        producer: u32,
+        topic: &str,
+        records: Vec<u8>,
+        acks: i16,
+        compression: i16,
+        timeout: u32,
+    ) -> Result<JsValue, String> {
+        let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|known| known.code() == acks);
+        let compression = Codec::ALL.into_iter().find(|codec| codec.id() == compression);
+        let options = SendOptions {
+            acks: acks.ok_or("acks must be -1, 0 or 1")?,
+            compression: compression.ok_or("compression must be one of CompressionTypes")?,
+            timeout: duration(timeout),
+        };
+        Ok(self.begin(producer, |producer, clock| {
+            let batches = records::decode(records, clock.wall.as_millis()).into_iter();
+            let batches = batches.map(|(partition, records)| (TopicPartition::new(topic, partition), records));
+            Ok(producer.send_batches(clock.now, batches, options)?.into_iter().map(|id| id.0 as f64).collect())
+        }))
+    }
+
+    /// Begins a step of a transaction.
+    #[wasm_bindgen(unchecked_return_type = "Begun")]
+    pub fn transact(
+        &self,
+        producer: u32,
+        #[wasm_bindgen(unchecked_param_type = "TransactionStep")] step: JsValue,
+    ) -> Result<JsValue, String> {
+        let step: TransactionStep = from_js(step)?;
+        // A transaction begins without a request.
+        let calls = if matches!(step, TransactionStep::Begin) { Vec::new() } else { vec![TRANSACTION_CALL] };
+        Ok(self.begin(producer, |producer, clock| {
+            let begun = match step {
+                TransactionStep::Init => producer.init_transactions(clock.now),
+                TransactionStep::Begin => producer.begin_transaction(clock.now),
+                TransactionStep::Commit => producer.commit_transaction(clock.now),
+                TransactionStep::Abort => producer.abort_transaction(clock.now),
+                TransactionStep::SendOffsets { group_id, offsets } => {
+                    let offsets = offsets.into_iter().map(GivenOffset::into_pair).collect();
+                    // As kafkajs does, without the member: the group accepts the offsets of anyone.
+                    let group = GroupMetadata { group_id, generation: -1, member_id: String::new(), instance_id: None };
+                    producer.send_offsets_to_transaction(clock.now, offsets, group)
+                }
+            };
+            begun.map(|()| calls).map_err(SendError::Transaction)
+        }))
+    }
+}
+
+impl Cluster {
+    fn begin(&self, id: u32, call: impl FnOnce(&mut Producer, Clock) -> Result<Vec<f64>, SendError>) -> JsValue {
+        let begun = self.with_client(id, |client, clock| match client {
+            ProgramClient::Producer(producer) => Some(call(producer, clock)),
+            _ => None,
+        });
+        match begun.unwrap_or(Err(SendError::Closed)) {
+            Ok(calls) => to_js(&calls),
+            Err(SendError::Transaction(TransactionError::Abortable(error) | TransactionError::Fatal(error))) => {
+                to_js(&Failure::from(error))
+            }
+            Err(error) => to_js(&Failure::refusal(error.to_string())),
+        }
+    }
+}

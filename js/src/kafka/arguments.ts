@@ -1,0 +1,46 @@
+// Checks the arguments of calls. Each function returns the valid value, or throws an error that names it.
+import { KafkaJSNonRetriableError } from './errors.js';
+
+export const MAX_INT = 2 ** 31 - 1;
+/** A string of Kafka's protocol has at most 32,767 bytes, and a character takes up to three. */
+const MAX_NAME_LENGTH = 10_000;
+
+export function check(isValid: unknown, what: string, value: unknown, expected: string): asserts isValid {
+  if (isValid) return;
+  const shown = typeof value === 'string' ? `'${value.slice(0, 80)}'` : Array.isArray(value) ? `[${value.length} items]` : String(value);
+  throw new KafkaJSNonRetriableError(`Invalid ${what} ${shown}: expected ${expected}`);
+}
+
+export function readName(what: string, value: unknown): string {
+  check(typeof value === 'string' && value !== '', what, value, 'a string that is not empty');
+  check(value.length <= MAX_NAME_LENGTH, what, value, `at most ${MAX_NAME_LENGTH} characters`);
+  return value;
+}
+
+/** Accepts digits in a string too, as they come from the environment. Numbers beyond Kafka's limit stand for that limit. */
+export function readNumber(what: string, value: unknown, least = 0): number {
+  check(value !== null && value !== '' && Number(value) >= least, what, value, `a number of at least ${least}`);
+  return Math.min(Math.round(Number(value)), MAX_INT);
+}
+
+export function readOffset(value: unknown, least = 0): number {
+  check(/^-?\d+$/.test(String(value)) && Number(value) >= least, 'offset', value, `a whole number of at least ${least}`);
+  return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
+}
+
+export function readArray<T>(what: string, value: T[] | undefined, leastLength: 0 | 1 = 0): T[] {
+  check(Array.isArray(value) && value.length >= leastLength, what, value, leastLength > 0 ? 'an array that is not empty' : 'an array');
+  return value;
+}
+
+/** Reads a list with at most one entry for each topic. */
+export function readTopics<T extends { topic: string }>(what: string, value: T[] | undefined, leastLength: 0 | 1 = 0): T[] {
+  const entries = readArray(what, value, leastLength);
+  check(new Set(entries.map((entry) => readName('topic', entry?.topic))).size === entries.length, what, value, 'each topic once');
+  return entries;
+}
+
+export function readConstant(what: string, value: unknown, constants: object): number {
+  check(typeof value === 'number' && value in constants, what, value, 'one of the exported constants');
+  return value;
+}

@@ -1,0 +1,122 @@
+import { Deferred } from '../deferred.js';
+import { InvalidOptionError } from '../errors.js';
+import type { ClusterHost } from '../host.js';
+import type { ClientEvent, Cluster, Retry } from '../wasm/kafka_shore.js';
+import { KafkaJSConnectionClosedError, KafkaJSConnectionError, KafkaJSNonRetriableError } from './errors.js';
+import { errorOf } from './failures.js';
+import { retriesExceeded, totalRetryTime } from './retry.js';
+
+class Call extends Deferred<any> {
+  /** When the client first failed to reach a broker during this call. */
+  blockedSince: number | undefined;
+}
+
+/** A producer, consumer or admin client in the core, and its calls without an answer. */
+export class CoreClient {
+  readonly host: ClusterHost;
+  /** Set once the client is closed: the error of all its calls. */
+  failure: Error | undefined;
+  readonly #id: number;
+  readonly #retry: Retry;
+  readonly #calls = new Map<number, Call>();
+  readonly #closed = new Deferred();
+  #isClosing = false;
+
+  constructor(host: ClusterHost, retry: Retry, open: (cluster: Cluster) => number, listener: (event: ClientEvent) => void) {
+    this.host = host;
+    this.#retry = retry;
+    this.#id = host.openClient(open, (event) => {
+      if (event.type === 'answered') return this.answer(event.call, event.error && errorOf(event.error), event.result);
+      if (event.type === 'unreachable') this.#giveUpIfLate(event.broker);
+      if (event.type === 'closed') this.#finish();
+      listener(event);
+    });
+  }
+
+  use<T>(call: (cluster: Cluster, client: number) => T): T {
+    // After a restart of the cluster, the id belongs to another client.
+    if (this.failure) throw this.failure;
+    try {
+      return this.host.use((cluster) => call(cluster, this.#id));
+    } catch (error) {
+      throw error instanceof InvalidOptionError ? new KafkaJSNonRetriableError(error) : error;
+    }
+  }
+
+  /** Like `use`, for a call that does not matter once the client is closed. */
+  tell(call: (cluster: Cluster, client: number) => void): void {
+    if (!this.failure) this.use(call);
+  }
+
+  /** Waits for the answer to the call with this number. */
+  expect<T>(number: number): Promise<T> {
+    const call = new Call();
+    this.#calls.set(number, call);
+    return call.promise;
+  }
+
+  answer(number: number, error: Error | null, result?: unknown): void {
+    const call = this.#calls.get(number);
+    this.#calls.delete(number);
+    if (error) call?.reject(error);
+    else call?.resolve(result);
+  }
+
+  /** Finishes what the client has begun, and closes it. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    await Promise.allSettled([...this.#calls.values()].map(({ promise }) => promise));
+    this.tell((cluster, client) => cluster.closeClient(client));
+    await this.#closed.promise;
+  }
+
+  /**
+   * The core tries to connect for ever, but a call fails after the time of its retries. The whole client ends then, so that it
+   * does not deliver later what the program has seen fail.
+   */
+  #giveUpIfLate(broker: string): void {
+    const now = this.host.wall;
+    let since = this.#isClosing && this.#calls.size === 0 ? -Infinity : Infinity;
+    for (const call of this.#calls.values()) since = Math.min(since, (call.blockedSince ??= now));
+    if (now - since < totalRetryTime(this.#retry)) return;
+    this.tell((cluster, client) => cluster.abortClient(client));
+    this.failure ??= retriesExceeded(new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker }), this.#retry);
+  }
+
+  #finish(): void {
+    this.failure ??= new KafkaJSConnectionClosedError('The connection to the cluster is closed.');
+    for (const number of this.#calls.keys()) this.answer(number, this.failure);
+    this.#closed.resolve();
+  }
+}
+
+/** Opens a client when it is first needed, and again after it has failed or the cluster has restarted. */
+export class LazyClient {
+  readonly #open: () => Promise<CoreClient>;
+  #client: CoreClient | undefined;
+  #opening: Promise<CoreClient> | undefined;
+
+  constructor(open: () => Promise<CoreClient>) {
+    this.#open = open;
+  }
+
+  /** The client, if it is open. */
+  get current(): CoreClient | undefined {
+    return this.#client?.failure ? undefined : this.#client;
+  }
+
+  async get(): Promise<CoreClient> {
+    if (this.current) return this.current;
+    this.#opening ??= this.#open()
+      .then((client) => (this.#client = client))
+      .finally(() => (this.#opening = undefined));
+    return this.#opening;
+  }
+
+  async close(): Promise<void> {
+    await this.#opening?.catch(() => undefined);
+    const client = this.#client;
+    this.#client = undefined;
+    await client?.close();
+  }
+}

@@ -1,0 +1,260 @@
+import { toBuffer } from '../bytes.js';
+import type { ClientEvent, ConsumerOptions, GivenOffset, Place } from '../wasm/kafka_shore.js';
+import { check, readName } from './arguments.js';
+import type { CoreClient } from './core-client.js';
+import { errorOf } from './failures.js';
+import { byTopic, toAssignment, toOffsets } from './offsets.js';
+import { decodeRecords, type ReadRecords } from './records.js';
+import type { Session } from './session.js';
+import type { Assigner, Cluster } from './types/assigners.js';
+import type { TopicPartitions } from './types/common.js';
+
+/** The settings that stay the same when a consumer restarts. */
+export interface Membership {
+  readonly options: ConsumerOptions;
+  readonly cluster: Cluster;
+  readonly assigners: readonly Assigner[];
+}
+
+/** How far the program has come in a partition. Both offsets are -1 until it gets messages or seeks. */
+export interface Progress extends Place {
+  readonly key: string;
+  /** The offset of the first message that is not processed. */
+  next: number;
+  committed: number;
+}
+
+/** The number of the call that waits for the first assignment. Commits count from 0. */
+const JOIN_CALL = -1;
+
+/** A member of a group: its partitions, their offsets, and its consumer in the core. */
+export class Member {
+  /** The member has to join again, and waits until the handlers have finished. */
+  isRebalancing = true;
+  /** The reason why the member cannot continue. */
+  failure: Error | undefined;
+  /** Called when there are records, or anything else that the runner has to look at. */
+  onChange: () => void = () => undefined;
+  generation = -1;
+  /** The time of the last commit or assignment. */
+  lastCommit = 0;
+  readonly #session: Session;
+  readonly #membership: Membership;
+  readonly #ids: { readonly groupId: string; memberId: string };
+  readonly #partitions = new Map<string, Progress>();
+  /** These two also cover partitions that the member gets later. */
+  readonly #paused = new Map<string, { all: boolean; single: Map<number, boolean> }>();
+  readonly #seeks = new Map<string, GivenOffset>();
+  #client: CoreClient | undefined;
+  #joinedAt = 0;
+  #isStopping = false;
+  #sentCommits = 0;
+  #answeredCommits = 0;
+
+  constructor(session: Session, membership: Membership) {
+    this.#session = session;
+    this.#membership = membership;
+    this.#ids = { groupId: membership.options.groupId, memberId: '' };
+  }
+
+  async join(): Promise<void> {
+    this.#client = await this.#session.open((cluster) => cluster.openConsumer(this.#membership.options), (event) => this.#handle(event));
+    this.#session.context.offsetListeners.add(this.#noteCommitted);
+    this.#session.emit('CONNECT', null);
+    if (!this.#isStopping) await this.#client.expect(JOIN_CALL);
+  }
+
+  /** Ends the wait of `join`. */
+  stopJoining(): void {
+    this.#isStopping = true;
+    this.#client?.answer(JOIN_CALL, null);
+  }
+
+  async leave(): Promise<void> {
+    this.#session.context.offsetListeners.delete(this.#noteCommitted);
+    await this.#client?.close();
+  }
+
+  /** Takes the next records. A rebalance can go on when there are none. */
+  poll(): ReadRecords[] {
+    const bytes = this.#client!.use((cluster, id) => cluster.pollRecords(id));
+    return bytes ? decodeRecords(bytes) : [];
+  }
+
+  progressOf(place: Place): Progress | undefined {
+    return this.#partitions.get(keyOf(place));
+  }
+
+  /** Makes the core fetch from this offset. */
+  moveTo({ topic, partition }: Place, offset: number): void {
+    this.#client?.tell((cluster, id) => cluster.seek(id, topic, partition, offset));
+  }
+
+  /** Notes a seek. It takes effect when no handler runs. */
+  seek(offset: GivenOffset): void {
+    this.#seeks.set(keyOf(offset), offset);
+    this.onChange();
+  }
+
+  hasSeek({ key }: Progress): boolean {
+    return this.#seeks.has(key);
+  }
+
+  /** Carries out the seeks in the member's partitions, and returns them. */
+  applySeeks(): GivenOffset[] {
+    const seeks = this.isRebalancing ? [] : [...this.#seeks.values()].filter((seek) => this.progressOf(seek));
+    for (const seek of seeks) {
+      this.#seeks.delete(keyOf(seek));
+      this.progressOf(seek)!.next = seek.offset;
+      this.moveTo(seek, seek.offset);
+    }
+    return seeks;
+  }
+
+  /** Without `partitions`, for the whole topic. */
+  setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
+    if (!partitions || !this.#paused.has(topic)) this.#paused.set(topic, { all: !partitions && isPaused, single: new Map() });
+    for (const partition of partitions ?? []) this.#paused.get(topic)!.single.set(partition, isPaused);
+    for (const place of this.#partitions.values()) if (place.topic === topic) this.#pauseInCore(place, this.isPaused(place));
+  }
+
+  isPaused({ topic, partition }: Place): boolean {
+    const paused = this.#paused.get(topic);
+    return paused !== undefined && (paused.single.get(partition) ?? paused.all);
+  }
+
+  paused(): TopicPartitions[] {
+    return byTopic([...this.#partitions.values()].filter((place) => this.isPaused(place)), ({ partition }) => partition);
+  }
+
+  uncommitted(): GivenOffset[] {
+    const moved = [...this.#partitions.values()].filter(({ next, committed }) => next >= 0 && next !== committed);
+    return moved.map(({ topic, partition, next }) => ({ topic, partition, offset: next }));
+  }
+
+  /** How many offsets were processed since the last commit. */
+  uncommittedCount(): number {
+    let count = 0;
+    for (const { next, committed } of this.#partitions.values()) count += Math.max(next - committed, 0);
+    return count;
+  }
+
+  async commit(offsets: readonly GivenOffset[]): Promise<void> {
+    check(this.generation >= 0, 'commit', 'before the consumer has joined', 'a commit after run() has resolved');
+    this.lastCommit = this.#session.now();
+    if (offsets.length === 0) return;
+    this.#client!.use((cluster, id) => cluster.commit(id, offsets));
+    await this.#client!.expect(this.#sentCommits++);
+    this.#noteCommitted(this.#ids.groupId, offsets);
+    this.#session.emit('COMMIT_OFFSETS', { ...this.#ids, groupGenerationId: this.generation, ...toOffsets(offsets) });
+  }
+
+  readonly #noteCommitted = (groupId: string, offsets: readonly GivenOffset[]): void => {
+    for (const given of groupId === this.#ids.groupId ? offsets : []) {
+      const progress = this.progressOf(given);
+      if (progress) progress.committed = given.offset;
+    }
+  };
+
+  #handle(event: ClientEvent): void {
+    switch (event.type) {
+      case 'hasRecords':
+        return this.onChange();
+      case 'needsProtocols':
+        return void this.#offerProtocols().catch((error: Error) => this.#fail(error));
+      case 'needsAssignment':
+        return void this.#assignMembers(event).catch((error: Error) => this.#fail(error));
+      case 'assigned':
+        return this.#takePartitions(event);
+      case 'committed':
+        return this.#client!.answer(this.#answeredCommits++, event.error && errorOf(event.error));
+      case 'failed':
+        return this.#fail(errorOf(event.error));
+      case 'closed':
+        return this.#fail(this.#client!.failure!);
+      case 'requestSent':
+        if (event.request.apiName === 'Fetch') this.#session.emit('FETCH_START', { nodeId: event.request.nodeId! });
+        return;
+      case 'requestCompleted': {
+        const { apiName, nodeId, sentAt } = event.request;
+        // kafkajs always reports 0 batches.
+        if (apiName === 'Fetch') this.#session.emit('FETCH', { nodeId: nodeId!, duration: this.#session.now() - sentAt, numberOfBatches: 0 });
+        if (apiName === 'Heartbeat') this.#session.emit('HEARTBEAT', { ...this.#ids, groupGenerationId: this.generation });
+      }
+    }
+  }
+
+  #fail(error: Error): void {
+    this.failure ??= error;
+    this.#client!.answer(JOIN_CALL, error);
+    this.onChange();
+  }
+
+  async #offerProtocols(): Promise<void> {
+    if (!this.isRebalancing) this.#session.emit('REBALANCING', { ...this.#ids });
+    this.isRebalancing = true;
+    this.#joinedAt = this.#session.now();
+    const protocols = this.#membership.assigners.map((assigner) => assigner.protocol({ topics: this.#topics() }));
+    const pairs = protocols.map(({ name, metadata }) => pairOf('protocol', name, metadata));
+    this.#client!.tell((cluster, id) => cluster.offerProtocols(id, pairs));
+    this.onChange();
+  }
+
+  async #assignMembers({ generation, protocol, members }: Extract<ClientEvent, { type: 'needsAssignment' }>): Promise<void> {
+    if (this.#isStopping) return;
+    const assigner = this.#membership.assigners.find(({ name }) => name === protocol);
+    check(assigner, 'protocol', protocol, 'the name of one of partitionAssigners');
+    await this.#membership.cluster.refreshMetadata();
+    const group = { topics: this.#topics(), members: members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) })) };
+    const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) => pairOf('assignment', memberId, memberAssignment));
+    this.#client!.tell((cluster, id) => cluster.assignMembers(id, generation, pairs));
+  }
+
+  #takePartitions({ generation, memberId, leaderId, protocol, partitions }: Extract<ClientEvent, { type: 'assigned' }>): void {
+    this.#ids.memberId = memberId;
+    this.generation = generation;
+    this.isRebalancing = false;
+    this.lastCommit = this.#session.now();
+    this.#partitions.clear();
+    for (const place of partitions) {
+      const [key, isSubscribed] = [keyOf(place), this.#membership.options.topics.has(place.topic)];
+      if (isSubscribed) this.#partitions.set(key, { ...place, key, next: -1, committed: -1 });
+      if (!isSubscribed || this.isPaused(place)) this.#pauseInCore(place, true);
+    }
+    this.#reportUnsubscribed(Object.keys(toAssignment(partitions)));
+    const memberAssignment = toAssignment(this.#partitions.values());
+    const duration = this.lastCommit - this.#joinedAt;
+    const joined = { ...this.#ids, leaderId, isLeader: leaderId === memberId, memberAssignment, groupProtocol: protocol, duration };
+    this.#session.emit('GROUP_JOIN', joined);
+    this.#session.context.logger.info('Consumer has joined the group', joined);
+    this.#client!.answer(JOIN_CALL, null);
+    this.onChange();
+  }
+
+  #reportUnsubscribed(assignedTopics: string[]): void {
+    const topicsSubscribed = this.#topics();
+    const topicsNotSubscribed = assignedTopics.filter((topic) => !topicsSubscribed.includes(topic));
+    if (topicsNotSubscribed.length === 0) return;
+    const payload = { ...this.#ids, generationId: this.generation, assignedTopics, topicsSubscribed, topicsNotSubscribed };
+    this.#session.emit('RECEIVED_UNSUBSCRIBED_TOPICS', payload);
+    this.#session.context.logger.warn('No member reads some partitions. Subscribe all members of the group to the same topics.', payload);
+  }
+
+  #pauseInCore({ topic, partition }: Place, isPaused: boolean): void {
+    this.#client?.tell((cluster, id) => cluster.setPaused(id, topic, partition, isPaused));
+  }
+
+  #topics(): string[] {
+    return [...this.#membership.options.topics.keys()];
+  }
+}
+
+function keyOf({ topic, partition }: Place): string {
+  return `${topic}-${partition}`;
+}
+
+/** Checks a result of an assigner. */
+function pairOf(what: string, name: string, bytes: Uint8Array): [string, Uint8Array] {
+  check(ArrayBuffer.isView(bytes), `${what} of an assigner`, bytes, 'a Buffer from AssignerProtocol');
+  return [readName(`name in the ${what} of an assigner`, name), new Uint8Array(bytes)];
+}

@@ -1,0 +1,215 @@
+import { Deferred } from '../deferred.js';
+import type { GivenOffset } from '../wasm/kafka_shore.js';
+import { readNumber, readOffset } from './arguments.js';
+import { KafkaJSError, KafkaJSNonRetriableError, type KafkaJSProtocolError } from './errors.js';
+import { errorOf } from './failures.js';
+import type { Member, Progress } from './member.js';
+import { fromOffsets, toOffsets } from './offsets.js';
+import type { ReadRecords } from './records.js';
+import { retriesExceeded } from './retry.js';
+import type { Session } from './session.js';
+import type { Batch, ConsumerRunConfig } from './types/consumer.js';
+
+/** These errors of a handler are mistakes that no second try corrects. */
+const MISTAKES = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError'];
+/** After these errors, the member joins again. Then it or another member reads the uncommitted messages again. */
+const REBALANCE_ERRORS = ['REBALANCE_IN_PROGRESS', 'ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'];
+const REBALANCE = { code: 27, type: 'REBALANCE_IN_PROGRESS', message: 'The group is rebalancing, so a rejoin is needed.', isRetriable: false };
+
+/** Calls the handlers of a consumer, from `run` until `stop` or a crash. */
+export class Runner {
+  readonly member: Member;
+  readonly #session: Session;
+  readonly #config: ConsumerRunConfig;
+  readonly #concurrency: number;
+  readonly #joined = new Deferred();
+  #isRunning = true;
+  #running: Promise<void> | undefined;
+  /** As in kafkajs, failures add up until the next generation, also if handlers succeed between them. */
+  #failures = { generation: -1, count: 0 };
+
+  constructor(session: Session, member: Member, config: ConsumerRunConfig) {
+    this.#session = session;
+    this.member = member;
+    this.#config = config;
+    this.#concurrency = readNumber('partitionsConsumedConcurrently', config.partitionsConsumedConcurrently ?? 1, 1);
+  }
+
+  get joined(): Promise<void> {
+    return this.#joined.promise;
+  }
+
+  /** Rejects if a handler has failed for good, or if the group does not take the member. */
+  run(): Promise<void> {
+    return (this.#running = this.#joinAndRead());
+  }
+
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    this.member.stopJoining();
+    this.member.onChange();
+    await this.#running?.catch(() => undefined);
+    await this.member.leave();
+  }
+
+  async #joinAndRead(): Promise<void> {
+    const { member } = this;
+    await member.join();
+    this.#joined.resolve();
+    // Programs pause or seek right after `await run()`, and expect that nothing was read before.
+    await this.#sleep(0);
+    while (this.#isRunning) {
+      if (member.failure) throw member.failure;
+      await this.#readOnce().catch((error: unknown) => this.#prepareRetry(error));
+    }
+  }
+
+  async #readOnce(): Promise<void> {
+    const seeks = this.member.applySeeks();
+    if (seeks.length > 0) return this.#autoCommit(seeks);
+    const read = this.member.poll();
+    if (read.length > 0) await this.#process(read);
+    else await new Promise<void>((resolve) => (this.member.onChange = resolve));
+  }
+
+  /** Waits before the next attempt, or throws if there is none. */
+  async #prepareRetry(thrown: unknown): Promise<void> {
+    const error = (typeof thrown === 'object' && thrown !== null ? thrown : new Error(String(thrown))) as KafkaJSProtocolError;
+    const { member } = this;
+    if (member.failure || (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))) return;
+    if (MISTAKES.includes(error.name) || error.retriable === false) throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
+    if (this.#failures.generation !== member.generation) this.#failures = { generation: member.generation, count: 0 };
+    const { retry } = this.#session.context;
+    if (++this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
+    await this.#sleep((await this.#session.host()).use((cluster) => cluster.backoff(retry, this.#failures.count)));
+  }
+
+  /** Ends early if the consumer stops or has to join again. */
+  async #sleep(millis: number): Promise<void> {
+    const timer = (await this.#session.host()).startTimer(millis);
+    this.member.onChange = () => {
+      if (!this.#mayContinue()) timer.finish();
+    };
+    this.member.onChange();
+    await timer.done;
+  }
+
+  #mayContinue(): boolean {
+    return this.#isRunning && !this.member.isRebalancing && !this.member.failure;
+  }
+
+  /** Processes the records of some partitions. Those that the handlers do not finish are read again. */
+  async #process(read: ReadRecords[]): Promise<void> {
+    const errors: unknown[] = [];
+    const queue = read.values();
+    const work = async (): Promise<void> => {
+      for (const records of queue) {
+        const progress = this.member.progressOf(records);
+        let next = Number(records.messages[0]!.offset);
+        if (progress && errors.length === 0 && this.#mayHandle(progress)) {
+          if (progress.committed < 0 || progress.committed === progress.next) progress.committed = next;
+          progress.next = next;
+          await this.#processBatch(progress, records).catch((error: unknown) => errors.push(error));
+          next = progress.next;
+        }
+        if (next !== records.position) this.member.moveTo(records, next);
+      }
+    };
+    await Promise.all(read.slice(0, this.#concurrency).map(work));
+    if (errors.length > 0) throw errors[0];
+  }
+
+  #mayHandle(progress: Progress): boolean {
+    return this.#mayContinue() && !this.member.hasSeek(progress) && !this.member.isPaused(progress);
+  }
+
+  async #processBatch(progress: Progress, records: ReadRecords): Promise<void> {
+    const batch = batchOf(records);
+    const { topic, partition, highWatermark, messages } = batch;
+    const offsets = { firstOffset: batch.firstOffset()!, lastOffset: batch.lastOffset(), offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() };
+    const summary = { topic, partition, highWatermark, batchSize: messages.length, ...offsets };
+    const began = this.#session.now();
+    this.#session.emit('START_BATCH_PROCESS', summary);
+    try {
+      await (this.#config.eachMessage ? this.#callEachMessage(progress, batch) : this.#callEachBatch(progress, batch, records.position));
+      this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - began });
+    } catch (error) {
+      const details = { topic, partition, offset: String(progress.next), error, stack: (error as Error | undefined)?.stack };
+      const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
+      if (!(error instanceof KafkaJSError)) this.#session.context.logger.error(`Error when calling ${handler}`, details);
+      throw error;
+    } finally {
+      await this.#autoCommit();
+    }
+  }
+
+  async #callEachMessage(progress: Progress, { topic, partition, messages }: Batch): Promise<void> {
+    const [heartbeat, pause] = [this.#heartbeat, this.#pauseOf(progress)];
+    for (const message of messages) {
+      if (!this.#mayHandle(progress)) return;
+      const next = Number(message.offset) + 1;
+      await this.#config.eachMessage!({ topic, partition, message, heartbeat, pause });
+      progress.next = next;
+      if (this.#isCommitDue()) await this.#autoCommit();
+    }
+  }
+
+  async #callEachBatch(progress: Progress, batch: Batch, position: number): Promise<void> {
+    const { member } = this;
+    const { eachBatch, eachBatchAutoResolve = true } = this.#config;
+    // Without a handler, the same messages would be fetched again and again.
+    if (!eachBatch) return void this.#pauseOf(progress)();
+    const last = Number(batch.messages.at(-1)!.offset);
+    await eachBatch({
+      batch,
+      // Markers and aborted messages may follow the last message.
+      resolveOffset: (offset) => void (progress.next = readOffset(offset) === last ? position : Number(offset) + 1),
+      commitOffsetsIfNecessary: async (offsets) => {
+        if (offsets || this.#isCommitDue()) await member.commit(offsets?.topics ? fromOffsets(offsets) : member.uncommitted());
+      },
+      uncommittedOffsets: () => toOffsets(member.uncommitted()),
+      isRunning: () => this.#isRunning && !member.failure,
+      isStale: () => member.hasSeek(progress),
+      heartbeat: this.#heartbeat,
+      pause: this.#pauseOf(progress),
+    });
+    if (eachBatchAutoResolve) progress.next = position;
+  }
+
+  readonly #heartbeat = async (): Promise<void> => {
+    if (this.member.failure) throw this.member.failure;
+    if (this.member.isRebalancing) throw errorOf(REBALANCE);
+  };
+
+  #pauseOf({ topic, partition }: Progress): () => () => void {
+    return () => {
+      this.member.setPaused(topic, [partition], true);
+      return () => this.member.setPaused(topic, [partition], false);
+    };
+  }
+
+  #isCommitDue(): boolean {
+    const { autoCommitInterval: interval, autoCommitThreshold: threshold } = this.#config;
+    if (interval != null && this.#session.now() - this.member.lastCommit >= interval) return true;
+    return threshold != null && this.member.uncommittedCount() >= threshold;
+  }
+
+  async #autoCommit(offsets?: GivenOffset[]): Promise<void> {
+    if (this.#config.autoCommit ?? true) await this.member.commit(offsets ?? this.member.uncommitted());
+  }
+}
+
+function batchOf({ topic, partition, position, highWatermark, messages }: ReadRecords): Batch {
+  const first = messages[0]!.offset;
+  return {
+    topic,
+    partition,
+    highWatermark: String(highWatermark),
+    messages,
+    isEmpty: () => messages.length === 0,
+    firstOffset: () => first,
+    lastOffset: () => String(position - 1),
+    offsetLag: () => String(highWatermark - position),
+    offsetLagLow: () => String(highWatermark - 1 - Number(first)),
+  };
+}

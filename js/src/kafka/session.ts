@@ -1,0 +1,160 @@
+import { toBuffer } from '../bytes.js';
+import type { ClusterHost } from '../host.js';
+import type * as core from '../wasm/kafka_shore.js';
+import { check } from './arguments.js';
+import { CoreClient, LazyClient } from './core-client.js';
+import type { EventNames, Payloads } from './events.js';
+import { throwFirst } from './failures.js';
+import type { Logger } from './logger.js';
+import { totalRetryTime } from './retry.js';
+import type { GroupDescription } from './types/common.js';
+import type { InstrumentationEvent } from './types/events.js';
+
+/** The settings that a `Kafka` hands to one of its clients. */
+export interface Context {
+  readonly options: core.ClientOptions;
+  readonly retry: core.Retry;
+  readonly logger: Logger;
+  /** The running consumers of the `Kafka` listen here for offsets that its transactions commit. */
+  readonly offsetListeners: Set<(groupId: string, offsets: readonly core.GivenOffset[]) => void>;
+  findCluster(): Promise<ClusterHost>;
+}
+
+export type Listener = (event: InstrumentationEvent<any>) => unknown;
+
+/** These events need a report about each request, which the core makes only if they have a listener. */
+const EVENTS_OF_REQUESTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'HEARTBEAT', 'FETCH_START', 'FETCH'] as const;
+/** Even a client without retries waits this long for a new topic or coordinator, in milliseconds. */
+const LEAST_RETRY_TIME = 1_000;
+
+/** The part that producers, consumers and admin clients have in common: their cluster, its metadata, and their listeners. */
+export class Session {
+  readonly context: Context;
+  readonly #names: EventNames;
+  readonly #listeners = new Map<string | undefined, readonly Listener[]>();
+  readonly #clients = new Set<CoreClient>();
+  readonly #admin = new LazyClient(() => this.open((cluster) => cluster.openAdmin(this.context.options)));
+  /** Stays the same until the next `connect`, so that a client whose cluster has closed does not start another one. */
+  #host: ClusterHost | undefined;
+  #eventCount = 0;
+
+  constructor(context: Context, names: EventNames) {
+    this.context = context;
+    this.#names = names;
+  }
+
+  async connect(): Promise<void> {
+    if (this.#clients.size === 0) this.#host = undefined;
+    await this.call({ type: 'describeCluster' });
+    this.emit('CONNECT', null);
+  }
+
+  async disconnect(): Promise<void> {
+    await this.#admin.close();
+    this.emit('DISCONNECT', null);
+  }
+
+  /** The cluster, as soon as it runs. Rejects if it is closed. */
+  async host(): Promise<ClusterHost> {
+    const host = (this.#host ??= await this.context.findCluster());
+    await host.whenRunning();
+    return host;
+  }
+
+  get isClusterClosed(): boolean {
+    return this.#host?.isClosed ?? false;
+  }
+
+  /** The cluster's time, in milliseconds since 1970. */
+  now(): number {
+    return this.#host?.wall ?? Date.now();
+  }
+
+  async open(open: (cluster: core.Cluster) => number, listener?: (event: core.ClientEvent) => void): Promise<CoreClient> {
+    const client: CoreClient = new CoreClient(await this.host(), this.context.retry, open, (event) => {
+      if (event.type === 'closed') this.#clients.delete(client);
+      this.#emitNetworkEvent(event);
+      listener?.(event);
+    });
+    this.#clients.add(client);
+    this.#askForReports();
+    return client;
+  }
+
+  /** `timeout`: how many milliseconds the cluster has for a change. */
+  async call<T>(call: core.AdminCall, timeout = 5_000): Promise<T> {
+    const admin = this.#admin.current ?? (await this.#admin.get());
+    const retryFor = Math.max(totalRetryTime(this.context.retry), LEAST_RETRY_TIME);
+    return admin.expect(admin.use((cluster, id) => cluster.callAdmin(id, call, timeout, retryFor)));
+  }
+
+  /** Describes these topics, or all of them. Creates missing ones if the client may. */
+  async describeTopics(names: readonly string[] | null): Promise<core.TopicDescription[]> {
+    const creates = this.context.options.allowAutoTopicCreation;
+    const topics = await this.call<core.TopicDescription[]>({ type: 'describeTopics', names, creates });
+    throwFirst(topics);
+    return topics;
+  }
+
+  async listOffsets(partitions: readonly core.Place[], timestamp: number): Promise<core.ListedOffset[]> {
+    const offsets = partitions.length > 0 ? await this.call<core.ListedOffset[]>({ type: 'listOffsets', partitions, timestamp }) : [];
+    throwFirst(offsets);
+    return offsets;
+  }
+
+  async describeGroup(group: string): Promise<GroupDescription> {
+    const description = await this.call<GroupDescription>({ type: 'describeGroup', group });
+    for (const member of description.members) {
+      member.memberMetadata = toBuffer(member.memberMetadata);
+      member.memberAssignment = toBuffer(member.memberAssignment);
+    }
+    return description;
+  }
+
+  on(name: string, listener: Listener): () => void {
+    const names = Object.values(this.#names);
+    check(names.includes(name), 'event', name, `one of ${names.join(', ')}`);
+    // A function can be added twice, and each removal takes away one of them.
+    const entry: Listener = (event) => listener(event);
+    const change = (edit: (listeners: readonly Listener[]) => Listener[]): void => {
+      this.#listeners.set(name, edit(this.#listeners.get(name) ?? []));
+      this.#askForReports();
+    };
+    change((listeners) => [...listeners, entry]);
+    return () => change((listeners) => listeners.filter((other) => other !== entry));
+  }
+
+  emit<Key extends keyof Payloads>(key: Key, payload: Payloads[Key]): void {
+    const type = this.#names[key]!;
+    const listeners = this.#listeners.get(type);
+    if (!listeners) return;
+    const event = { id: String(this.#eventCount++), type, timestamp: this.now(), payload };
+    for (const listener of listeners) {
+      void (async () => listener(event))().catch((error?: Error) => {
+        this.context.logger.error(`A listener has failed: ${error?.message}`, { eventName: type, stack: error?.stack });
+      });
+    }
+  }
+
+  /** A request as events and errors describe it. The core builds a request when it can send it, so none is ever pending. */
+  describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
+    const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;
+    return { ...request, apiName, clientId: this.context.options.clientId, createdAt: request.sentAt, pendingDuration: 0 };
+  }
+
+  #askForReports(): void {
+    const isWanted = EVENTS_OF_REQUESTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    for (const client of this.#clients) client.tell((cluster, id) => cluster.reportRequests(id, isWanted));
+  }
+
+  #emitNetworkEvent(event: core.ClientEvent): void {
+    switch (event.type) {
+      case 'requestCompleted':
+        return this.emit('REQUEST', { ...this.describeRequest(event.request), size: event.size, duration: this.now() - event.request.sentAt });
+      case 'requestTimedOut':
+        return this.emit('REQUEST_TIMEOUT', this.describeRequest(event.request));
+      case 'queueSize':
+        return this.emit('REQUEST_QUEUE_SIZE', { broker: event.broker, clientId: this.context.options.clientId, queueSize: event.size });
+    }
+  }
+}

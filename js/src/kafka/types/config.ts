@@ -1,0 +1,66 @@
+import type { Buffer } from '../../types.js';
+import type { Logger, logCreator, logLevel } from '../logger.js';
+
+/** All times are milliseconds on the cluster's clock. */
+export interface KafkaConfig {
+  /** Any address leads to the cluster of this process. */
+  brokers: string[] | BrokersFunction;
+  /** Also the name of these clients in actions, such as `cut-link from=shop to=1`. */
+  clientId?: string;
+  connectionTimeout?: number;
+  requestTimeout?: number;
+  enforceRequestTimeout?: boolean;
+  retry?: RetryOptions;
+  logLevel?: logLevel;
+  logCreator?: logCreator;
+  /** Refused, like `sasl` and `socketFactory`: there is no network within a process. */
+  ssl?: any;
+  sasl?: SASLOptions | Mechanism;
+  socketFactory?: ISocketFactory;
+  /** These two apply only to `sasl`. */
+  authenticationTimeout?: number;
+  reauthenticationThreshold?: number;
+}
+
+export type BrokersFunction = () => string[] | Promise<string[]>;
+
+export interface RetryOptions {
+  retries?: number;
+  initialRetryTime?: number;
+  /** Each wait is this many times as long as the one before, up to `maxRetryTime`. */
+  multiplier?: number;
+  maxRetryTime?: number;
+  /** A wait varies by up to this share, at random. */
+  factor?: number;
+  /** Decides whether a consumer starts again after its last retry. */
+  restartOnFailure?: (error: Error) => Promise<boolean>;
+}
+
+// The types of the refused options. Programs that set them only in production still compile.
+
+export type ISocketFactory = (args: ISocketFactoryArgs) => any;
+export type ISocketFactoryArgs = { host: string; port: number; ssl: any; onConnect: () => void };
+
+type Login<Name> = { mechanism: Name; username: string; password: string };
+export type SASLOptions =
+  | Login<'plain'>
+  | Login<'scram-sha-256'>
+  | Login<'scram-sha-512'>
+  | { mechanism: 'aws'; authorizationIdentity: string; accessKeyId: string; secretAccessKey: string; sessionToken?: string }
+  | { mechanism: 'oauthbearer'; oauthBearerProvider(): Promise<OauthbearerProviderResponse> };
+export type SASLMechanism = SASLOptions['mechanism'];
+export type OauthbearerProviderResponse = { value: string };
+export type Mechanism = { mechanism: string; authenticationProvider(args: AuthenticationProviderArgs): Authenticator };
+export type Authenticator = { authenticate(): Promise<void> };
+
+export interface AuthenticationProviderArgs {
+  host: string;
+  port: number;
+  logger: Logger;
+  saslAuthenticate<Result>(args: SaslAuthenticateArgs<Result>): Promise<Result | void>;
+}
+
+export interface SaslAuthenticateArgs<Result> {
+  request: { encode(): Buffer | Promise<Buffer> };
+  response?: { decode(bytes: Buffer): Buffer | Promise<Buffer>; parse(bytes: Buffer): Result };
+}

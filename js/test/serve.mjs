@@ -1,0 +1,33 @@
+// Starts the native broker.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+
+const target = process.env.CARGO_TARGET_DIR ?? fileURLToPath(new URL('../../target', import.meta.url));
+
+/** Returns the addresses of the brokers, and functions that act on the cluster and close it. */
+export async function serve({ brokers = 1, config = {}, profile = 'sim' } = {}) {
+  const path = join(target, profile, 'shore');
+  if (!existsSync(path)) throw new Error(`${path} is missing; build it with: cargo build --profile ${profile} -p shore`);
+  const configs = Object.entries(config).flatMap(([name, value]) => ['--config', `${name}=${value}`]);
+  const shore = spawn(path, ['serve', '--port', '0', '--brokers', brokers, '--actions', '-', ...configs], { stdio: ['pipe', 'pipe', 'ignore'] });
+  const exited = once(shore, 'exit');
+  const lines = createInterface(shore.stdout)[Symbol.asyncIterator]();
+  const nextLine = async () => (await lines.next()).value;
+  return {
+    brokers: /^shore ready: (\S+)/.exec(await nextLine())[1].split(','),
+    async act(action) {
+      shore.stdin.write(`${action}\n`);
+      const answer = await nextLine();
+      if (!answer.startsWith('ok')) throw new Error(`${action}: ${answer}`);
+    },
+    async close() {
+      shore.kill('SIGKILL');
+      await exited;
+    },
+  };
+}
