@@ -80,6 +80,7 @@ mod counts;
 mod faults;
 mod idle;
 pub mod run;
+mod shrink;
 mod supervisor;
 mod workloads;
 

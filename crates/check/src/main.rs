@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::{panic, thread};
 
+use shore_check::cluster::shortest_script;
 use shore_check::{Counts, Report, Settings, run, run_cluster};
 use shore_sim::Event;
 use std::collections::BTreeMap;
@@ -51,6 +52,9 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
             let report = run_cluster(number(seed)?);
             report.log.iter().for_each(|line| println!("{line}"));
             println!("{report}");
+            if report.problem.is_some() {
+                print_shortest_script(report.seed);
+            }
             Ok(report.problem.is_none())
         }
         ["clusters", count] => Ok(run_clusters(0, number(count)?)),
@@ -102,6 +106,10 @@ fn run_clusters(from: u64, to: u64) -> bool {
         };
         if report.problem.is_some() {
             println!("{report}");
+            // The search takes dozens of runs, and one bug can fail many seeds.
+            if failed == 0 {
+                print_shortest_script(seed);
+            }
         }
         failed += u64::from(report.problem.is_some());
         acknowledged += report.counts.acknowledged;
@@ -114,6 +122,11 @@ fn run_clusters(from: u64, to: u64) -> bool {
          cluster runs failed"
     );
     failed == 0
+}
+
+fn print_shortest_script(seed: u64) {
+    println!("  These actions are enough to make it fail:");
+    shortest_script(seed).iter().for_each(|line| println!("    {line}"));
 }
 
 /// Runs seeds with one broker and with several until one fails. Returns the problem.

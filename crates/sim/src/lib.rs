@@ -6,6 +6,7 @@
 mod action;
 mod actor;
 pub mod disk;
+mod drift;
 pub mod event;
 mod links;
 mod node;

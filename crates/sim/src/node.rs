@@ -8,6 +8,7 @@ use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
 
 use crate::disk::{Completion, Disk, DiskFault, ExternalDisk, ModelDisk, Submission};
+use crate::drift::NodeClock;
 
 #[derive(Clone)]
 pub(crate) struct NodeSlot {
@@ -16,6 +17,7 @@ pub(crate) struct NodeSlot {
     /// The number of starts. Store calls of an earlier life are ignored.
     pub life: u32,
     pub disk: NodeDisk,
+    pub clock: NodeClock,
     /// The connections to other nodes: the node's numbers and those of the world.
     pub conns: BTreeMap<ConnId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
@@ -43,7 +45,15 @@ impl NodeSlot {
             Disk::Files(model, files) => NodeDisk::Model(Box::new(ModelDisk::new(model, files))),
             Disk::External => NodeDisk::External(ExternalDisk::default()),
         };
-        Self { config, run: Run::Down, life: 0, disk, conns: BTreeMap::new(), crash_takes_power: false }
+        Self {
+            config,
+            run: Run::Down,
+            life: 0,
+            disk,
+            clock: NodeClock::EXACT,
+            conns: BTreeMap::new(),
+            crash_takes_power: false,
+        }
     }
 
     pub fn is_broker(&self) -> bool {
@@ -68,7 +78,7 @@ impl NodeSlot {
         if self.life > 1 {
             config.seed = Random::stream(config.seed ^ u64::from(self.life), "life").next_u64();
         }
-        let mut node = Box::new(Node::new(config, now, wall)?);
+        let mut node = Box::new(Node::new(config, self.clock.read(now), wall)?);
         node.observe(observed);
         self.run = Run::Up { node, ready: false };
         Ok(())
@@ -86,6 +96,11 @@ impl NodeSlot {
             Run::Down => None,
             Run::Up { node, .. } | Run::Stopping { node } => Some(node),
         }
+    }
+
+    /// When the node has to be woken, on the clock of the world.
+    pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        self.node()?.next_wake().map(|(at, reason)| (self.clock.when(at), reason))
     }
 
     pub fn model_disk(&mut self) -> Result<&mut ModelDisk, String> {

@@ -1,4 +1,6 @@
-//! Runs one seed with several brokers: 25 seconds of producers, transactions and groups while nodes, disks and links fail.
+//! Runs one seed with several brokers: 25 seconds of producers, transactions and groups while nodes, disks and links fail and
+//! clocks drift.
+//!
 //! Then all faults are repaired, and the cluster must become available. All replicas must be equal, and every record must
 //! be where it belongs. The `rules` are checked during the whole run.
 
@@ -17,7 +19,7 @@ use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig};
 use shore_sim::snapshot::{ActorState, NodeState};
 use shore_sim::{
     Action, ActorEvent, ConsumerSpec, Disk, DiskModel, Event, EventKind, Generator, LinkAction, LinkEnd, NodeAction,
-    ProcessorSpec, ProducerSpec, Rate, World, WorldOutput,
+    ProcessorSpec, ProducerSpec, Rate, Speed, World, WorldOutput,
 };
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
@@ -25,6 +27,7 @@ use shore_wire::records::metadata::MetadataRecord;
 use crate::auditor::Auditor;
 use crate::checker::BrokenRule;
 use crate::run::node_config;
+use crate::shrink::shrink;
 use crate::supervisor::Supervisor;
 use rules::Rules;
 
@@ -35,8 +38,6 @@ pub struct ClusterReport {
     pub virtual_time: Instant,
     /// The first broken rule.
     pub problem: Option<String>,
-    /// What was done to the cluster, and when.
-    pub script: Vec<String>,
     /// The lines that the nodes have logged.
     pub log: Vec<String>,
     pub counts: ClusterCounts,
@@ -57,9 +58,6 @@ impl fmt::Display for ClusterReport {
             Some(problem) => {
                 let seed = self.seed;
                 write!(f, "cluster seed {seed} failed: {problem}; replay it with: cargo xtask sim cluster {seed}")?;
-                for line in &self.script {
-                    write!(f, "\n  {line}")?;
-                }
             }
         }
         let time = self.virtual_time;
@@ -81,8 +79,24 @@ const COPY: &str = "copy";
 const PARTITIONS: i32 = 3;
 
 pub fn run_cluster(seed: u64) -> ClusterReport {
+    run_with(seed, |_| true)
+}
+
+/// The shortest script that makes a seed fail: its planned actions, without those that the failure does not need.
+pub fn shortest_script(seed: u64) -> Vec<String> {
+    let plan = Run::start(seed).plan;
+    let fails = |kept: &[usize]| run_with(seed, |index| kept.contains(&index)).problem.is_some();
+    let mut kept = shrink((0..plan.len()).collect(), fails);
+    kept.sort_by_key(|index| plan[*index].0);
+    kept.into_iter().map(|index| format!("@{} {}", plan[index].0, plan[index].1)).collect()
+}
+
+/// Runs a seed with some of its planned actions.
+fn run_with(seed: u64, is_kept: impl Fn(usize) -> bool) -> ClusterReport {
     let mut run = Run::start(seed);
-    run.plan_faults();
+    for (_, (at, action)) in run.plan.drain(..).enumerate().filter(|(index, _)| is_kept(*index)) {
+        run.world.act_at(at, action);
+    }
     run.advance(TIME_WITH_FAULTS);
     run.repair();
     let problem = run.finish();
@@ -91,7 +105,6 @@ pub fn run_cluster(seed: u64) -> ClusterReport {
         seed,
         virtual_time: run.world.now(),
         problem,
-        script: run.script,
         log: run.log,
         counts: ClusterCounts { truncations, ..run.counts },
     }
@@ -118,7 +131,8 @@ struct Run {
     lost_sequences: BTreeSet<i32>,
     has_stopped_node: bool,
     names: BTreeMap<shore_sim::ActorId, String>,
-    script: Vec<String>,
+    /// The faults and the changes of metadata, with their times.
+    plan: Vec<(Instant, Action)>,
     log: Vec<String>,
     counts: ClusterCounts,
 }
@@ -126,7 +140,7 @@ struct Run {
 impl Run {
     fn start(seed: u64) -> Self {
         let mut random = Random::stream(seed, "cluster run");
-        let count = 3 + random.below(3) as i32;
+        let count = if seed % 16 == 8 { 2 } else { 3 + random.below(3) as i32 };
         // As with one node, records survive either a kill or a power loss.
         let (durability, crash) = match seed % 2 {
             0 => (Durability::Written, NodeAction::Kill),
@@ -161,7 +175,7 @@ impl Run {
             lost_sequences: BTreeSet::new(),
             has_stopped_node: false,
             names: BTreeMap::new(),
-            script: Vec::new(),
+            plan: Vec::new(),
             log: Vec::new(),
             counts: ClusterCounts::default(),
         };
@@ -185,18 +199,19 @@ impl Run {
             let auto_commit = Some(Duration::from_millis(300));
             run.act(Action::add(ConsumerSpec { auto_commit, ..ConsumerSpec::new(name, "readers", SOURCE) }));
         }
+        run.plan_faults();
+        if seed % 8 >= 6 {
+            run.plan_drift();
+        }
         run
     }
 
     fn act(&mut self, action: Action) {
-        self.script.push(format!("@{} {action}", self.world.now()));
         self.world.act(action.clone()).unwrap_or_else(|error| panic!("{action}: {error}"));
     }
 
     fn act_after(&mut self, pause: Duration, action: Action) {
-        let at = self.world.now() + pause;
-        self.script.push(format!("@{at} {action}"));
-        self.world.act_at(at, action);
+        self.plan.push((self.world.now() + pause, action));
     }
 
     fn millis(&mut self, range: std::ops::Range<u64>) -> Duration {
@@ -221,7 +236,8 @@ impl Run {
         for _ in 0..self.random.below(4) {
             let (at, partition) = (self.millis(0..25_000), self.random.below(PARTITIONS as u64));
             let first = self.random.below(self.brokers.len() as u64) as usize;
-            let replicas = self.brokers.iter().cycle().skip(first).take(3).map(ToString::to_string).collect::<Vec<_>>();
+            let replicas = self.brokers.iter().cycle().skip(first).take(self.brokers.len().min(3));
+            let replicas: Vec<String> = replicas.map(ToString::to_string).collect();
             let action = format!("reassign topic={SOURCE} partition={partition} replicas={}", replicas.join(","));
             self.act_after(at, action.parse().expect("an action"));
         }
@@ -262,6 +278,14 @@ impl Run {
         }
     }
 
+    /// Gives each node a clock with a speed of its own. After the repair, the clocks still show different times.
+    fn plan_drift(&mut self) {
+        for node in self.nodes() {
+            let (at, speed) = (self.millis(0..10_000), Speed(70 + self.random.below(61) as u32));
+            self.act_after(at, Action::Node(node, NodeAction::DriftClock { speed }));
+        }
+    }
+
     fn isolate(&mut self, node: NodeId, others: &[NodeId], time: Range<Duration>) {
         for &other in others.iter().filter(|other| **other != node) {
             self.cut_link((node, other), false, time.clone());
@@ -279,6 +303,7 @@ impl Run {
         let nodes = self.nodes();
         for &node in &nodes {
             self.act(Action::Node(node, NodeAction::HealDisk));
+            self.act(Action::Node(node, NodeAction::DriftClock { speed: Speed::REAL_TIME }));
             for &other in &nodes {
                 let link = LinkAction::Heal { from: LinkEnd::Node(node), to: LinkEnd::Node(other) };
                 self.world.act(Action::Link(link)).expect("both nodes exist");
@@ -287,7 +312,8 @@ impl Run {
         // A node may still be stopping, or have a start ahead of it.
         for seconds in [0, 35, 70] {
             for &node in &nodes {
-                self.act_after(Duration::from_secs(seconds), Action::Node(node, NodeAction::Start));
+                self.world
+                    .act_at(self.world.now() + Duration::from_secs(seconds), Action::Node(node, NodeAction::Start));
             }
         }
     }
@@ -513,14 +539,15 @@ fn replicas_of<'a>(views: &'a [NodeView], topic: &str, partition: i32) -> Vec<&'
     topics.filter_map(|topic| topic.partitions.get(partition as usize)?.log.as_ref()).collect()
 }
 
-/// The nodes of a cluster: controllers, and `brokers` brokers whose partitions have three replicas.
+/// The nodes of a cluster: controllers, and `brokers` brokers whose partitions have up to three replicas.
 pub fn cluster_config(seed: u64, durability: Durability, brokers: i32, controllers: &[NodeId]) -> Vec<NodeConfig> {
     let mut base = node_config(seed, durability);
+    let replicas = &*brokers.min(3).to_string();
     for (name, value) in [
-        ("default.replication.factor", "3"),
+        ("default.replication.factor", replicas),
         ("min.insync.replicas", "2"),
-        ("offsets.topic.replication.factor", "3"),
-        ("transaction.state.log.replication.factor", "3"),
+        ("offsets.topic.replication.factor", replicas),
+        ("transaction.state.log.replication.factor", replicas),
         ("transaction.state.log.min.isr", "2"),
     ] {
         base.static_configs.insert(name.to_owned(), value.to_owned());

@@ -287,3 +287,30 @@ fn metadata_without_a_majority_is_removed() {
     let end = |node: i32| cluster.world.node(NodeId(node)).expect("the node runs").view().controller.end_offset;
     assert_eq!((end(101), end(102)), (end(103), end(103)));
 }
+
+#[test]
+fn consumers_find_the_successor_of_a_coordinator_that_stays_down() {
+    for node in 1..=3 {
+        let mut cluster = Cluster::start();
+        cluster.act("create-topic name=t partitions=3");
+        cluster.act("add-producer name=shop topic=t rate=5");
+        cluster.act("add-consumer name=reader group=g topics=t");
+        cluster.advance(10);
+        cluster.act(&format!("kill-node node={node}"));
+        cluster.events.clear();
+        cluster.advance(30);
+        let is_commit =
+            |event: &Event| matches!(event.kind, EventKind::Actor { event: ActorEvent::Committed { .. }, .. });
+        assert!(cluster.events.iter().any(is_commit), "no commit without broker {node}");
+    }
+}
+
+#[test]
+fn a_broker_with_a_slow_clock_misses_its_session() {
+    let mut cluster = Cluster::start();
+    cluster.act("create-topic name=t partitions=1");
+    cluster.advance(1);
+    cluster.act("drift-clock node=3 speed=1%");
+    cluster.advance(12);
+    assert!(cluster.state(1, "t").ends_with(":1,2"), "{}", cluster.state(1, "t"));
+}

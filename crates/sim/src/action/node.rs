@@ -2,7 +2,9 @@
 
 use core::time::Duration;
 use shore_base::NodeId;
+use shore_broker::Input;
 
+use super::Speed;
 use super::verbs::actions;
 use crate::disk::DiskFault;
 use crate::world::World;
@@ -29,6 +31,8 @@ actions! {
         "lock-disk" => LockDisk,
         /// Ends the fault of the disk.
         "heal-disk" => HealDisk,
+        /// Lets the node's clock run faster or slower than the others. It drives the node's timeouts and timestamps.
+        "drift-clock" => DriftClock { speed: Speed },
     }
 }
 
@@ -53,6 +57,10 @@ impl World {
             NodeAction::FailDisk => slot.set_disk_fault(Some(DiskFault::Failing)),
             NodeAction::LockDisk => slot.set_disk_fault(Some(DiskFault::Locked)),
             NodeAction::HealDisk => slot.set_disk_fault(None),
+            NodeAction::DriftClock { speed } => {
+                slot.clock.set_speed(self.now, speed);
+                self.drive_node(id, Input::Wake);
+            }
         }
         Ok(())
     }

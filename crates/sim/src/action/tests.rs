@@ -28,6 +28,7 @@ fn every_action_is_written_as_it_was_read() {
         "fail-disk node=1",
         "lock-disk node=1",
         "heal-disk node=1",
+        "drift-clock node=1 speed=110%",
         "cut-link from=a to=1 oneway=false",
         "cut-link from=1 to=2 oneway=true",
         "heal-link from=a to=1",

@@ -94,9 +94,11 @@ impl World {
     }
 
     /// Passes an input to a node and carries out the node's outputs.
-    pub(super) fn drive_node(&mut self, node: NodeId, input: Input) {
-        let Some(machine) = self.nodes.get_mut(&node).and_then(NodeSlot::node_mut) else { return };
-        machine.handle(self.now, input);
+    pub(crate) fn drive_node(&mut self, node: NodeId, input: Input) {
+        let Some(slot) = self.nodes.get_mut(&node) else { return };
+        let now = slot.clock.read(self.now);
+        let Some(machine) = slot.node_mut() else { return };
+        machine.handle(now, input);
         self.handle_node_outputs(node);
     }
 
@@ -136,7 +138,7 @@ impl World {
                 }
             }
         }
-        let wake = self.nodes.get(&node).and_then(NodeSlot::node).and_then(Node::next_wake);
+        let wake = self.nodes.get(&node).and_then(NodeSlot::next_wake);
         self.queue.set_wake(Sleeper::Node(node), wake);
     }
 

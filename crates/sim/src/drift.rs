@@ -1,0 +1,58 @@
+//! The clock of a node, which may run faster or slower than that of the world.
+
+use shore_base::{Duration, Instant};
+
+use crate::action::Speed;
+
+/// A clock that has had the same speed since a moment. It never jumps.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NodeClock {
+    speed: Speed,
+    /// The moment on the clock of the world, and what this clock read then.
+    since: Instant,
+    reading: Instant,
+}
+
+impl NodeClock {
+    pub const EXACT: Self = Self { speed: Speed::REAL_TIME, since: Instant::ZERO, reading: Instant::ZERO };
+
+    pub fn set_speed(&mut self, now: Instant, speed: Speed) {
+        *self = Self { speed, since: now, reading: self.read(now) };
+    }
+
+    /// The node's time at a time of the world.
+    pub fn read(self, now: Instant) -> Instant {
+        let passed = now.as_micros() - self.since.as_micros();
+        Instant::from_micros(self.reading.as_micros() + passed.saturating_mul(self.speed.0.into()) / 100)
+    }
+
+    /// The first time of the world at which this clock reads `reading` or more.
+    pub fn when(self, reading: Instant) -> Instant {
+        let ahead = reading.as_micros().saturating_sub(self.reading.as_micros());
+        self.since + Duration::from_micros(ahead.saturating_mul(100).div_ceil(self.speed.0.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_keeps_what_it_has_gained() {
+        let mut clock = NodeClock::EXACT;
+        clock.set_speed(Instant::from_millis(1_000), Speed(150));
+        clock.set_speed(Instant::from_millis(3_000), Speed::REAL_TIME);
+        assert_eq!(clock.read(Instant::from_millis(10_000)), Instant::from_millis(11_000));
+    }
+
+    /// A node that is woken too early would ask for the same time again, for ever.
+    #[test]
+    fn a_node_wakes_as_soon_as_its_time_has_come() {
+        for (percent, micros) in [(1, 8), (70, 1_000), (100, 1_000), (133, 1_001), (100_000, 12_345)] {
+            let (mut clock, due) = (NodeClock::EXACT, Instant::from_micros(micros));
+            clock.set_speed(Instant::from_micros(7), Speed(percent));
+            let at = clock.when(due);
+            assert!(clock.read(at) >= due && clock.read(at - Duration::from_micros(1)) < due, "{percent}%");
+        }
+    }
+}
