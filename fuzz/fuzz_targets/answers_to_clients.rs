@@ -95,7 +95,13 @@ fn test_consumer(server: Server, client: ClientConfig, faults: &[u8], in_group: 
 fn test_admin(server: Server, client: ClientConfig, faults: &[u8]) {
     let mut admin = Admin::new(client);
     let mut link = Link::new(server, faults);
-    let topic = NewTopic { name: "new".to_owned(), partitions: 1, replication: 1, replicas: Vec::new(), configs: BTreeMap::new() };
+    let topic = NewTopic {
+        name: "new".to_owned(),
+        partitions: 1,
+        replication: 1,
+        replicas: Vec::new(),
+        configs: BTreeMap::new(),
+    };
     for call in [
         AdminCall::CreateTopics { topics: vec![topic], validate_only: false },
         AdminCall::DescribeConfigs { resource: ConfigResource { kind: 2, name: "orders".to_owned() } },

@@ -60,8 +60,8 @@ export class KafkaShore implements AsyncDisposable {
   /** Settles when the last call that starts or stops the broker is done. Such calls run one after the other. */
   #work: Promise<unknown> = Promise.resolve();
   #closed: Promise<void> | undefined;
-  /** Why no broker runs, if it crashed too often. */
-  #crash: CoreFailedError | undefined;
+  /** Why no broker runs, if it crashed too often or could not start. */
+  #crash: Error | undefined;
   #crashes = 0;
 
   private constructor(platform: Platform, store: Store, layout: Layout, options: ClusterOptions) {
@@ -345,16 +345,25 @@ export class KafkaShore implements AsyncDisposable {
   /** Restarts a crashed broker on its store, which is as after a killed process. Gives up after several crashes. */
   #recover(error: CoreFailedError): void {
     this.#emit('error', error);
-    const giveUp = (): void => this.#host.setEnd((this.#crash ??= error));
-    if (++this.#crashes > MAX_CRASHES) giveUp();
-    else void this.#exclusively(() => this.#boot()).catch(giveUp);
+    if (++this.#crashes > MAX_CRASHES) this.#setCrash(error);
+    else void this.#exclusively(() => this.#boot()).catch(() => this.#setCrash(error));
+  }
+
+  #setCrash(error: Error | undefined): void {
+    this.#crash = error;
+    if (!this.#closed) this.#host.setEnd(error);
   }
 
   /** Boots on other files, so earlier crashes no longer count. */
   async #bootAfresh(wall?: number): Promise<void> {
-    if (this.#crash) this.#host.setEnd((this.#crash = undefined));
+    this.#setCrash(undefined);
     this.#crashes = 0;
-    await this.#boot(wall);
+    try {
+      await this.#boot(wall);
+    } catch (error) {
+      this.#setCrash(error as Error);
+      throw error;
+    }
   }
 
   async #boot(wall = this.#options.seed === undefined ? undefined : SEEDED_START): Promise<void> {

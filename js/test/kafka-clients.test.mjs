@@ -179,6 +179,37 @@ test('clients carry on without any one broker', async (t) => {
   }
 });
 
+test('under random faults, each acknowledged record is stored once and handled', async (t) => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    let state = seed;
+    const below = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
+    const shore = await open(t, { seed, brokers: 3, durability: 'written', config: { 'num.partitions': 3, 'offsets.topic.num.partitions': 3 } });
+    const kafka = shore.kafka({ ...quiet, clientId: 'shop' });
+    const [producer, acknowledged, sends] = [kafka.producer({ idempotent: true }), [], []];
+    await producer.connect();
+    const members = await Promise.all([1, 2].map(() => reader(kafka, { heartbeatInterval: 200 })));
+    shore.act('set-latency latency=2ms jitter=5ms');
+    for (let round = 0; round < 12; round += 1) {
+      const node = 1 + below(3);
+      const [fault, repair] = [
+        [`kill-node node=${node}`, `start-node node=${node}`],
+        [`cut-link from=shop to=${node}`, `heal-link from=shop to=${node}`],
+        [`drop-connections from=shop answers=${1 + below(9)}`],
+      ][below(3)];
+      for (const value of [...'abc'].map((letter) => letter + round)) sends.push(send(producer, value).then(() => acknowledged.push(value), () => undefined));
+      await shore.fastForward(below(20));
+      shore.act(fault);
+      await shore.fastForward(below(40_000));
+      if (repair) shore.act(repair);
+    }
+    await Promise.all([...sends, shore.fastForward(180_000)]);
+    const [stored, handled] = [await valuesOf(shore), members.flatMap(({ values }) => values)];
+    const wrong = acknowledged.filter((value) => stored.filter((other) => other === value).length !== 1 || !handled.includes(value));
+    assert.deepEqual([seed, wrong, acknowledged.length > 0], [seed, [], true]);
+    await shore.close();
+  }
+});
+
 test('a fault of a link reaches all clients with that id, also later ones', async (t) => {
   const { shore, kafka, producer } = await shop(t, { seed: 1 });
   const durations = [];
@@ -303,6 +334,9 @@ for (const brokers of [1, 3]) {
       await assert.rejects(shore.restore(wrong), /the snapshot cannot be restored/);
     }
     assert.deepEqual(await valuesOf(shore), ['before', 'unread', 'new']);
+    await assert.rejects(shore.restore({ ...snapshot, clusterId: 'A'.repeat(22) }), { code: 'STORE_FAILED' });
+    await assert.rejects(shore.kafka().admin().connect(), { code: 'STORE_FAILED' });
+    await shore.restore(snapshot);
   });
 }
 

@@ -23,6 +23,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   readonly #membership: Membership;
   readonly #restartOnFailure: RetryOptions['restartOnFailure'];
   #runner: Runner | undefined;
+  #started: Promise<void> | undefined;
   /** The settings of the last `run`, until `stop`. A consumer restarts only if they are still the same. */
   #wanted: ConsumerRunConfig | undefined;
   #restart: Timer | undefined;
@@ -98,11 +99,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
     const given = readArray('offsets', offsets).map((offset) => readGivenOffset(offset));
-    await this.#member()
-      .commit(given)
-      .catch((error: KafkaJSError) => {
-        throw afterRetries(error, this.session.context.retry);
-      });
+    // Programs commit without waiting for run().
+    if (this.#member().generation < 0) await this.#started;
+    const committed = this.#member().commit(given);
+    await committed.catch((error: Error) => Promise.reject(afterRetries(error, this.session.context.retry)));
   }
 
   describeGroup(): Promise<GroupDescription> {
@@ -128,7 +128,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const runner = new Runner(this.session, new Member(this.session, this.#membership), config);
     this.#runner = runner;
     this.logger().info('Starting', { groupId: this.#groupId });
-    await Promise.race([runner.joined, runner.run().catch((error: Error) => this.#crash(error, config))]);
+    this.#started = Promise.race([runner.joined, runner.run().catch((error: Error) => this.#crash(error, config))]);
+    await this.#started;
   }
 
   async #stopRunner(): Promise<void> {

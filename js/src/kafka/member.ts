@@ -140,7 +140,6 @@ export class Member {
   }
 
   async commit(offsets: readonly GivenOffset[]): Promise<void> {
-    check(this.generation >= 0, 'commit', 'before the consumer has joined', 'a commit after run() has resolved');
     this.lastCommit = this.#session.now();
     if (offsets.length === 0) return;
     this.#client!.use((cluster, id) => cluster.commit(id, offsets));

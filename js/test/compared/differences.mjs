@@ -51,6 +51,21 @@ export const DIFFERENCES = {
     ours: [0, true, 'string', null],
     theirs: ['0', undefined, 'number', undefined],
   },
+  '`commitOffsets` before the consumer has joined': {
+    async run({ fill, newConsumer, start, committed }) {
+      await fill(2);
+      const consumer = await newConsumer();
+      await Promise.all([start(consumer, { autoCommit: false }), consumer.commitOffsets([{ topic: 't', partition: 0, offset: '1' }])]);
+      return (await committed())[0].offset;
+    },
+    ours: '1',
+    theirs: '-1',
+  },
+  '`deleteTopicRecords` as the first call about a topic': {
+    run: ({ fill, admin }) => nameOfError(fill(2).then(() => admin.deleteTopicRecords({ topic: 'u', partitions: [{ partition: 0, offset: '1' }] }))),
+    ours: 'KafkaJSProtocolError',
+    theirs: 'KafkaJSTopicMetadataNotLoaded',
+  },
   'versions of requests': {
     async run({ producer, fill }) {
       const requests = collect(producer, 'REQUEST');
