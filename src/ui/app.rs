@@ -5,7 +5,7 @@ use std::rc::{Rc, Weak};
 
 use gloo_timers::callback::Timeout;
 use shore_view::message::{FromWorker, Start, ToWorker};
-use shore_view::state::{Link, Msg};
+use shore_view::state::{Link, Msg, Tab};
 use yew::prelude::*;
 use yew_router::prelude::*;
 
@@ -63,6 +63,9 @@ pub fn Page(props: &PageProps) -> Html {
     {
         let (ui, motion) = (ui.clone(), (*motion).clone());
         use_effect_with(props.start.clone(), move |start| {
+            if matches!(start, Start::Lesson(name) if !shore_lesson::programs(name).is_empty()) {
+                ui.message(Msg::Show(Tab::Code));
+            }
             let link = ui.link.clone();
             run(ui, motion, start.clone(), navigator);
             move || link.end()
@@ -124,7 +127,7 @@ pub fn Page(props: &PageProps) -> Html {
                             <div class="time"></div>
                         }
                         if topic_shown.is_none() {
-                            { drawer(app) }
+                            { drawer(app, lesson.clone()) }
                         }
                         <Panel app={Rc::new(app.clone())}>
                             if let (Some(name), Some(text)) = (&lesson, &app.lesson) {

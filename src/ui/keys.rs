@@ -22,7 +22,7 @@ pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
         let target = event.target().and_then(|target| target.dyn_into::<Element>().ok());
         let is_in =
             |selector: &str| target.as_ref().is_some_and(|element| matches!(element.closest(selector), Ok(Some(_))));
-        let is_typing = is_in("input, textarea, select, dialog");
+        let is_typing = is_in("input, textarea, select, dialog, .code-body");
         match event.key().as_str() {
             // A dialog closes on its own.
             "Escape" if !is_in("dialog") => ui.message(Msg::Select(None)),

@@ -10,6 +10,7 @@ use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, MessageEvent, Worker};
 
 use super::browser;
+use super::drawer::code;
 use crate::BUILD;
 
 /// After this many crashes the cluster is not started again until the visitor asks for it.
@@ -125,6 +126,7 @@ impl WorkerLink {
 
     fn stop(&self) {
         if let Some(running) = self.worker.borrow_mut().take() {
+            code::set_cluster(None);
             running.worker.set_onmessage(None);
             running.worker.set_onerror(None);
             running.worker.terminate();
@@ -151,6 +153,10 @@ impl WorkerLink {
             Some(FromWorker::Ready { .. }) | None => {
                 self.stop();
                 self.deliver(Msg::Link(Link::Outdated));
+            }
+            Some(FromWorker::Opened) => {
+                code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
+                self.deliver(Msg::FromWorker(FromWorker::Opened));
             }
             Some(FromWorker::Crashed { trace }) => self.handle_crash(trace),
             Some(FromWorker::Exported { name, bytes }) => browser::download(&name, &bytes),

@@ -25,7 +25,15 @@ pub fn start() {
         port::post(&FromWorker::Crashed { trace: trace.into() });
     }));
     let worker = Rc::new(Worker::default());
-    port::listen(move |message| worker.receive(message));
+    let add_program = {
+        let worker = worker.clone();
+        move |port| {
+            if let Some(cluster) = &*worker.cluster.borrow() {
+                cluster.add_program(port);
+            }
+        }
+    };
+    port::listen(move |message| worker.receive(message), add_program);
     port::post(&FromWorker::Ready { build: BUILD.into() });
 }
 

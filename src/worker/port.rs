@@ -5,7 +5,7 @@ use shore_base::Duration;
 use shore_view::message::{FromWorker, ToWorker, decode, encode};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
-use web_sys::{DedicatedWorkerGlobalScope, MessageEvent};
+use web_sys::{DedicatedWorkerGlobalScope, MessageEvent, MessagePort};
 
 pub fn scope() -> DedicatedWorkerGlobalScope {
     js_sys::global().unchecked_into()
@@ -18,9 +18,12 @@ pub fn post(message: &FromWorker) {
     let _ = scope().post_message_with_transfer(&buffer, &Array::of1(&buffer));
 }
 
-/// Calls `receive` with every message of the page.
-pub fn listen(receive: impl Fn(ToWorker) + 'static) {
+/// Calls `receive` with every message of the page, and `add_program` with the port of each program that starts.
+pub fn listen(receive: impl Fn(ToWorker) + 'static, add_program: impl Fn(MessagePort) + 'static) {
     let on_message = Closure::<dyn Fn(MessageEvent)>::new(move |event: MessageEvent| {
+        if let Ok(port) = event.data().dyn_into() {
+            return add_program(port);
+        }
         let Ok(buffer) = event.data().dyn_into::<ArrayBuffer>() else { return };
         if let Some(message) = decode(&Uint8Array::new(&buffer).to_vec()) {
             receive(message);

@@ -210,13 +210,13 @@ export const access = {
 };
 
 /** Runs in the page. Returns what axe objects to. */
-async function findings() {
+export async function findings() {
   const { violations } = await axe.run();
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 160)}`));
 }
 
 /** Runs in the page. Returns texts without the contrast that WCAG level AA requires. Axe cannot tell where colours mix. */
-function faintTexts() {
+export function faintTexts() {
   const faults = [];
   const canvas = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true });
   const over = (colors) => {

@@ -12,6 +12,7 @@ import { abilities } from './abilities.mjs';
 import { access } from './access.mjs';
 import { brokers } from './brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
+import { code } from './code.mjs';
 import { journeys } from './journeys.mjs';
 import { lessons } from './lessons.mjs';
 import { npmPackage } from './package.mjs';
@@ -69,6 +70,7 @@ async function run(name, journey) {
 
 const all = Object.entries({
   ...journeys, ...brokers, ...abilities, ...panels, ...access, ...lessons, ...share, ...time, ...topics, ...troubles, ...npmPackage,
+  ...code,
 });
 const chosen = all.filter(([name]) => positionals.length === 0 || positionals.includes(name));
 // Journeys wait most of the time.

@@ -1,4 +1,4 @@
-//! Builds the page into `dist/`: its two programs, the JavaScript that loads them, and the files of `www/`.
+//! Builds the page into `dist/`: its two programs, the JavaScript that loads them, the files of `www/`, and the Code tab.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
@@ -12,18 +12,22 @@ const PROGRAMS: &[&str] = &["app", "worker"];
 
 /// The most that a first visit may download, in KiB of brotli.
 const DOWNLOAD_BUDGET: &str = "2048";
+/// The most that the Code tab may download later: the npm package, and the editor.
+const CODE_TAB_BUDGET: &str = "1900";
 
 /// Everything that the page is built from, except in folders with the names of [`NOT_SOURCES`].
-const SOURCES: &[&str] = &["src", "www", "crates", "Cargo.toml", "Cargo.lock"];
-const NOT_SOURCES: &[&str] = &["tests", "check", "js", "native"];
+const SOURCES: &[&str] = &["src", "www", "crates", "code", "js/src", "lessons", "Cargo.toml", "Cargo.lock"];
+const NOT_SOURCES: &[&str] = &["tests", "check", "native", "node_modules", "wasm"];
 
 /// `cargo xtask build`
 pub fn run(_: &[String]) -> Outcome {
     build("wasm", &version())?;
-    Run::line("node xtask/tools/weigh.mjs")
-        .args([DOWNLOAD_BUDGET])
-        .args(files_below(&root().join("dist")))
-        .step("Compressing the page to measure the download (20 seconds)")
+    let dist = root().join("dist");
+    let (code_tab, first_visit): (Vec<_>, Vec<_>) =
+        files_below(&dist).into_iter().partition(|file| file.starts_with(dist.join("code")));
+    let weigh = |budget, files| Run::line("node xtask/tools/weigh.mjs").args([budget]).args(files);
+    weigh(DOWNLOAD_BUDGET, first_visit).step("Compressing the page to measure a first visit (20 seconds)")?;
+    weigh(CODE_TAB_BUDGET, code_tab).step("Compressing the Code tab, which is loaded when it is opened (15 seconds)")
 }
 
 /// Builds the page with a Cargo profile. `dist/` changes only if all steps succeed.
@@ -45,7 +49,18 @@ pub fn build(profile: &str, version: &str) -> Outcome {
         let names = (profile == "serve").then_some("--keep-names");
         bindgen.args([&wasm, &staging, Path::new(program)]).args(names).output()?;
     }
+    build_code_tab(profile, &staging.join("code"))?;
     remove(&dist).and_then(|()| fs::rename(&staging, &dist)).map_err(file_error)
+}
+
+/// Builds the npm package, whose clients the programs use, and bundles it with the editor.
+fn build_code_tab(profile: &str, to: &Path) -> Outcome {
+    setup::npm_packages("js")?;
+    setup::npm_packages("code")?;
+    Run::line("node js/scripts/build.mjs")
+        .args((profile == "serve").then_some("--fast"))
+        .step("Building the npm package for the Code tab (2 minutes the first time)")?;
+    Run::line("node code/build.mjs").args([to]).go()
 }
 
 /// Copies `www/` to an empty folder. Each URL in `index.html` gets the version, so that no cache mixes two builds.

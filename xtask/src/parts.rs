@@ -228,8 +228,7 @@ fn web(strict: bool) -> Outcome {
     } else {
         page::build("serve", &page::version())?
     }
-    // One journey opens the page's cluster with the npm package, and one a saved copy with `shore serve`.
-    Run::line("npm run build --").args((!strict).then_some("--fast")).within("js").go()?;
+    // One journey opens a saved copy of the page's cluster with `shore serve`.
     broker()?;
     Run::line("node tests/web/run.mjs").go()
 }

@@ -313,6 +313,9 @@ impl State {
                 return Some(output);
             }
             let output = self.host.as_mut()?.poll()?;
+            if let WorldOutput::Program { client, event } = &output {
+                self.host.as_mut()?.world().report_event(*client, event);
+            }
             self.handle(output);
         }
     }

@@ -6,6 +6,7 @@ mod cluster;
 mod connection;
 mod options;
 mod panics;
+mod remote;
 mod store;
 mod values;
 

@@ -144,6 +144,10 @@ impl Facts {
         match &event.kind {
             EventKind::Acted(action) => self.note_action(event.at, action),
             EventKind::NodeStarted { node } => *self.starts.entry(node.0).or_default() += 1,
+            EventKind::ProgramConsumerAdded { name, group } => {
+                self.groups.insert(name.clone(), group.clone());
+                self.moved.insert(group.clone(), 0);
+            }
             EventKind::ActorAdded { actor, name } => drop(self.names.insert(*actor, name.clone())),
             EventKind::Actor { actor, event: happened } => self.note_client(event.at, *actor, happened),
             EventKind::RequestSent { conn, frame } => {
@@ -274,6 +278,11 @@ impl Facts {
                 *self.refused.entry(partition.error_code).or_default() += 1;
             }
         }
+    }
+
+    /// Whether a client with this id has sent the batch with this checksum.
+    pub fn has_sent(&self, client: &str, batch_crc: u32) -> bool {
+        self.batches.get(client).is_some_and(|sent| sent.contains(&batch_crc))
     }
 
     /// The records that clients have sent to a topic.

@@ -109,6 +109,8 @@ impl Lesson {
             match text.split_once(':') {
                 _ if text.is_empty() => {}
                 Some(("chapter", title)) if !title.trim().is_empty() => chapter = Some(title.trim().to_owned()),
+                // The page reads this line, with `programs`.
+                Some(("programs", _)) => {}
                 Some(("brokers", count)) => match count.trim().parse() {
                     Ok(count @ 1..=9) => brokers = Some(count),
                     _ => return fail(line, "brokers takes a number from 1 to 9"),
@@ -116,7 +118,7 @@ impl Lesson {
                 _ => {
                     return fail(
                         line,
-                        "only \"chapter: One log\" and \"brokers: 3\" can be between the title and the first section",
+                        "only \"chapter:\", \"brokers:\" and \"programs:\" can be between the title and the first section",
                     );
                 }
             }
@@ -298,7 +300,7 @@ Because.
             ("chapter: One log", "", "line 1, column 1: \"chapter: One log\" is missing"),
             ("brokers: 1", "brokers: many", "line 3, column 1: brokers takes a number"),
             ("brokers: 1", "", "line 1, column 1: \"brokers: 1\" is missing"),
-            ("brokers: 1", "color: red", "line 3, column 1: only \"chapter: One log\" and"),
+            ("brokers: 1", "color: red", "line 3, column 1: only \"chapter:\", "),
             ("## Hints", "## Help", "line 20, column 1: \"Help\" cannot be here"),
             ("create-topic name=orders", "create-topic", "line 6, column 1: create-topic needs name="),
             ("@2s send", "@2s sell", "line 26, column 5: no action \"sell\""),

@@ -12,5 +12,5 @@ mod play;
 mod records;
 
 pub use lesson::{Guess, Lesson, LessonError, Step};
-pub use library::{Chapter, LESSONS, chapters, find, title};
+pub use library::{Chapter, LESSONS, chapters, find, programs, title};
 pub use play::{Play, Progress};

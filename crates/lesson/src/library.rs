@@ -10,10 +10,13 @@ pub const LESSONS: &[(&str, &str)] = lessons![
     "reading-takes-nothing",
     "reader-takes-a-break",
     "read-it-again",
+    "first-program",
+    "serverless-door",
     "several-logs",
     "same-key",
     "order-has-limits",
     "growing-moves-keys",
+    "two-clients-one-key",
     "three-cases",
     "takeover",
     "lag",
@@ -59,6 +62,11 @@ pub fn find(name: &str) -> Option<&'static str> {
 /// The title in the text of a lesson.
 pub fn title(text: &str) -> &str {
     text.lines().next().unwrap_or_default().trim_start_matches("# ")
+}
+
+/// The samples that a lesson opens in the Code tab, with spaces between them. Empty if there are none.
+pub fn programs(name: &str) -> &'static str {
+    find(name).unwrap_or_default().lines().find_map(|line| line.strip_prefix("programs: ")).unwrap_or_default()
 }
 
 /// The chapter in the text of a lesson.

@@ -15,6 +15,7 @@ pub(crate) struct Record {
     pub at: i64,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
+    pub batch_crc: u32,
 }
 
 const MAX_BYTES: usize = 16 << 20;
@@ -56,6 +57,7 @@ pub(crate) fn read(log: &Log, load: impl Fn(&ReadRange) -> Option<Bytes>, start:
             target.extend(read.iter().flatten().map(|record| Record {
                 offset: record.offset,
                 at: record.timestamp,
+                batch_crc: batch.crc(),
                 key: record.key.map(Bytes::copy_from_slice),
                 value: record.value.map(Bytes::copy_from_slice),
             }));

@@ -8,6 +8,7 @@ use shore_wire::frame::Frame;
 
 use crate::action::{Action, ActionId};
 use crate::actor::ActorId;
+use crate::remote::{Arrival, ProgramId};
 
 /// Identifies an event within its world. Later events have greater ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,6 +118,15 @@ pub enum EventKind {
         actor: ActorId,
         event: ActorEvent,
     },
+    /// The actor that was just added is the stand-in for a consumer of a program.
+    ProgramConsumerAdded {
+        name: String,
+        group: String,
+    },
+    /// An action has killed a client of a program, and the program with it.
+    ProgramCrashed {
+        program: ProgramId,
+    },
 }
 
 /// Something that happened to a simulated client.
@@ -184,6 +194,12 @@ pub enum ActorEvent {
     },
     /// A problem that the client reports to its application.
     Problem(String),
+    /// Something has reached a stand-in. The host passes it on to the program.
+    Arrived {
+        program: ProgramId,
+        client: u32,
+        arrival: Arrival,
+    },
     /// The client has stopped or was killed.
     Gone,
 }

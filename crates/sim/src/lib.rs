@@ -11,6 +11,7 @@ pub mod event;
 mod links;
 mod node;
 mod queue;
+pub mod remote;
 mod script;
 pub mod snapshot;
 mod spread;

@@ -46,7 +46,7 @@ pub enum NodeState {
 pub struct ActorSnapshot {
     pub id: ActorId,
     pub name: String,
-    /// Its current settings. `None` for an admin client.
+    /// Its current settings. `None` for an admin client and those of programs.
     pub spec: Option<ClientSpec>,
     pub state: ActorState,
 }
@@ -186,6 +186,7 @@ fn actor_state(role: &Role) -> ActorState {
         },
         Role::Admin(actor) => ActorState::Admin { unanswered: actor.admin.pending_calls() as u64 },
         Role::Program(_) => ActorState::Program,
+        Role::StandIn(actor) => actor.state(),
     }
 }
 

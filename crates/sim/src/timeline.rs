@@ -12,6 +12,7 @@ use shore_broker::NodeConfig;
 use crate::action::{Action, ActionId};
 use crate::disk::Disk;
 use crate::event::Event;
+use crate::remote::{ProgramId, Reports};
 use crate::world::World;
 
 /// Something that changes a world from outside.
@@ -23,6 +24,8 @@ pub enum Input {
     Connect { node: NodeId, address: String },
     Receive { conn: ConnId, frame: Bytes },
     Disconnect { conn: ConnId },
+    Reports(ProgramId, Rc<Reports>),
+    EndProgram(ProgramId),
 }
 
 /// Follows a world. It belongs to each moment, so it is always as it was then.
@@ -356,6 +359,8 @@ impl<W: Watcher> Moment<W> {
             Input::Connect { node, address } => drop(self.world.connect(node, &address)),
             Input::Receive { conn, frame } => self.world.receive(conn, frame),
             Input::Disconnect { conn } => self.world.disconnect(conn),
+            Input::Reports(program, reports) => self.world.repeat_reports(program, &reports)?,
+            Input::EndProgram(program) => self.world.end_program(program),
         }
         Ok(None)
     }

@@ -248,8 +248,14 @@ pub struct Producer {
     pub last_error: Option<Rc<str>>,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<Transactions>,
-    /// The action that adds it.
+    /// The action that adds it. Empty if it belongs to a program.
     pub settings: Rc<str>,
+}
+
+impl Producer {
+    pub fn is_of_program(&self) -> bool {
+        self.settings.is_empty()
+    }
 }
 
 /// The transactions of a producer.
@@ -298,6 +304,10 @@ pub struct Member {
 }
 
 impl Member {
+    pub fn is_of_program(&self) -> bool {
+        self.actor.is_some() && self.settings.is_empty()
+    }
+
     /// A name that never changes. The member id is different: the coordinator assigns it, and assigns a new one to a
     /// member that it had removed.
     pub fn name(&self) -> &Rc<str> {

@@ -129,7 +129,7 @@ impl Observer {
         match &event.kind {
             // What nodes say to each other would hide the requests of clients.
             EventKind::Connected { conn, node, from: None } => drop(self.connections.insert(*conn, *node)),
-            EventKind::RequestSent { conn, frame } => self.request(event.at, *conn, frame),
+            EventKind::RequestSent { conn, frame } => self.request(event.at, *conn, frame, world),
             EventKind::Request { conn, .. } => {
                 if let Some(node) = self.connections.get(conn) {
                     *self.requests.entry(*node).or_default() += 1;
@@ -217,7 +217,7 @@ impl Observer {
         self.exchanges.binary_search_by_key(&exchange, |kept| kept.exchange.id).ok()
     }
 
-    fn request(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+    fn request(&mut self, at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
         let Some(broker) = self.connections.get(&conn).copied() else { return };
         let Ok((head, body)) = decode_request_head(frame) else { return };
         let summary = summarize_request(head.api_key, head.api_version, &body);
@@ -226,7 +226,7 @@ impl Observer {
             id: self.next_exchange,
             sent_micros: at.as_micros(),
             broker: broker.0,
-            client: head.client_id.as_ref().map_or("", |id| id.as_str()).into(),
+            client: world.stand_in_name(conn).unwrap_or(head.client_id.as_ref().map_or("", |id| id.as_str())).into(),
             api_key: head.api_key,
             version: head.api_version,
             correlation: head.correlation_id,

@@ -123,6 +123,7 @@ impl Rebalances {
         match &event.kind {
             EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) => self.add_to_group(&spec.name, &spec.group),
             EventKind::Acted(Action::Add(ClientSpec::Processor(spec))) => self.add_to_group(&spec.name, &spec.group),
+            EventKind::ProgramConsumerAdded { name, group } => self.add_to_group(name, group),
             EventKind::ActorAdded { actor, name } => drop(self.names.insert(*actor, name.as_str().into())),
             EventKind::Actor { actor, event } => self.member_event(now, *actor, event),
             EventKind::Node { event: NodeEvent::Group(event), .. } => self.group_event(now, event),

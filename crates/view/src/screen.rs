@@ -193,7 +193,7 @@ fn producer(actor: &ActorSnapshot, errors: &Errors) -> Option<Producer> {
         name: actor.name.as_str().into(),
         topic: topic.as_str().into(),
         rate_milli: rate.in_1000_seconds().min(u64::from(u32::MAX)) as u32,
-        running: *rate > Rate::default(),
+        running: *rate > Rate::default() || actor.spec.is_none(),
         sent: *sent,
         acked: *acknowledged,
         failed: *failed,
@@ -301,9 +301,9 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
         mark_changes(&mut member.assignment, assigned.collect(), view, group.state);
     }
     member.member_id = view.member.as_ref().into();
-    member.client_id = view.client_id.as_ref().into();
     member.instance = view.instance.as_deref().map(Into::into);
     if member.actor.is_none() {
+        member.client_id = view.client_id.as_ref().into();
         member.state = match (view.awaits_join, view.awaits_sync) {
             (true, _) => "joining".into(),
             (_, true) => "syncing".into(),

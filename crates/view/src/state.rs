@@ -66,12 +66,13 @@ pub struct SentCommand {
     pub error: Option<Rc<str>>,
 }
 
-/// The content of the list at the bottom.
+/// The content of the drawer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tab {
     #[default]
     Requests,
     Events,
+    Code,
 }
 
 /// The state of the worker.

@@ -54,6 +54,7 @@ fn record(form: &Form) -> RecordSpec {
     let headers = form.text("headers");
     RecordSpec {
         topic: form.text("topic"),
+        by: None,
         partition: form.text("partition").parse().ok(),
         key: form.given("key"),
         value: (!form.checked("tombstone")).then(|| form.text("value")),

@@ -1,7 +1,10 @@
-//! The drawer below the stage: requests and events, newest first.
+//! The drawer below the stage: requests and events, newest first, and the Code tab.
 
+pub mod code;
 mod events;
 mod requests;
+
+use std::rc::Rc;
 
 use shore_view::api::Kind;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
@@ -9,6 +12,7 @@ use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, HtmlInputElement};
 use yew::prelude::*;
 
+use self::code::use_code_tab;
 use self::events::EventList;
 use self::requests::RequestList;
 use super::context::use_ui;
@@ -17,14 +21,16 @@ use super::measure::use_size;
 /// Older entries are not listed. The filter still finds requests among them.
 const MAX_ROWS: usize = 120;
 
-pub fn drawer(app: &App) -> Html {
+const TABS: [(Tab, &str); 3] = [(Tab::Requests, "Requests"), (Tab::Events, "Events"), (Tab::Code, "Code")];
+
+pub fn drawer(app: &App, lesson: Option<Rc<str>>) -> Html {
     let selected = match app.selection {
         Some(Selection::Exchange { id }) => Some(id),
         _ => None,
     };
     html! {
-        <section class="drawer" aria-label="Requests and events">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} />
+        <section class={classes!("drawer", (app.tab == Tab::Code).then_some("with-code"))} aria-label="Requests, events and code">
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.unwrap_or_default()} />
             { match app.tab {
                 Tab::Requests => html! {
                     <RequestList requests={app.shown_log().take(MAX_ROWS).cloned().collect::<Vec<_>>()}
@@ -33,6 +39,7 @@ pub fn drawer(app: &App) -> Html {
                 Tab::Events => html! {
                     <EventList events={app.events.iter().rev().take(MAX_ROWS).cloned().collect::<Vec<_>>()} />
                 },
+                Tab::Code => Html::default(),
             } }
         </section>
     }
@@ -42,12 +49,14 @@ pub fn drawer(app: &App) -> Html {
 struct HeadProps {
     filter: Filter,
     tab: Tab,
+    lesson: AttrValue,
 }
 
-/// The tabs, and the filter for requests.
+/// The tabs, and the filter for requests. The Code tab is here too, because its buttons are in one row with the tabs.
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
+    let code = use_code_tab(props.tab == Tab::Code, props.lesson.clone());
     let on_text = {
         let ui = ui.clone();
         Callback::from(move |event: InputEvent| {
@@ -67,11 +76,11 @@ fn DrawerHead(props: &HeadProps) -> Html {
                 return;
             }
             event.prevent_default();
-            let focused = event.target().and_then(|target| target.dyn_into::<Element>().ok());
-            let (next, button) = match tab {
-                Tab::Requests => (Tab::Events, focused.and_then(|tab| tab.next_element_sibling())),
-                Tab::Events => (Tab::Requests, focused.and_then(|tab| tab.previous_element_sibling())),
-            };
+            let step = if event.key() == "ArrowRight" { 1 } else { TABS.len() - 1 };
+            let place = (tab as usize + step) % TABS.len();
+            let (next, _) = TABS[place];
+            let tabs = event.target_unchecked_into::<Element>().parent_element();
+            let button = tabs.and_then(|tabs| tabs.child_nodes().item(place as u32));
             ui.message(Msg::Show(next));
             if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {
                 let _ = button.focus();
@@ -80,8 +89,8 @@ fn DrawerHead(props: &HeadProps) -> Html {
     };
     html! {
         <div class="drawer-head">
-            <div class="tabs" role="tablist" aria-label="Lists" onkeydown={on_arrow}>
-                { for [(Tab::Requests, "Requests"), (Tab::Events, "Events")].map(|(tab, label)| {
+            <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
+                { for TABS.map(|(tab, label)| {
                     let ui = ui.clone();
                     html! {
                         <button key={label} class="button slim" role="tab" aria-selected={(tab == props.tab).to_string()} aria-controls="drawer-list"
@@ -104,6 +113,9 @@ fn DrawerHead(props: &HeadProps) -> Html {
                 <button class="chip" aria-pressed={props.filter.is_frozen.to_string()} onclick={freeze} title="Stop adding new requests to the list">
                     { "Freeze" }
                 </button>
+            }
+            if props.tab == Tab::Code {
+                <div class="code" id="drawer-list" role="tabpanel" aria-label="Code" ref={code}></div>
             }
         </div>
     }

@@ -23,6 +23,9 @@ fn mark(place: usize, y: f64, kind: &'static str) -> Html {
 pub fn figure(chapter: &str) -> Html {
     let drawing = match chapter {
         "One log" => html! { <>{ boxes(0..8, 10.0, 14.0, "") }{ mark(5, 27.0, "kind-group") }</> },
+        "Real tools, real code" => html! {
+            <><path class="line" d="M14 12L3 22l11 10M73 12l11 10-11 10" />{ boxes(2..6, 15.0, 14.0, "") }</>
+        },
         "Partitions and keys" => {
             html! { <>{ boxes(0..5, 2.0, 10.0, "") }{ boxes(0..8, 17.0, 10.0, "") }{ boxes(0..3, 32.0, 10.0, "") }</> }
         }

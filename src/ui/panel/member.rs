@@ -85,24 +85,26 @@ fn MemberPanel(props: &MemberProps) -> Html {
     if let Some(error) = &member.last_error {
         rows.push(("Last error", error.to_string()));
     }
+    // Only its program controls the consumer of a program.
+    let has_controls = member.processing.is_none() && !member.is_of_program();
     html! {
         <Sheet title={member.client_id.to_string()} subtitle={if member.processing.is_some() { "Processor" } else { "Consumer" }}>
             { facts(&rows) }
             if let Some(actor) = &member.actor {
                 <div class="actions">
-                    if member.processing.is_none() {
+                    if has_controls {
                         <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), if member.running { ClientAction::Pause } else { ClientAction::Resume }))}>
                             { if member.running { "Pause fetching" } else { "Resume fetching" } }
                         </button>
-                    }
-                    if member.processing.is_none() {
                         <button class="button" onclick={ui.on_open(Dialog::ClientSettings { name: actor.clone() })}>{ "Settings" }</button>
                     }
-                    <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
-                        title="The consumer leaves its group and stops">{ "Remove" }</button>
+                    if !member.is_of_program() {
+                        <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
+                            title="The consumer leaves its group and stops">{ "Remove" }</button>
+                    }
                     <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Vanish))}
                         title="The process dies. Its group has to notice that">{ "Crash" }</button>
-                    if member.processing.is_none() && !member.assignment.is_empty() {
+                    if has_controls && !member.assignment.is_empty() {
                         <button class="button" onclick={read_again(&ui, actor, member)}>{ "Read from offset 0" }</button>
                     }
                 </div>

@@ -89,6 +89,9 @@ pub struct RateProps {
 pub fn RateControl(props: &RateProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
+    if producer.is_of_program() {
+        return html! { <p class="small quiet">{ "runs in the Code tab" }</p> };
+    }
     let set = |rate: Option<u32>| {
         let rate_milli = rate.unwrap_or(producer.rate_milli);
         let rate = Rate::per_1000_seconds(rate_milli.into());

@@ -102,9 +102,10 @@ impl Inner {
     }
 
     /// Tells the page that a change in the past has begun a new run.
-    fn note_fork(&mut self) {
+    pub(super) fn note_fork(&mut self) {
         let (run, now) = (self.timeline.run_number(), self.timeline.world().now());
         let old_run = std::mem::replace(&mut self.run, run);
+        let programs = if self.programs.follow_run(run) { ". The running programs have stopped" } else { "" };
         if self.courses.contains_key(&run) {
             return;
         }
@@ -113,6 +114,6 @@ impl Inner {
         course.cut(now, &self.timeline.watcher().observer);
         self.courses.insert(run, course);
         self.past_micros = 0;
-        self.answer(0, Ok(format!("Run {run} started at {}", text::clock_in_tenths(now.as_micros()))));
+        self.answer(0, Ok(format!("Run {run} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));
     }
 }

@@ -3,10 +3,11 @@
 //! One turn is:
 //! 1. The real time since the last turn passes in the world, and the commands of the page are carried out.
 //! 2. What the disks hold now is written to the store.
-//! 3. What has happened leaves the worker: updates of the screen, and the outcome of commands. So whatever anyone has seen
-//!    survives a killed tab.
+//! 3. What has happened leaves the worker: updates of the screen, the outcome of commands, and responses for programs. So
+//!    whatever anyone has seen survives a killed tab.
 
 mod commands;
+mod programs;
 mod space;
 mod watch;
 
@@ -29,6 +30,7 @@ use shore_web::pace::Pace;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
 
+use self::programs::Programs;
 use self::watch::Watch;
 use super::mirror::Mirror;
 use super::screen::ScreenUpdates;
@@ -69,6 +71,8 @@ struct Inner {
     settled: Position,
     /// The store writes the changes of the last turn. Until that is done, no time passes.
     is_writing: bool,
+    /// A turn was due while the store was writing.
+    has_missed_turn: bool,
     /// What the page wants to have done in the next turn.
     commands: Vec<(u32, Command)>,
     /// What leaves the worker at the end of this turn.
@@ -81,6 +85,7 @@ struct Inner {
     past: Rc<Past>,
     past_micros: u64,
     screen: ScreenUpdates,
+    programs: Programs,
     /// For questions about brokers that are down.
     recovered: RecoveredLogs,
     /// How far the learner has come, as the page knows it.
@@ -147,6 +152,7 @@ impl Cluster {
             layout,
             full_since_micros: None,
             is_writing: false,
+            has_missed_turn: false,
             commands: Vec::new(),
             messages: Vec::new(),
             awaited: BTreeMap::new(),
@@ -155,6 +161,7 @@ impl Cluster {
             past: Rc::default(),
             past_micros: 0,
             screen: ScreenUpdates::new(storage),
+            programs: Programs::default(),
             recovered: RecoveredLogs::default(),
             progress: None,
             timer: 0,
@@ -174,13 +181,16 @@ impl Cluster {
 
     pub fn turn(&self) {
         let mut inner = self.0.borrow_mut();
+        inner.has_missed_turn = inner.is_writing;
         if inner.is_stopped || inner.is_writing {
             return;
         }
+        inner.take_answers();
         inner.pass_time();
         for (id, command) in std::mem::take(&mut inner.commands) {
             inner.carry_out(id, command);
         }
+        inner.end_programs();
         inner.try_space();
         let Some(mut changes) = inner.mirror.changes(inner.timeline.last_world()) else {
             return self.settle(inner);
@@ -207,8 +217,10 @@ impl Cluster {
     fn settle(&self, mut inner: RefMut<'_, Inner>) {
         inner.settled = inner.timeline.position();
         inner.note_progress();
+        inner.send_ticks();
         std::mem::take(&mut inner.messages).iter().for_each(port::post);
-        let sleep = if inner.commands.is_empty() { inner.sleep() } else { Some(Duration::ZERO) };
+        let sleep =
+            if inner.commands.is_empty() && !inner.has_missed_turn { inner.sleep() } else { Some(Duration::ZERO) };
         if let Some(sleep) = sleep {
             self.plan_turn(inner, sleep);
         } else {
@@ -305,6 +317,9 @@ impl Inner {
             Some(_) => Instant::MAX,
             None => self.timeline.world().now() + self.speed.scale(step.passed),
         };
+        let limit = self.programs.time_limit().max(self.timeline.world().now());
+        self.programs.hold_clock = limit < until;
+        let until = until.min(limit);
         while !self.is_paused {
             let part = until.min(self.timeline.world().now() + PART_OF_TURN);
             let is_live = self.timeline.is_live();
@@ -329,6 +344,10 @@ impl Inner {
         if self.until.is_some() {
             return Some(self.pace.sleep(Duration::ZERO, true));
         }
+        if !self.programs.is_empty() {
+            // Only the programs know when their timers are due.
+            return Some(self.pace.sleep(MIN_TURN, true));
+        }
         const LONGEST: Duration = Duration::from_secs(1_000);
         let now = self.timeline.world().now();
         let wait = self.timeline.world().next_due().map_or(LONGEST, |(due, _)| due.since(now).min(LONGEST));
@@ -349,6 +368,7 @@ impl Inner {
             course.note(events, &self.timeline.watcher().observer);
         }
         for event in events {
+            self.programs.note(event);
             if let EventKind::Actor { event: ActorEvent::Done { action, result }, .. } = &event.kind {
                 let id = self.awaited.remove(action).unwrap_or(0);
                 self.answer(id, result.clone());

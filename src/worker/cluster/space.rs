@@ -35,6 +35,7 @@ impl Inner {
             return;
         }
         self.timeline.take_back(self.settled);
+        self.programs.take_back();
         let now = self.timeline.world().now();
         if let Some(course) = self.courses.get_mut(&self.timeline.run_number()) {
             course.cut(now, &self.timeline.watcher().observer);

@@ -242,6 +242,12 @@ impl Node {
         Some(&broker.replicas.get(PartitionId { topic, partition })?.log)
     }
 
+    /// Whether this broker knows of a partition, wherever its replicas are.
+    pub fn knows_partition(&self, topic: &str, partition: i32) -> bool {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        broker.and_then(|broker| broker.image.partition(broker.image.topic_id(topic)?, partition)).is_some()
+    }
+
     /// The configs of a topic. With `None`, those that a new topic would have.
     pub fn topic_configs(&self, topic: Option<&str>) -> Vec<TopicConfigView> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());

@@ -102,6 +102,7 @@ impl RecordChecker {
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }
+            | ActorEvent::Arrived { .. }
             | ActorEvent::Problem(_) => {}
         }
         Vec::new()

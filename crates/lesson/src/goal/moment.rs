@@ -378,12 +378,7 @@ impl<'a> Moment<'a> {
     fn newest(&self, question: &Question) -> Option<(i32, Record)> {
         let key = question.option("key")?;
         let by = question.option("by");
-        let of_client = |record: &Record| {
-            by.is_none_or(|by| {
-                let mut sent = self.facts.sent_to(&question.about).filter(|sent| sent.client == by);
-                sent.any(|sent| Some(&sent.value) == record.value.as_ref())
-            })
-        };
+        let of_client = |record: &Record| by.is_none_or(|by| self.facts.has_sent(by, record.batch_crc));
         let mut records = self.records_of(&question.about);
         records.retain(|(_, record)| record.key.as_deref() == Some(key.as_bytes()) && of_client(record));
         records.into_iter().max_by_key(|(_, record)| record.at)

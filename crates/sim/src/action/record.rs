@@ -18,6 +18,8 @@ pub struct RecordSpec {
     /// `None` for a tombstone.
     pub value: Option<String>,
     pub headers: BTreeMap<String, String>,
+    /// The producer that sends the record. If `None`, the console producer does.
+    pub by: Option<String>,
 }
 
 impl Verbs for RecordSpec {
@@ -37,6 +39,7 @@ impl Verbs for RecordSpec {
             key: fields.get("key")?,
             value: fields.get("value")?,
             headers: fields.need("header")?,
+            by: fields.get("by")?,
         }))
     }
 
@@ -46,21 +49,26 @@ impl Verbs for RecordSpec {
             .field("key", &self.key)
             .field("value", &self.value)
             .field("header", &self.headers)
+            .field("by", &self.by)
     }
 }
 
 impl World {
-    /// Sends a record from the console producer, and adds that producer with the first record.
+    /// Sends a record. The console producer is added with its first one.
     pub(super) fn send_record(&mut self, record: RecordSpec) -> Result<ActionId, String> {
         let id = self.next_action_id();
-        let actor = self.find_actor(CONSOLE).unwrap_or_else(|_| {
-            let console = ProducerActor::console(self.client_config(CONSOLE), self.now);
-            self.add_actor(CONSOLE.to_owned(), Role::Producer(Box::new(console)))
-        });
+        let name = record.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
+        let actor = match self.find_actor(&name) {
+            Err(_) if name == CONSOLE => {
+                let console = ProducerActor::console(self.client_config(CONSOLE), self.now);
+                self.add_actor(CONSOLE.to_owned(), Role::Producer(Box::new(console)))
+            }
+            found => found?,
+        };
         let clock = self.clock();
         let sent = match self.role_mut(actor) {
-            Some(Role::Producer(console)) => console.send(clock, record, id),
-            _ => Err(format!("{CONSOLE} is not a producer")),
+            Some(Role::Producer(producer)) => producer.send(clock, record, id),
+            _ => Err(format!("{name} is not a producer")),
         };
         self.drive_actor(actor);
         sent.map(|()| id)

@@ -73,6 +73,7 @@ fn any_text_can_be_sent() {
         let record = RecordSpec {
             topic: text.clone(),
             partition: None,
+            by: Some(text.clone()),
             key: Some(text.clone()),
             value: Some(text.clone()),
             headers: [(text.clone(), text)].into(),

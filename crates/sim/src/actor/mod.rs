@@ -7,7 +7,7 @@ mod processor;
 mod producer;
 mod program;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod transactions;
 mod two;
 
@@ -18,6 +18,7 @@ use shore_client::{Input, Output};
 
 use crate::action::ClientSpec;
 use crate::event::ActorEvent;
+use crate::remote::StandIn;
 
 pub(crate) use admin::AdminActor;
 pub(crate) use consumer::ConsumerActor;
@@ -50,6 +51,7 @@ pub(crate) enum Role {
     Processor(Box<ProcessorActor>),
     Admin(Box<AdminActor>),
     Program(Box<ProgramActor>),
+    StandIn(Box<StandIn>),
 }
 
 /// The current time on both clocks.
@@ -70,7 +72,7 @@ impl Actor {
             Role::Producer(actor) => Some(ClientSpec::Producer(actor.spec.clone())),
             Role::Consumer(actor) => Some(ClientSpec::Consumer(actor.spec.clone())),
             Role::Processor(actor) => Some(ClientSpec::Processor(actor.spec.clone())),
-            Role::Admin(_) | Role::Program(_) => None,
+            Role::Admin(_) | Role::Program(_) | Role::StandIn(_) => None,
         }
     }
 
@@ -81,6 +83,7 @@ impl Actor {
             Role::Processor(actor) => actor.handle(clock.now, input),
             Role::Admin(actor) => actor.admin.handle(clock.now, input),
             Role::Program(actor) => actor.handle(clock.now, input),
+            Role::StandIn(actor) => actor.handle(input),
         }
     }
 
@@ -90,7 +93,7 @@ impl Actor {
             Role::Producer(actor) => actor.run(&self.name, clock),
             Role::Consumer(actor) => actor.run(clock),
             Role::Processor(actor) => actor.run(clock),
-            Role::Admin(_) | Role::Program(_) => {}
+            Role::Admin(_) | Role::Program(_) | Role::StandIn(_) => {}
         }
     }
 
@@ -101,6 +104,7 @@ impl Actor {
             Role::Processor(actor) => actor.poll(),
             Role::Admin(actor) => actor.poll(),
             Role::Program(actor) => actor.poll(),
+            Role::StandIn(actor) => actor.poll(),
         }
     }
 
@@ -111,6 +115,7 @@ impl Actor {
             Role::Processor(actor) => actor.next_wake(),
             Role::Admin(actor) => actor.admin.next_wake(),
             Role::Program(actor) => actor.next_wake(),
+            Role::StandIn(_) => None,
         }
     }
 
@@ -123,6 +128,7 @@ impl Actor {
             Role::Processor(actor) => actor.stop(),
             Role::Admin(actor) => actor.admin.close(clock.now),
             Role::Program(actor) => actor.stop(clock.now),
+            Role::StandIn(_) => {}
         }
     }
 
@@ -132,7 +138,7 @@ impl Actor {
             Role::Producer(actor) => actor.producer.is_closed(),
             Role::Consumer(actor) => actor.is_done(),
             Role::Processor(actor) => actor.is_done(),
-            Role::Admin(_) => false,
+            Role::Admin(_) | Role::StandIn(_) => false,
             Role::Program(actor) => self.is_stopping && actor.is_closed(),
         }
     }

@@ -8,7 +8,7 @@ use crate::snapshot::ActorState;
 use crate::{Action, AdminAction, ClientAction, World};
 use shore_base::{Duration, Instant};
 
-fn orders() -> World {
+pub(crate) fn orders() -> World {
     let mut world = World::new(7);
     let config = NodeConfig {
         node_id: NodeId(1),

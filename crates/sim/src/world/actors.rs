@@ -23,7 +23,10 @@ impl World {
     pub(crate) fn client_config(&self, name: &str) -> ClientConfig {
         let address = |slot: &NodeSlot| (slot.config.advertised_host.clone(), slot.config.advertised_port);
         ClientConfig {
-            bootstrap: self.nodes.values().filter(|slot| slot.is_broker()).map(address).collect(),
+            bootstrap: match &self.uplink {
+                Some(uplink) => uplink.brokers.clone(),
+                None => self.nodes.values().filter(|slot| slot.is_broker()).map(address).collect(),
+            },
             client_id: name.to_owned(),
             seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),
             newest_versions: self.version_limits.get(name).cloned().unwrap_or_default(),
@@ -35,7 +38,11 @@ impl World {
         let id = ActorId(self.next_actor);
         self.next_actor += 1;
         self.watch.add(self.now, || EventKind::ActorAdded { actor: id, name: name.clone() });
-        self.actors.insert(id, Actor::new(name, role));
+        let actor = Actor::new(name, role);
+        if let Some(uplink) = &mut self.uplink {
+            uplink.note_opened(id, &actor);
+        }
+        self.actors.insert(id, actor);
         self.drive_actor(id);
         id
     }
@@ -88,6 +95,10 @@ impl World {
             actor.run(clock);
         }
         while let Some(output) = self.actors.get_mut(&id).and_then(Actor::poll) {
+            if let Some(uplink) = &mut self.uplink {
+                uplink.note_output(id, output);
+                continue;
+            }
             match output {
                 Output::Dial { conn, host, port } => self.dial(Party::Actor(id), conn, &host, port),
                 Output::Send { conn, frame } => self.send_request(Party::Actor(id), conn, frame.body()),

@@ -28,7 +28,7 @@ impl World {
     }
 
     /// Connects a client to the node that listens at an address.
-    pub(super) fn dial(&mut self, party: Party, own: ConnId, host: &str, port: u16) {
+    pub(crate) fn dial(&mut self, party: Party, own: ConnId, host: &str, port: u16) {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
         if let (Party::Node(node), None, Some(peers)) = (party, listener, &mut self.peers) {
             let conn = self.links.new_conn();
@@ -48,7 +48,7 @@ impl World {
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    pub(super) fn send_request(&mut self, party: Party, own: ConnId, frame: Bytes) {
+    pub(crate) fn send_request(&mut self, party: Party, own: ConnId, frame: Bytes) {
         let Some(conn) = self.conns_of(party).and_then(|conns| conns.get(&own)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
             return self.outputs.push_back(WorldOutput::Ask { conn, frame });
@@ -57,7 +57,7 @@ impl World {
         self.watch.add(self.now, || EventKind::RequestSent { conn, frame });
     }
 
-    pub(super) fn hang_up(&mut self, party: Party, own: ConnId) {
+    pub(crate) fn hang_up(&mut self, party: Party, own: ConnId) {
         if let Some(conn) = self.conns_of(party).and_then(|conns| conns.remove(&own)) {
             self.close_for_node(conn);
         }

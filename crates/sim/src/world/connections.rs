@@ -117,6 +117,9 @@ impl World {
             self.outputs.push_back(WorldOutput::Respond { conn, frame });
             return;
         }
+        if !self.admit_response(conn, frame.len()) {
+            return self.drop_connection(conn);
+        }
         self.send_over(conn, Direction::ToClient, Pending::Response { conn, frame: frame.body() });
         self.watch.add(self.now, || EventKind::Response { conn, frame });
         if self.links.breaks_with_response(conn) {

@@ -23,6 +23,7 @@ use crate::event::{Event, EventKind, Watch};
 use crate::links::Links;
 use crate::node::{NodeDisk, NodeSlot};
 use crate::queue::{Due, Pending, Queue, Sleeper};
+use crate::remote::Uplink;
 use crate::trace::{Mark, Trace};
 
 pub(crate) use actors::{ADMIN, CONSOLE};
@@ -75,6 +76,8 @@ pub struct World {
     pub(crate) speed: Option<Speed>,
     pub(crate) nodes: BTreeMap<NodeId, NodeSlot>,
     pub(crate) links: Links,
+    /// Set if the cluster of this world's clients is elsewhere.
+    pub(crate) uplink: Option<Uplink>,
     /// The connections to nodes outside the world: the node that opened each, and its number. `None` if the host opens none.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: BTreeMap<ActorId, Actor>,
@@ -113,6 +116,7 @@ impl World {
             speed: None,
             nodes: BTreeMap::new(),
             links: Links::new(seed),
+            uplink: None,
             peers: None,
             actors: BTreeMap::new(),
             link_owners: BTreeMap::new(),

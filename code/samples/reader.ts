@@ -1,0 +1,19 @@
+import { Kafka } from '@upstash/kafka'
+
+// Every address and password lead to the cluster on the stage.
+const kafka = new Kafka({ url: 'https://shore', username: 'me', password: '' })
+const consumer = kafka.consumer()
+
+for (let read = 0; read < 5; ) {
+  const records = await consumer.consume({
+    consumerGroupId: 'group_1',
+    instanceId: 'instance_1',
+    topics: ['ulysses'],
+    autoOffsetReset: 'earliest',
+  })
+  console.log(records.map((record) => record.value))
+  read += records.length
+}
+
+// Corrected: a well-known tutorial explains the first [] with eventual
+// consistency. The records are there. The reader is joining its group.

@@ -1,0 +1,90 @@
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { typescriptLanguage } from '@codemirror/lang-javascript';
+import { HighlightStyle, bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language';
+import { StateEffect, StateField } from '@codemirror/state';
+import { Decoration, EditorView, keymap, lineNumbers } from '@codemirror/view';
+import { tags } from '@lezer/highlight';
+
+import { element } from './dom.js';
+
+export class Editor {
+  readonly element = element('div', { className: 'editor' });
+  readonly #view: EditorView;
+
+  constructor(name: string, source: string, on: { change(): void; run(): void }) {
+    // In a shadow root, CodeMirror needs no <style> element, which the policy of the page forbids.
+    const root = this.element.attachShadow({ mode: 'open' });
+    const run = () => {
+      on.run();
+      return true;
+    };
+    const extensions = [
+      // Tab is not among the keys, so that it leads out of the editor.
+      keymap.of([{ key: 'Mod-Enter', run }, ...defaultKeymap, ...historyKeymap]),
+      [typescriptLanguage, history(), lineNumbers(), indentOnInput(), bracketMatching(), errorLine, theme, syntaxHighlighting(colors)],
+      EditorView.lineWrapping,
+      EditorView.contentAttributes.of({ 'aria-label': `Code of ${name}`, tabindex: '0' }),
+      EditorView.updateListener.of(({ docChanged }) => docChanged && on.change()),
+    ];
+    this.#view = new EditorView({ doc: source, root, parent: root, extensions });
+  }
+
+  get source(): string {
+    return this.#view.state.doc.toString();
+  }
+
+  /** Marks a line until the next edit. */
+  markError(line: number): void {
+    const start = this.#startOf(line);
+    this.#view.dispatch({ effects: [setError.of(start), EditorView.scrollIntoView(start)] });
+  }
+
+  clearError(): void {
+    this.#view.dispatch({ effects: setError.of(null) });
+  }
+
+  goTo(line: number): void {
+    this.#view.dispatch({ selection: { anchor: this.#startOf(line) }, scrollIntoView: true });
+    this.#view.focus();
+  }
+
+  destroy(): void {
+    this.#view.destroy();
+  }
+
+  #startOf(line: number): number {
+    const { doc } = this.#view.state;
+    return doc.line(Math.min(line, doc.lines)).from;
+  }
+}
+
+const setError = StateEffect.define<number | null>();
+
+const errorLine = StateField.define({
+  create: () => Decoration.none,
+  update(marks, { effects, docChanged }) {
+    const start = effects.find((effect) => effect.is(setError))?.value;
+    if (typeof start === 'number') return Decoration.set(Decoration.line({ class: 'has-error' }).range(start));
+    return docChanged || start === null ? Decoration.none : marks;
+  },
+  provide: (field) => EditorView.decorations.from(field),
+});
+
+const theme = EditorView.theme({
+  '&': { height: '100%' },
+  '&.cm-focused': { outline: 'none' },
+  '.cm-scroller': { font: 'inherit' },
+  '.cm-content': { padding: '12px 0', caretColor: 'var(--ink)' },
+  '.cm-gutters': { border: 'none', background: 'var(--paper)', color: 'var(--ink-3)' },
+  '.cm-lineNumbers .cm-gutterElement': { minWidth: '44px', padding: '0 8px' },
+  '&.cm-focused .cm-matchingBracket': { background: 'var(--sea-tint)' },
+  '.has-error': { background: 'var(--bad-tint)', boxShadow: 'inset 2px 0 var(--bad)' },
+});
+
+const colors = HighlightStyle.define([
+  { tag: tags.keyword, color: 'var(--group)' },
+  { tag: [tags.string, tags.regexp], color: 'var(--sea)' },
+  { tag: [tags.number, tags.bool, tags.null], color: 'var(--produce)' },
+  { tag: tags.typeName, color: 'var(--admin)' },
+  { tag: tags.comment, color: 'var(--ink-3)' },
+]);

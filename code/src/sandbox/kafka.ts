@@ -1,0 +1,70 @@
+// The module behind 'kafkajs' and 'kafka-shore': the npm package, with clients that tell the page a little more.
+import * as api from '../../../js/src/entry/api.js';
+import type { ClusterHost } from '../../../js/src/host.js';
+import { callsOfErrors } from './output.js';
+
+export function kafkaModule(host: ClusterHost) {
+  class Kafka extends api.Kafka {
+    override producer(...config: Parameters<api.Kafka['producer']>) {
+      return rememberCalls(super.producer(...config));
+    }
+
+    override consumer(config: api.ConsumerConfig) {
+      return rememberCalls(watchHandlers(super.consumer(config), config.groupId, host));
+    }
+
+    override admin(...config: Parameters<api.Kafka['admin']>) {
+      return rememberCalls(super.admin(...config));
+    }
+  }
+  const create = () => {
+    throw new api.UnsupportedError('A program in the Code tab uses the cluster on the stage. Connect to it with new Kafka().');
+  };
+  return { ...api, Kafka, KafkaShore: { create } };
+}
+
+/** Reports the records that the handlers receive, for cards and goals. Shows the line of an error that they throw. */
+function watchHandlers(consumer: api.Consumer, group: string, host: ClusterHost): api.Consumer {
+  type Received = Pick<api.Batch, 'topic' | 'partition' | 'messages'>;
+  const watch = <T>(handler: (payload: T) => Promise<void>, received: (payload: T) => Received) => async (payload: T) => {
+    const { topic, partition, messages } = received(payload);
+    host.use((cluster) => messages.forEach(({ offset }) => cluster.reportConsumed(group, topic, partition, BigInt(offset))));
+    try {
+      await handler(payload);
+    } catch (error) {
+      // The consumer catches the error and retries, so the program does not end with it.
+      console.error(error);
+      throw error;
+    }
+  };
+  const run = consumer.run.bind(consumer);
+  consumer.run = ({ eachMessage, eachBatch, ...config } = {}) =>
+    run({
+      ...config,
+      ...(eachMessage && { eachMessage: watch(eachMessage, ({ topic, partition, message }) => ({ topic, partition, messages: [message] })) }),
+      ...(eachBatch && { eachBatch: watch(eachBatch, ({ batch }) => batch) }),
+    });
+  return consumer;
+}
+
+/** Lets the error of a call point to the line that has made the call. */
+export function rememberCalls<T extends object>(client: T): T {
+  return new Proxy(client, {
+    get(target, name) {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function') return member;
+      return (...values: unknown[]) => {
+        const call = new Error();
+        const result: unknown = member.apply(target, values);
+        if (!(result instanceof Promise)) return result;
+        return result.then(
+          (value) => (name === 'transaction' ? rememberCalls(value) : value),
+          (error: unknown) => {
+            if (error instanceof Error) callsOfErrors.set(error, call);
+            throw error;
+          },
+        );
+      };
+    },
+  });
+}

@@ -1,0 +1,45 @@
+// What the page and a sandbox say to each other. Ticks and their answers are bytes: see crates/sim/src/remote.
+
+/** The first message to the frame, and from there to its worker. The frame also gets ports to the page and to the cluster. */
+export interface Start {
+  readonly runtime: ArrayBuffer;
+  readonly wasm: ArrayBuffer;
+  readonly source: string;
+}
+
+export const OUTPUTS = ['info', 'warn', 'error', 'note'] as const;
+export const ENDS = ['finished', 'failed', 'stopped'] as const;
+
+/** An entry of a program's output. One of `ENDS` is the last. */
+export interface Entry {
+  readonly kind: (typeof OUTPUTS)[number] | (typeof ENDS)[number];
+  readonly text: string;
+  /** The line of the program that has caused an error. */
+  readonly line?: number | undefined;
+}
+
+export const isEnd = ({ kind }: Entry): boolean => ENDS.some((end) => end === kind);
+
+export const MAX_TEXT_LENGTH = 5_000;
+export const ENTRIES_PER_SECOND = 100;
+export const ENTRIES_PER_TICK = 250;
+
+/** Allows something at a rate, and saves up for ten seconds at most. */
+export class Allowance {
+  readonly #perSecond: number;
+  #left = Infinity;
+  #lastMillis = performance.now();
+
+  constructor(perSecond: number) {
+    this.#perSecond = perSecond;
+  }
+
+  take(): boolean {
+    const now = performance.now();
+    this.#left = Math.min(this.#left + ((now - this.#lastMillis) / 1_000) * this.#perSecond, 10 * this.#perSecond);
+    this.#lastMillis = now;
+    if (this.#left < 1) return false;
+    this.#left -= 1;
+    return true;
+  }
+}

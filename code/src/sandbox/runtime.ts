@@ -1,0 +1,91 @@
+// Runs one program in the worker of a sandbox, and answers the ticks of its cluster.
+import { Buffer } from 'buffer';
+import { transform } from 'sucrase';
+
+import { browser } from '../../../js/src/browser.js';
+import { ClusterHost } from '../../../js/src/host.js';
+import { provideCluster } from '../../../js/src/kafka/kafka.js';
+import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
+import { kafkaModule } from './kafka.js';
+import type { Start } from './messages.js';
+import { FILE, end, endOutputOfTick, fail, replaceConsole } from './output.js';
+import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
+import * as upstash from './upstash.js';
+
+/** How often the event loop comes round before a tick is answered: the host takes a turn, the program reacts, and so on. */
+const ROUNDS_PER_TICK = 4;
+
+const nextRound = () => new Promise<void>((resolve) => browser.soon(resolve));
+
+addEventListener('message', ({ data }) => start(data), { once: true });
+addEventListener('unhandledrejection', (event) => {
+  event.preventDefault();
+  fail(event.reason);
+});
+addEventListener('error', (event) => {
+  event.preventDefault();
+  // The stack of a syntax error has no line of the program.
+  fail(event.error, event.error instanceof SyntaxError ? event.lineno : undefined);
+});
+
+function start({ wasm, source }: Start): void {
+  initSync({ module: wasm });
+  const host = new ClusterHost(browser, Store.inMemory(), { log: () => undefined, failed: fail });
+  provideCluster(async () => host);
+  const main = compile(source, host);
+  if (!main) return;
+
+  let state: 'new' | 'running' | 'returned' = 'new';
+  const answer = () => postMessage(host.use((cluster) => cluster.takeReports()));
+  addEventListener('message', async ({ data }) => {
+    await runTimers(host.use((cluster) => cluster.follow(data)), nextRound);
+    if (state === 'new') {
+      state = 'running';
+      main().then(() => (state = 'returned'), fail);
+    }
+    for (let round = 0; round < ROUNDS_PER_TICK; round += 1) await nextRound();
+    // As in Node, a program ends when it has neither timers nor connections.
+    if (state === 'returned' && !hasTimers()) {
+      upstash.closeIfIdle();
+      if (!host.use((cluster) => cluster.hasMoreToReport())) return end({ kind: 'finished', text: 'Finished' });
+    }
+    endOutputOfTick();
+    answer();
+  });
+  answer();
+}
+
+/** Makes a function of a program, with each statement in its own line still. Reports a syntax error. */
+function compile(source: string, host: ClusterHost): (() => Promise<void>) | undefined {
+  let code: string;
+  try {
+    ({ code } = transform(source, { transforms: ['typescript', 'imports'], disableESTransforms: true }));
+  } catch (error) {
+    fail(error, (error as { loc?: { line: number } }).loc?.line);
+    return undefined;
+  }
+  provideGlobals(host);
+  return (0, eval)(`(async () => {${code}\n})\n//# sourceURL=${FILE}`);
+}
+
+/** Adds what programs for Node expect. */
+function provideGlobals(host: ClusterHost): void {
+  const kafka = kafkaModule(host);
+  const modules = new Map<string, object>([
+    ['kafkajs', kafka],
+    ['kafka-shore', kafka],
+    ['@upstash/kafka', upstash.upstashModule(kafka.Kafka)],
+    ['buffer', { Buffer }],
+    ['timers/promises', { setTimeout: sleep }],
+  ]);
+  const require = (name: string) => {
+    const found = modules.get(name.replace(/^node:/, ''));
+    if (!found) throw new Error(`There is no module '${name}' here. A program can import ${[...modules.keys()].join(', ')}.`);
+    return found;
+  };
+  const exit = (code = 0) => end(code === 0 ? { kind: 'finished', text: 'Finished' } : { kind: 'failed', text: `Exit code ${code}` });
+  const exports = {};
+  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process: { env: {}, exit } });
+  replaceConsole();
+  replaceTimers();
+}

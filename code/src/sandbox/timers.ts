@@ -1,0 +1,42 @@
+// The timers of a program follow the clock of the cluster, so that the program pauses and speeds up with it.
+
+interface Timer {
+  due: number;
+  readonly interval: number | undefined;
+  readonly call: () => void;
+}
+
+const timers = new Map<number, Timer>();
+let lastId = 0;
+/** Milliseconds since the cluster started. */
+let now = 0;
+
+export function replaceTimers(): void {
+  const clear = (id: number) => void timers.delete(id);
+  Object.assign(globalThis, { setTimeout: starter(false), setInterval: starter(true), clearTimeout: clear, clearInterval: clear });
+}
+
+function starter(repeats: boolean) {
+  return (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]): number => {
+    const delay = Math.max(1, Number(millis) || 0);
+    timers.set(++lastId, { due: now + delay, interval: repeats ? delay : undefined, call: () => callback(...values) });
+    return lastId;
+  };
+}
+
+export const sleep = (millis: number, value?: unknown) => new Promise((resolve) => starter(false)(resolve, millis, value));
+
+export const hasTimers = (): boolean => timers.size > 0;
+
+/** Calls each timer that is due once, in order. `nextRound` lets the promises of one settle before the next. */
+export async function runTimers(clusterMillis: number, nextRound: () => Promise<void>): Promise<void> {
+  now = clusterMillis;
+  const due = [...timers].filter(([, timer]) => timer.due <= now).sort(([, one], [, other]) => one.due - other.due);
+  for (const [id, timer] of due) {
+    if (!timers.has(id)) continue;
+    if (timer.interval === undefined) timers.delete(id);
+    else timer.due = Math.max(timer.due + timer.interval, now);
+    timer.call();
+    await nextRound();
+  }
+}

@@ -1,0 +1,135 @@
+// The inside of the Code tab. www/code_loader.js calls the exported functions.
+import { element, icon } from './dom.js';
+import { Program } from './program.js';
+
+export { setCluster } from './run.js';
+
+/** The files of samples/, by name. The build fills it in. */
+declare const SAMPLE_SOURCES: Record<string, string>;
+
+const MENU = {
+  'program.ts': 'Empty program',
+  'producer.ts': 'Producer',
+  'consumer.ts': 'Consumer',
+  'keys.ts': 'Producer with keys',
+  'partitioner.ts': 'Custom partitioner',
+  'writer.ts': 'Upstash writer',
+  'reader.ts': 'Upstash reader',
+};
+const FIRST_SAMPLES = 'producer.ts consumer.ts';
+
+const tabs = new Map<string, Tab>();
+
+/** Each lesson has its own programs, which begin as its `samples`. Both are empty outside of lessons. */
+export function show(place: Element, lesson: string, samples: string): void {
+  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), (samples || FIRST_SAMPLES).split(' '));
+  tabs.set(lesson, tab);
+  place.replaceChildren(tab.tools, tab.body);
+}
+
+class Tab {
+  readonly tools: HTMLElement;
+  readonly body = element('div', { className: 'code-body' });
+  readonly #storageKey: string;
+  readonly #samples: string[];
+  /** The programs, and the buttons that show them. */
+  readonly #programs = new Map<Program, HTMLButtonElement>();
+  #shown!: Program;
+
+  readonly #chips = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
+  readonly #unsaved = element('span', { className: 'small error', role: 'alert', hidden: true }, 'This browser does not save your programs');
+  readonly #run = element('button', { className: 'button slim primary', onclick: () => this.#shown.run() }, icon('M7 4l13 8-13 8z'), 'Run');
+  readonly #stop = element('button', { className: 'button slim', onclick: () => this.#shown.stop() }, icon('M6 6h12v12H6z'), 'Stop');
+
+  constructor(storageKey: string, samples: string[]) {
+    this.#storageKey = storageKey;
+    this.#samples = samples;
+    const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
+    const actions = element('div', { className: 'program-actions' }, this.#menu(), remove, this.#stop, this.#run);
+    this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
+    for (const [name, source] of this.#load()) this.#add(name, source);
+    this.#showFirst();
+  }
+
+  #menu(): HTMLElement {
+    const options = Object.entries(MENU).map(([value, label]) => element('option', { value }, label));
+    const menu = element('select', { ariaLabel: 'New program' }, element('option', { value: '', hidden: true }, 'New'), ...options);
+    menu.onchange = () => {
+      this.#show(this.#add(menu.value));
+      this.#save();
+      menu.value = '';
+    };
+    // On a closed list, an arrow key would choose the first sample at once.
+    menu.onkeydown = (event) => {
+      if (!event.key.startsWith('Arrow') || !menu.showPicker) return;
+      event.preventDefault();
+      menu.showPicker();
+    };
+    return menu;
+  }
+
+  #add(wantedName: string, source = SAMPLE_SOURCES[wantedName] ?? ''): Program {
+    const taken = [...this.#programs.keys()].map(({ name }) => name);
+    let name = wantedName;
+    for (let number = 2; taken.includes(name); number += 1) name = wantedName.replace(/(\.ts)?$/, `-${number}.ts`);
+    const program = new Program(name, source, { edit: () => this.#save(), state: () => this.#update() });
+    const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
+    this.#programs.set(program, chip);
+    this.#chips.append(chip);
+    return program;
+  }
+
+  #deleteShown(): void {
+    const program = this.#shown;
+    const isEdited = !Object.values(SAMPLE_SOURCES).includes(program.editor.source);
+    if (isEdited && !confirm(`Delete ${program.name} with your changes?`)) return;
+    program.stop();
+    program.editor.destroy();
+    this.#programs.get(program)?.remove();
+    this.#programs.delete(program);
+    this.#save();
+    this.#showFirst();
+  }
+
+  #showFirst(): void {
+    if (this.#programs.size === 0) for (const name of this.#samples) this.#add(name);
+    this.#show([...this.#programs.keys()][0]!);
+  }
+
+  #show(program: Program): void {
+    this.#shown = program;
+    this.body.replaceChildren(program.editor.element, program.output);
+    this.#update();
+  }
+
+  #update(): void {
+    for (const [program, chip] of this.#programs) {
+      const [dot, state] = program.isRunning ? ['on', 'Running'] : program.hasFailed ? ['bad', 'Failed'] : ['off', 'Not running'];
+      chip.firstElementChild!.className = `dot ${dot}`;
+      chip.title = state;
+      chip.ariaPressed = String(program === this.#shown);
+      program.output.classList.toggle('running', program.isRunning);
+    }
+    // A disabled button would lose the focus.
+    if (!this.#shown.isRunning && document.activeElement === this.#stop) this.#run.focus();
+    this.#stop.disabled = !this.#shown.isRunning;
+  }
+
+  #load(): [name: string, source: string][] {
+    try {
+      return Object.entries(JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}')).map(([name, source]) => [name, String(source)]);
+    } catch {
+      return [];
+    }
+  }
+
+  #save(): void {
+    const sources = Object.fromEntries([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
+    try {
+      localStorage.setItem(this.#storageKey, JSON.stringify(sources));
+      this.#unsaved.hidden = true;
+    } catch {
+      this.#unsaved.hidden = false;
+    }
+  }
+}

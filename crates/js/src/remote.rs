@@ -1,0 +1,48 @@
+//! Clients whose cluster is elsewhere. The Code tab of the page runs them in its sandbox.
+
+use std::rc::Rc;
+
+use shore_client::TopicPartition;
+use shore_sim::World;
+use shore_sim::remote::{Message, Tick};
+use shore_web::browser::entropy;
+use shore_web::host::Host;
+use shore_web::store::Store;
+use wasm_bindgen::prelude::*;
+
+use crate::cluster::Cluster;
+
+#[wasm_bindgen]
+impl Cluster {
+    /// Follows a tick of the other cluster. The first one takes the place of `boot`. Returns the time since that cluster
+    /// started, in milliseconds.
+    pub fn follow(&self, tick: &[u8]) -> Result<f64, String> {
+        let tick = Tick::decode(tick).ok_or("the page is of another version; reload it")?;
+        let boot =
+            || Host::boot(World::without_nodes(entropy()), Vec::new(), Rc::new(Store::in_memory()), Rc::new(|| {}));
+        let mut state = self.state.borrow_mut();
+        let world = state.host.get_or_insert_with(boot).world();
+        world.follow(tick);
+        Ok(world.now().as_millis() as f64)
+    }
+
+    /// Takes the answer to a tick.
+    #[wasm_bindgen(js_name = takeReports)]
+    pub fn take_reports(&self) -> Vec<u8> {
+        self.state.borrow_mut().host.as_mut().map(|host| host.world().take_reports()).unwrap_or_default().encode()
+    }
+
+    /// Reports that a handler has received a record.
+    #[wasm_bindgen(js_name = reportConsumed)]
+    pub fn report_consumed(&self, group: &str, topic: &str, partition: i32, offset: i64) {
+        if let Some(host) = &mut self.state.borrow_mut().host {
+            host.world().report_consumed(group, TopicPartition::new(topic, partition), offset);
+        }
+    }
+
+    /// Whether a client is open, or reports are left to take.
+    #[wasm_bindgen(js_name = hasMoreToReport)]
+    pub fn has_more_to_report(&self) -> bool {
+        self.state.borrow_mut().host.as_mut().is_some_and(|host| host.world().has_more_to_report())
+    }
+}

@@ -1,0 +1,318 @@
+//! The cluster's side: actors that repeat what the clients of a program report.
+
+use bytes::{BufMut, Bytes};
+use shore_base::{ConnId, NodeId};
+use shore_client::{Input, Output};
+use shore_wire::api::ApiKey;
+
+use super::{Arrival, MAX_RECORDS, MAX_REPORTS, ProgramId, Reading, Report, Status, Tick};
+use crate::action::Rate;
+use crate::actor::{ActorId, Role};
+use crate::event::{ActorEvent, EventKind};
+use crate::links::{Client, Party};
+use crate::node::NodeSlot;
+use crate::snapshot::{ActorState, PartitionSnapshot};
+use crate::world::{ADMIN, CONSOLE, World};
+
+/// Limits for one program, and for each of its clients. They keep the stage small enough to draw.
+const MAX_CLIENTS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
+const MAX_PARTITIONS: usize = 1_000;
+/// The responses that a program gets between two answers. A few small Fetch requests could ask for all memory otherwise.
+const MAX_RESPONSE_BYTES: u64 = 64 << 20;
+/// Shorter than a member id, which is the name of a member without an actor.
+const MAX_NAME_BYTES: usize = 32;
+
+const MALFORMED: &str = "the program sent a malformed message";
+
+#[derive(Clone)]
+pub(crate) struct StandIn {
+    pub program: ProgramId,
+    /// The program's number for the client.
+    client: u32,
+    status: Status,
+    /// The topic of the last acknowledged records.
+    topic: String,
+    /// Records that were acknowledged or consumed.
+    finished: u64,
+    failed: u64,
+    /// The broker that got the last JoinGroup request.
+    coordinator: Option<NodeId>,
+    /// The size of the responses since the last answer of the program.
+    response_bytes: u64,
+    /// The world polls after each input, so there is never more than one.
+    arrival: Option<Arrival>,
+}
+
+impl World {
+    /// The next message for a program.
+    pub fn tick(&self, arrivals: Vec<(u32, Arrival)>) -> Tick {
+        let brokers = self.client_config("").bootstrap;
+        Tick { now_micros: self.now.as_micros(), wall_millis: self.wall().as_millis(), brokers, arrivals }
+    }
+
+    /// Repeats what the clients of a program have done. After an error, the host must end the program.
+    pub fn repeat_reports(&mut self, program: ProgramId, reports: &[(u32, Report)]) -> Result<(), String> {
+        if reports.len() > MAX_REPORTS || !reports.iter().all(|(_, report)| is_plausible(report)) {
+            return Err(MALFORMED.into());
+        }
+        for id in self.clients_of(program) {
+            if let Some(Role::StandIn(stand_in)) = self.role_mut(id) {
+                stand_in.response_bytes = 0;
+            }
+        }
+        for (client, report) in reports {
+            let Some(report) = self.without_unknown_partitions(report.clone()) else { continue };
+            let known = self.stand_ins().find(|(_, known)| (known.program, known.client) == (program, *client));
+            match (known.map(|(id, _)| id), report) {
+                (Some(id), report) => self.repeat_report(id, report)?,
+                (None, Report::Opened { client_id, status }) => {
+                    self.add_stand_in(program, *client, &client_id, &status)?
+                }
+                (None, _) => return Err("a client of the program has crashed".into()),
+            }
+        }
+        Ok(())
+    }
+
+    /// The page draws every partition that a consumer names, so a program must not be able to invent some.
+    fn without_unknown_partitions(&self, mut report: Report) -> Option<Report> {
+        let exists = |topic: &str, partition| {
+            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
+        };
+        match &mut report {
+            Report::Opened { status: Status::Consumer { partitions, .. }, .. }
+            | Report::Changed { status: Status::Consumer { partitions, .. } } => {
+                partitions.retain(|reading| exists(&reading.topic, reading.partition));
+            }
+            Report::Assigned { partitions, .. } => partitions.retain(|(topic, partition)| exists(topic, *partition)),
+            Report::Consumed { topic, partition, .. } if !exists(topic, *partition) => return None,
+            _ => {}
+        }
+        Some(report)
+    }
+
+    /// Counts a response if it is for a program. Returns false if that program has got too much.
+    pub(crate) fn admit_response(&mut self, conn: ConnId, len: usize) -> bool {
+        let Some(Role::StandIn(stand_in)) = self.actor_at(conn).and_then(|id| self.role_mut(id)) else { return true };
+        stand_in.response_bytes += len as u64;
+        let program = stand_in.program;
+        let of_program = self.stand_ins().filter(|(_, stand_in)| stand_in.program == program);
+        of_program.map(|(_, stand_in)| stand_in.response_bytes).sum::<u64>() <= MAX_RESPONSE_BYTES
+    }
+
+    /// Removes the clients of a program. Its consumers leave their groups, so that the next run of the program does not wait
+    /// for their sessions to expire.
+    pub fn end_program(&mut self, program: ProgramId) {
+        for id in self.clients_of(program) {
+            if let Some(Role::StandIn(stand_in)) = self.role_mut(id)
+                && let Some((coordinator, request)) = stand_in.leave_request()
+            {
+                // The client's own connection may be waiting for the response to a JoinGroup request.
+                let conn = self.connect(coordinator, "127.0.0.1");
+                self.receive(conn, request);
+                self.disconnect(conn);
+            }
+            self.remove_actor(id);
+        }
+    }
+
+    /// Kills a program with all its clients. Their groups have to notice that.
+    pub(crate) fn crash_program(&mut self, program: ProgramId) {
+        self.clients_of(program).into_iter().for_each(|id| self.remove_actor(id));
+        self.watch.add(self.now, || EventKind::ProgramCrashed { program });
+    }
+
+    /// The program of each stand-in.
+    pub fn programs(&self) -> impl Iterator<Item = ProgramId> {
+        self.stand_ins().map(|(_, stand_in)| stand_in.program)
+    }
+
+    /// The name of the producer or consumer of a program that has this connection. Several of them can share a client id.
+    pub fn stand_in_name(&self, conn: ConnId) -> Option<&str> {
+        let actor = self.actors.get(&self.actor_at(conn)?)?;
+        let Role::StandIn(stand_in) = &actor.role else { return None };
+        (!matches!(stand_in.status, Status::Admin {})).then_some(&actor.name)
+    }
+
+    fn actor_at(&self, conn: ConnId) -> Option<ActorId> {
+        match self.links.get(conn)?.client {
+            Client::Inside { party: Party::Actor(id), .. } => Some(id),
+            _ => None,
+        }
+    }
+
+    fn stand_ins(&self) -> impl Iterator<Item = (ActorId, &StandIn)> {
+        self.actors.iter().filter_map(|(id, actor)| match &actor.role {
+            Role::StandIn(stand_in) => Some((*id, &**stand_in)),
+            _ => None,
+        })
+    }
+
+    fn clients_of(&self, program: ProgramId) -> Vec<ActorId> {
+        self.stand_ins().filter(|(_, stand_in)| stand_in.program == program).map(|(id, _)| id).collect()
+    }
+
+    fn add_stand_in(
+        &mut self,
+        program: ProgramId,
+        client: u32,
+        client_id: &str,
+        status: &Status,
+    ) -> Result<(), String> {
+        if self.clients_of(program).len() >= MAX_CLIENTS {
+            return Err("the program has too many clients; disconnect those that it no longer needs".into());
+        }
+        let mut base = client_id[..client_id.floor_char_boundary(MAX_NAME_BYTES)].to_owned();
+        if matches!(status, Status::Admin {}) {
+            // An admin client has no card, so it leaves the plain name to a client that has one.
+            base.push_str("-admin");
+        }
+        let (mut name, mut number) = (base.clone(), 1);
+        while self.find_actor(&name).is_ok() || [ADMIN, CONSOLE, ""].contains(&&*name) {
+            number += 1;
+            name = format!("{base}-{number}");
+        }
+        let stand_in = StandIn {
+            program,
+            client,
+            status: status.clone(),
+            topic: String::new(),
+            finished: 0,
+            failed: 0,
+            coordinator: None,
+            response_bytes: 0,
+            arrival: None,
+        };
+        self.add_actor(name.clone(), Role::StandIn(Box::new(stand_in)));
+        if let Status::Consumer { group, .. } = status {
+            self.watch.add(self.now, || EventKind::ProgramConsumerAdded { name, group: group.clone() });
+        }
+        Ok(())
+    }
+
+    fn repeat_report(&mut self, id: ActorId, report: Report) -> Result<(), String> {
+        let party = Party::Actor(id);
+        let Some(actor) = self.actors.get_mut(&id) else { return Ok(()) };
+        let Role::StandIn(stand_in) = &mut actor.role else { return Ok(()) };
+        let mut emit = |event| {
+            self.watch.add(self.now, || EventKind::Actor { actor: id, event });
+        };
+        match report {
+            Report::Opened { .. } => return Err(MALFORMED.into()),
+            Report::Changed { status } => stand_in.status = status,
+            Report::Closed {} => self.remove_actor(id),
+            Report::Dial { conn, host, port } => {
+                if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn)) {
+                    return Err(MALFORMED.into());
+                }
+                self.dial(party, ConnId(conn), &host, port);
+            }
+            Report::Send { conn, frame } => {
+                if frame.starts_with(&ApiKey::JoinGroup.key().to_be_bytes()) {
+                    let connection = actor.conns.get(&ConnId(conn)).and_then(|conn| self.links.get(*conn));
+                    stand_in.coordinator = connection.map(|connection| connection.node);
+                }
+                self.send_request(party, ConnId(conn), frame);
+            }
+            Report::Hangup { conn } => self.hang_up(party, ConnId(conn)),
+            Report::Acknowledged { topic, partition, base_offset, numbers } => {
+                stand_in.finished += numbers.len() as u64;
+                stand_in.topic.clone_from(&topic);
+                emit(ActorEvent::Acknowledged { topic, partition, base_offset, numbers });
+            }
+            Report::Failed { topic, partition, error, numbers } => {
+                stand_in.failed += numbers.len() as u64;
+                emit(ActorEvent::Failed { topic, partition, error, numbers });
+            }
+            Report::Consumed { topic, partition, offsets } => {
+                stand_in.finished += offsets.len() as u64;
+                let records = offsets.into_iter().map(|offset| (offset, None)).collect();
+                emit(ActorEvent::Consumed { topic, partition, records });
+            }
+            Report::Assigned { generation, partitions } => emit(ActorEvent::Assigned { generation, partitions }),
+            Report::Revoked { partitions } => emit(ActorEvent::Revoked { partitions }),
+        }
+        Ok(())
+    }
+}
+
+fn is_plausible(report: &Report) -> bool {
+    match report {
+        Report::Opened { status: Status::Consumer { partitions, .. }, .. }
+        | Report::Changed { status: Status::Consumer { partitions, .. } } => {
+            // The page needs each partition to be there only once.
+            let is_before = |one: &Reading, next: &Reading| (&one.topic, one.partition) < (&next.topic, next.partition);
+            partitions.len() <= MAX_PARTITIONS && partitions.is_sorted_by(is_before)
+        }
+        Report::Assigned { partitions, .. } | Report::Revoked { partitions } => partitions.len() <= MAX_PARTITIONS,
+        Report::Consumed { offsets, .. } => offsets.len() <= MAX_RECORDS,
+        _ => true,
+    }
+}
+
+impl StandIn {
+    pub fn handle(&mut self, input: Input) {
+        self.arrival = match input {
+            Input::Connected { conn } => Some(Arrival::Connected { conn: conn.0 }),
+            Input::Response { conn, frame } => Some(Arrival::Response { conn: conn.0, frame }),
+            Input::Closed { conn } => Some(Arrival::Closed { conn: conn.0 }),
+            Input::Wake => None,
+        };
+    }
+
+    pub fn poll(&mut self) -> Option<Output<ActorEvent>> {
+        let arrival = self.arrival.take()?;
+        Some(Output::Event(ActorEvent::Arrived { program: self.program, client: self.client, arrival }))
+    }
+
+    pub fn state(&self) -> ActorState {
+        match &self.status {
+            Status::Admin {} => ActorState::Program,
+            Status::Producer { unfinished } => ActorState::Producer {
+                topic: self.topic.clone(),
+                rate: Rate::default(),
+                sent: self.finished + self.failed + u64::from(*unfinished),
+                acknowledged: self.finished,
+                failed: self.failed,
+                unfinished: u64::from(*unfinished),
+                producer_id: None,
+                transactions: None,
+            },
+            Status::Consumer { group, member_id, is_stable, partitions } => {
+                let known = |number: i64| (number >= 0).then_some(number);
+                let partition = |reading: &Reading| PartitionSnapshot {
+                    topic: reading.topic.clone(),
+                    partition: reading.partition,
+                    position: known(reading.position),
+                    lag: known(reading.lag),
+                };
+                ActorState::Consumer {
+                    group: group.clone(),
+                    instance: None,
+                    topics: Vec::new(),
+                    state: if *is_stable { "stable" } else { "joining" },
+                    member_id: member_id.clone(),
+                    consumed: self.finished,
+                    paused: !partitions.is_empty() && partitions.iter().all(|reading| reading.is_paused),
+                    partitions: partitions.iter().map(partition).collect(),
+                }
+            }
+        }
+    }
+
+    /// A LeaveGroup request of version 0, and the broker for it. `None` if the client has not joined a group.
+    fn leave_request(&self) -> Option<(NodeId, Bytes)> {
+        let Status::Consumer { group, member_id, .. } = &self.status else { return None };
+        let (version, correlation_id, client_id) = (0, 0, "");
+        let mut frame = Vec::new();
+        frame.put_i16(ApiKey::LeaveGroup.key());
+        frame.put_i16(version);
+        frame.put_i32(correlation_id);
+        for text in [client_id, group, member_id] {
+            frame.put_i16(text.len() as i16);
+            frame.put_slice(text.as_bytes());
+        }
+        Some((self.coordinator?, frame.into()))
+    }
+}

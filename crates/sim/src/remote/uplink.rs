@@ -1,0 +1,191 @@
+//! The program's side: a world without nodes, whose clients reach their cluster by reports.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use shore_base::{ConnId, Instant, Wall};
+use shore_client::{ConsumerEvent, Input, Output, ProducerEvent, SendId, TopicPartition};
+
+use super::{Arrival, MAX_RECORDS, MAX_REPORTS, Reading, Report, Reports, Status, Tick};
+use crate::actor::{Actor, ActorId, ProgramClient, ProgramEvent, Role};
+use crate::event::ActorEvent;
+use crate::world::World;
+
+#[derive(Clone, Default)]
+pub(crate) struct Uplink {
+    pub brokers: Vec<(String, u16)>,
+    reports: Reports,
+    /// The open clients, as the cluster knows them.
+    reported: BTreeMap<ActorId, Status>,
+    /// A client must hear nothing of a connection that it has closed, but the cluster learns of that a tick later.
+    connections: BTreeSet<(ActorId, ConnId)>,
+}
+
+impl World {
+    /// A world for the clients of a program whose cluster is elsewhere. Only [`World::follow`] lets its time pass.
+    pub fn without_nodes(seed: u64) -> Self {
+        let mut world = Self::new(seed);
+        (world.is_paused, world.uplink) = (true, Some(Uplink::default()));
+        world
+    }
+
+    /// Goes to the time of the cluster, and passes on what has arrived from there.
+    pub fn follow(&mut self, tick: Tick) {
+        let Some(uplink) = &mut self.uplink else { return };
+        uplink.brokers = tick.brokers;
+        // Arrivals come first. Otherwise a program that was busy would time out on requests that have their responses.
+        for (client, arrival) in tick.arrivals {
+            self.pass_on(ActorId(client), arrival);
+        }
+        self.is_paused = false;
+        self.advance(Instant::from_micros(tick.now_micros));
+        self.is_paused = true;
+        self.set_wall(Wall::from_millis(tick.wall_millis));
+    }
+
+    fn pass_on(&mut self, id: ActorId, arrival: Arrival) {
+        let clock = self.clock();
+        let (Some(uplink), Some(actor)) = (&mut self.uplink, self.actors.get_mut(&id)) else { return };
+        let (Arrival::Connected { conn } | Arrival::Response { conn, .. } | Arrival::Closed { conn }) = arrival;
+        let conn = ConnId(conn);
+        if !uplink.connections.contains(&(id, conn)) {
+            return;
+        }
+        let input = match arrival {
+            Arrival::Connected { .. } => Input::Connected { conn },
+            Arrival::Response { frame, .. } => Input::Response { conn, frame },
+            Arrival::Closed { .. } => {
+                uplink.connections.remove(&(id, conn));
+                Input::Closed { conn }
+            }
+        };
+        actor.handle(clock, input);
+        self.drive_actor(id);
+    }
+
+    /// Reports an event of [`WorldOutput::Program`](crate::WorldOutput::Program), if the cluster is elsewhere.
+    pub fn report_event(&mut self, client: ActorId, event: &ProgramEvent) {
+        if let Some(uplink) = &mut self.uplink {
+            uplink.note_event(client, event);
+        }
+    }
+
+    /// Reports that a handler of the program has received a record.
+    pub fn report_consumed(&mut self, group: &str, at: TopicPartition, offset: i64) {
+        let reads = |actor: &Actor| match client_of(actor) {
+            Some(ProgramClient::Consumer(consumer)) => {
+                consumer.assignment().any(|assigned| *assigned == at)
+                    && consumer.group_metadata().is_some_and(|member| member.group_id == group)
+            }
+            _ => false,
+        };
+        let Some((id, _)) = self.actors.iter().find(|(_, actor)| reads(actor)) else { return };
+        let Some(Uplink { reports, .. }) = &mut self.uplink else { return };
+        match reports.last_mut() {
+            Some((client, Report::Consumed { topic, partition, offsets }))
+                if (*client, &*topic, *partition) == (id.0, &at.topic, at.partition) && offsets.len() < MAX_RECORDS =>
+            {
+                offsets.push(offset);
+            }
+            _ => reports
+                .push((id.0, Report::Consumed { topic: at.topic, partition: at.partition, offsets: vec![offset] })),
+        }
+    }
+
+    /// Takes the answer to a tick.
+    pub fn take_reports(&mut self) -> Reports {
+        let Some(uplink) = &mut self.uplink else { return Vec::new() };
+        for (id, reported) in &mut uplink.reported {
+            if let Some(status) = self.actors.get(id).map(status).filter(|status| status != reported) {
+                reported.clone_from(&status);
+                uplink.reports.push((id.0, Report::Changed { status }));
+            }
+        }
+        uplink.reports.drain(..uplink.reports.len().min(MAX_REPORTS)).collect()
+    }
+
+    /// Whether the program has an open client, or reports that it has not sent yet.
+    pub fn has_more_to_report(&self) -> bool {
+        self.uplink.as_ref().is_some_and(|uplink| !uplink.reported.is_empty() || !uplink.reports.is_empty())
+    }
+}
+
+impl Uplink {
+    pub fn note_opened(&mut self, id: ActorId, actor: &Actor) {
+        let status = status(actor);
+        self.reported.insert(id, status.clone());
+        self.reports.push((id.0, Report::Opened { client_id: actor.name.clone(), status }));
+    }
+
+    pub fn note_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
+        let report = match output {
+            Output::Dial { conn, host, port } => {
+                self.connections.insert((id, conn));
+                Report::Dial { conn: conn.0, host, port }
+            }
+            Output::Send { conn, frame } => Report::Send { conn: conn.0, frame: frame.body() },
+            Output::Hangup { conn } => {
+                self.connections.remove(&(id, conn));
+                Report::Hangup { conn: conn.0 }
+            }
+            Output::Event(_) => return,
+        };
+        self.reports.push((id.0, report));
+    }
+
+    fn note_event(&mut self, id: ActorId, event: &ProgramEvent) {
+        let numbers = |records: &[SendId]| records.iter().map(|record| record.0).collect();
+        let pairs = |all: &[TopicPartition]| all.iter().map(|at| (at.topic.clone(), at.partition)).collect();
+        let report = match event {
+            ProgramEvent::Producer(ProducerEvent::Delivered { topic, partition, base_offset, records, .. }) => {
+                let (topic, numbers) = (topic.clone(), numbers(records));
+                Report::Acknowledged { topic, partition: *partition, base_offset: *base_offset, numbers }
+            }
+            ProgramEvent::Producer(ProducerEvent::Failed { topic, partition, error, records, .. }) => {
+                let (topic, numbers) = (topic.clone(), numbers(records));
+                Report::Failed { topic, partition: *partition, error: error.to_string(), numbers }
+            }
+            ProgramEvent::Consumer(ConsumerEvent::Assigned { generation, partitions, .. }) => {
+                Report::Assigned { generation: *generation, partitions: pairs(partitions) }
+            }
+            ProgramEvent::Consumer(
+                ConsumerEvent::Revoked { partitions, .. } | ConsumerEvent::Lost { partitions, .. },
+            ) => Report::Revoked { partitions: pairs(partitions) },
+            ProgramEvent::Closed => {
+                self.reported.remove(&id);
+                self.connections.retain(|(client, _)| *client != id);
+                Report::Closed {}
+            }
+            _ => return,
+        };
+        self.reports.push((id.0, report));
+    }
+}
+
+fn client_of(actor: &Actor) -> Option<&ProgramClient> {
+    match &actor.role {
+        Role::Program(program) => Some(&program.client),
+        _ => None,
+    }
+}
+
+fn status(actor: &Actor) -> Status {
+    match client_of(actor) {
+        Some(ProgramClient::Producer(producer)) => Status::Producer { unfinished: producer.unfinished() as u32 },
+        Some(ProgramClient::Consumer(consumer)) => {
+            let reading = |at: &TopicPartition| Reading {
+                topic: at.topic.clone(),
+                partition: at.partition,
+                position: consumer.position(at).unwrap_or(-1),
+                lag: consumer.lag(at).unwrap_or(-1),
+                is_paused: consumer.is_paused(at),
+            };
+            Status::Consumer {
+                group: consumer.group_metadata().map(|member| member.group_id).unwrap_or_default(),
+                member_id: consumer.member_id().to_owned(),
+                is_stable: consumer.state() == "stable",
+                partitions: consumer.assignment().map(reading).collect(),
+            }
+        }
+        _ => Status::Admin {},
+    }
+}

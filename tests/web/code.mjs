@@ -1,0 +1,396 @@
+// The Code tab: programs, their sandbox, their samples and their lessons.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import axe from 'axe-core';
+import { faintTexts, findings } from './access.mjs';
+import {
+  addTopic, broker, clock, focusedName, group, growing, highWatermarks, open, panel, pause, resume, rows, topic, until,
+} from './page.mjs';
+
+const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
+const editor = (page) => tab(page).getByRole('textbox');
+const output = (page) => tab(page).getByRole('log');
+const press = (page, name) => tab(page).getByRole('button', { name, exact: true }).click();
+const add = (page, sample) => tab(page).getByLabel('New program').selectOption({ label: sample });
+const printed = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
+const entries = (page) => output(page).locator('p').allInnerTexts();
+const members = (page, name) => group(page, name).getByRole('button', { name: /^Member / });
+const card = (page, name) => page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
+const acknowledged = async (page, name) => Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
+
+/** A cluster with one broker, the topic `orders` of one partition, and no clients. */
+const QUIET = '#/learn/first-record';
+
+const KAFKA = "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'mine', brokers: ['anywhere:1'] });";
+const COUNTER = `${KAFKA}
+  const producer = kafka.producer();
+  await producer.connect();
+  for (let count = 0; ; count += 1) {
+    const [{ baseOffset }] = await producer.send({ topic: 'orders', messages: [{ partition: 0, value: 'count ' + count }] });
+    console.log('sent %d to offset %s', count, baseOffset);
+    await new Promise((done) => setTimeout(done, 200));
+  }`;
+
+async function openCode({ browser, url, watch }, place = '') {
+  const page = watch(await open(browser, url + place));
+  await broker(page, 1).waitFor();
+  await page.getByRole('tab', { name: 'Code' }).click();
+  await editor(page).waitFor();
+  return page;
+}
+
+async function write(page, source) {
+  await editor(page).press('Control+A');
+  await page.keyboard.insertText(source);
+}
+
+async function run(page, source) {
+  await write(page, source);
+  await press(page, 'Run');
+}
+
+/** Changes the shown program and runs it. The editor draws only some lines, but it copies all. */
+async function runWith(page, before, after) {
+  await editor(page).press('Control+A');
+  const source = await editor(page).evaluate((content) => {
+    const clipboardData = new DataTransfer();
+    content.dispatchEvent(new ClipboardEvent('copy', { clipboardData, bubbles: true }));
+    return clipboardData.getData('text/plain');
+  });
+  assert.ok(source.includes(before), source);
+  await run(page, source.replace(before, after));
+}
+
+export const code = {
+  'the editor is loaded when it is opened, and keeps its programs': async ({ browser, url, watch }) => {
+    const loaded = [];
+    browser.on('request', (request) => request.url().includes('/code/') && loaded.push(new URL(request.url()).pathname));
+    const page = watch(await open(browser, url));
+    await growing(page);
+    assert.deepEqual(loaded, []);
+    await page.getByRole('tab', { name: 'Requests' }).press('ArrowLeft');
+    await editor(page).waitFor();
+    assert.equal(await focusedName(page), 'Code');
+    assert.deepEqual(loaded, ['/code/tab.js']);
+
+    await add(page, 'Empty program');
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+    await write(page, `
+      import { Kafka, type Admin } from 'kafka-shore';
+      const admin: Admin = new Kafka({ brokers: [] }).admin();
+      const unchecked: number = Buffer.from('tea').toString('hex');
+      await admin.connect();
+      console.log({ unchecked, isSame: require('kafkajs').Kafka === Kafka }, (await admin.listTopics()).includes('orders'));
+      await admin.disconnect();`);
+    // The keys of the page are letters here.
+    await page.keyboard.type(' // u?,');
+    await page.keyboard.press('Control+Enter');
+    await printed(page, 'Finished');
+    assert.deepEqual(await entries(page), ["{ unchecked: '746561', isSame: true } true", 'Finished']);
+
+    // What a program has seen acknowledged survives the tab, and so does the program.
+    await run(page, COUNTER.replace('orders', 'counts'));
+    await printed(page, 'sent 2 ');
+    const offset = Number((await entries(page)).at(-1).split(' ').at(-1));
+    await page.reload();
+    const end = () => topic(page, 'counts').getByTitle(/high watermark/).getAttribute('title');
+    await until(async () => Number((await end()).match(/high watermark (\d+)/)[1]) > offset);
+    await page.getByRole('tab', { name: 'Code' }).click();
+    await press(page, 'program.ts');
+    assert.match(await editor(page).innerText(), /sent %d/);
+    assert.equal(await card(page, 'Producer mine').count(), 0);
+    page.once('dialog', (question) => question.accept());
+    await press(page, 'Delete');
+    assert.deepEqual(await tab(page).getByRole('group').getByRole('button').allInnerTexts(), ['producer.ts', 'consumer.ts']);
+  },
+
+  'an error of a program points to its line': async (context) => {
+    const page = await openCode(context, QUIET);
+    const types = `${KAFKA}\ninterface Order {\n  item: string\n}\n`;
+    for (const [fifthLine, error] of [
+      ['const order = null as Order; order.item', /^TypeError/],
+      ['const = 1', /^SyntaxError/],
+      ['let twice; let twice', /^SyntaxError/],
+      ["setTimeout(() => { throw new Error('later') }, 10)", /^Error: later/],
+      ["import fs from 'fs'; fs.open()", /no module 'fs'/],
+      ["const p = kafka.producer(); await p.connect(); await p.send({ topic: 'no name', messages: [{ value: '' }] })", /^KafkaJS/],
+    ]) {
+      await run(page, `${types}${fifthLine}\n// The end`);
+      await printed(page, error);
+      assert.match((await entries(page)).at(-1), / line 5$/);
+      assert.equal(await editor(page).locator('.has-error').innerText(), fifthLine);
+    }
+    await press(page, 'line 5');
+    await page.keyboard.type('// ');
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+  },
+
+  'a producer and two consumers run side by side on the stage': async (context) => {
+    const page = await openCode(context);
+    await add(page, 'Producer with keys');
+    await press(page, 'Run');
+    await printed(page, 'user4 goes');
+    const [first, ...others] = (await entries(page)).slice(0, 4).map((entry) => entry.at(-1));
+    assert.deepEqual([first, others[0], others.toSorted()], ['0', '0', ['0', '1', '2']]);
+    await card(page, 'Producer my-app').getByText('payment-done').waitFor();
+    await press(page, 'consumer.ts');
+    await runWith(page, 'quickstart-events', 'payment-done');
+    await printed(page, "value: 'paid'");
+    await add(page, 'Consumer');
+    await runWith(page, 'quickstart-events', 'payment-done');
+    await printed(page, "value: 'paid'");
+    for (const name of ['my-app-2', 'my-app-3']) await card(page, `Member ${name}`).getByText('caught up').first().waitFor();
+
+    // The programs go on behind another tab. Requests have the names of the cards, so their records fly from there.
+    await page.getByRole('tab', { name: 'Requests' }).click();
+    await page.getByLabel('Find in requests').fill('my-app-3');
+    await rows(page).filter({ hasText: 'Fetch' }).first().waitFor();
+    await page.getByRole('tab', { name: 'Code' }).click();
+
+    await pause(page);
+    await page.evaluate(axe.source);
+    for (const [width, height] of [[390, 844], [1440, 900]]) {
+      await page.setViewportSize({ width, height });
+      await output(page).scrollIntoViewIfNeeded();
+      for (const colorScheme of ['light', 'dark']) {
+        await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+        await page.screenshot({ path: join(context.shots, `code-${width}-${colorScheme}.png`) });
+        assert.deepEqual(await page.evaluate(faintTexts), []);
+      }
+      assert.deepEqual(await page.evaluate(findings), []);
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    }
+    await resume(page);
+
+    // Run replaces the last run, and Stop ends only the shown program.
+    await runWith(page, 'my-app3', 'others');
+    await members(page, 'others').waitFor();
+    await until(async () => (await members(page, 'my-app3').count()) === 1);
+    await press(page, 'Stop');
+    await printed(page, /^Stopped$/);
+    await members(page, 'others').waitFor({ state: 'detached' });
+    await members(page, 'my-app3').click();
+    await panel(page).getByRole('button', { name: 'Crash' }).click();
+    await press(page, 'consumer.ts');
+    await printed(page, 'Stopped: a client of the program has crashed');
+
+    await add(page, 'Custom partitioner');
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+    assert.match((await entries(page)).join('\n'), /^reseller goes to partition 2\n(user\d goes to partition [01]\n){3}Finished$/m);
+  },
+
+  'rewinding replays a program, and a fork stops it': async (context) => {
+    const page = await openCode(context, QUIET);
+    const bar = page.getByRole('region', { name: 'Time', exact: true });
+    const knob = bar.getByRole('slider');
+    const rewindBelow = async (count) => {
+      while ((await acknowledged(page, 'mine')) >= count) {
+        const before = await clock(page);
+        await knob.press('ArrowLeft');
+        await until(async () => (await clock(page)) !== before);
+      }
+    };
+    await run(page, COUNTER);
+    await printed(page, 'sent 15 ');
+    await pause(page);
+    const count = await acknowledged(page, 'mine');
+    await rewindBelow(count - 3);
+    const [past] = await highWatermarks(page);
+    assert.ok(past > 0 && past < count, `${past} of ${count} records`);
+    // One response may have been on its way at the pause.
+    assert.ok((await entries(page)).length <= count + 1);
+
+    // The program notices nothing: no record is lost or sent again.
+    await resume(page);
+    await printed(page, `sent ${count + 3} `);
+    (await entries(page)).forEach((entry, index) => assert.equal(entry, `sent ${index} to offset ${index}`));
+
+    await pause(page);
+    await rewindBelow(count);
+    await bar.getByRole('button', { name: 'Fork from here' }).click();
+    await page.getByText(/Run 2 started at .* The running programs have stopped/).waitFor();
+    await printed(page, 'Stopped: the cluster went on in run 2');
+    await card(page, 'Producer mine').waitFor({ state: 'detached' });
+
+    // The first run has the frames of the program, and needs no code to play them.
+    assert.equal(page.frames().length, 1);
+    await bar.getByLabel('Run', { exact: true }).selectOption({ index: 0 });
+    assert.ok((await acknowledged(page, 'mine')) < count);
+    await resume(page);
+    await until(async () => (await highWatermarks(page))[0] > count + 3);
+    await card(page, 'Producer mine').waitFor({ state: 'detached' });
+  },
+
+  'a program keeps up with a fast cluster that loses a broker': async (context) => {
+    const page = await openCode(context);
+    await run(page, `${KAFKA}
+      const consumer = kafka.consumer({ groupId: 'quick' });
+      await consumer.connect();
+      await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+      await consumer.run({ eachMessage: async ({ partition, message }) => console.log(partition + '@' + message.offset) });`);
+    await printed(page, /^\d@0$/);
+    await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
+    const ends = await highWatermarks(page);
+    await page.getByLabel('Speed').selectOption({ index: (await page.getByLabel('Speed').locator('option').count()) - 1 });
+    await until(async () => {
+      const read = (await entries(page)).map((entry) => entry.split('@').map(Number));
+      return ends.every((end, index) => read.some(([partition, offset]) => partition === index && offset > end + 20));
+    });
+  },
+
+  'a program reaches nothing but the cluster': async ({ browser, url }) => {
+    let connections = 0;
+    const headers = { 'access-control-allow-origin': '*', 'content-type': 'text/javascript', connection: 'close' };
+    const trap = createServer((_, response) => response.writeHead(200, headers).end());
+    trap.on('connection', () => (connections += 1)).listen(0, '127.0.0.1').unref();
+    await once(trap, 'listening');
+    const address = `http://127.0.0.1:${trap.address().port}/`;
+    // Each refusal is an error in the browser's console.
+    const page = await openCode({ browser, url, watch: (page) => page }, QUIET);
+    const attempts = {
+      fetch: "fetch(address, { mode: 'no-cors' })",
+      'fetch from the site': `fetch('${url}', { mode: 'no-cors' })`,
+      XMLHttpRequest: "{ const request = new XMLHttpRequest(); request.open('GET', address, false); request.send() }",
+      WebSocket: "event(new WebSocket(address.replace('http', 'ws')), 'open')",
+      EventSource: "event(new EventSource(address), 'open')",
+      importScripts: 'importScripts(address)',
+      import: "eval('import(address)')",
+      font: "new FontFace('font', `url(${address})`).load()",
+      worker: "event(new Worker(address), 'message')",
+      'fetch in a worker': "event(new Worker(URL.createObjectURL(new Blob([`fetch('${address}').then(() => postMessage(1), reportError)`]))), 'message')",
+      IndexedDB: "event(indexedDB.open('kafka-shore'), 'success')",
+      caches: "caches.open('cache')",
+      files: 'navigator.storage.getDirectory()',
+      locks: 'navigator.locks.query()',
+      localStorage: 'localStorage.length',
+      page: 'parent.document',
+      WebRTC: 'new RTCPeerConnection()',
+    };
+    await run(page, `
+      const address = '${address}';
+      const event = (target, name) => new Promise((resolve, reject) => {
+        target.addEventListener(name, resolve);
+        target.onerror = (error) => { error.preventDefault(); reject() };
+      });
+      const attempt = (name, call) => call().then(() => console.log(name, 'works'), () => console.log(name, 'fails'));
+      await attempt('origin ' + origin, async () => {});
+      ${Object.entries(attempts).map(([name, call]) => `await attempt('${name}', async () => ${call});`).join('\n')}
+      console.log('<img src="${address}">');
+      setInterval(() => {}, 1000);`);
+    await printed(page, '<img');
+    assert.deepEqual((await entries(page)).slice(0, -1), ['origin null works', ...Object.keys(attempts).map((name) => `${name} fails`)]);
+    assert.equal(await page.locator('iframe').getAttribute('sandbox'), 'allow-scripts');
+    assert.equal(connections, 0);
+
+    // Outside of a sandbox, the frame starts no worker. Its listener would be called before the one of this test.
+    const direct = await open(browser, `${url}code/sandbox.html`);
+    const workers = await direct.evaluate(async () => {
+      let workers = 0;
+      globalThis.Worker = function () { workers += 1; };
+      const { port1, port2 } = new MessageChannel();
+      postMessage({ runtime: new ArrayBuffer(0), wasm: new ArrayBuffer(0), source: '' }, '*', [port1, port2]);
+      await new Promise((resolve) => addEventListener('message', ({ ports }) => ports.length > 0 && resolve()));
+      return workers;
+    });
+    assert.equal(workers, 0);
+
+    // The trap does notice a visitor.
+    await direct.goto(address);
+    assert.ok(connections > 0);
+    trap.close();
+  },
+
+  'a hostile program does not harm the page': async (context) => {
+    const page = await openCode(context);
+    for (const loop of ["console.log('looping'); while (true) {}", "while (true) console.log('looping')"]) {
+      await run(page, loop);
+      await printed(page, 'looping');
+      await growing(page, await highWatermarks(page));
+      await press(page, 'Stop');
+      await printed(page, /^Stopped$/);
+    }
+    await run(page, 'for (let count = 0; count < 1000; count += 1) console.log(count)');
+    await printed(page, 'Finished');
+    assert.deepEqual((await entries(page)).slice(-3), ['249', 'Too much output: 750 left out', 'Finished']);
+    for (const [source, reason] of [
+      ["while (true) postMessage({ kind: 'info', text: 'flood' })", 'too many messages'],
+      ['while (true) postMessage(new Uint8Array(4))', 'malformed message'],
+      ['postMessage(null)', 'malformed message'],
+      ['postMessage(new Uint8Array(100).fill(255)); while (true) {}', 'malformed message'],
+      ['postMessage(new Uint8Array(65 << 20)); while (true) {}', 'has sent 64 MiB'],
+      [`${KAFKA} for (let count = 0; count < 100; count += 1) kafka.admin().connect()`, 'too many clients'],
+    ]) {
+      await run(page, source);
+      await printed(page, new RegExp(`^Stopped: .*${reason}`));
+    }
+    await growing(page, await highWatermarks(page));
+  },
+
+  'the lesson first-program is solved with its programs': async (context) => {
+    const page = context.watch(await open(context.browser, `${context.url}#/learn/first-program`));
+    await broker(page, 1).waitFor();
+    const consumers = ['consumer.ts', 'consumer-2.ts'];
+    for (const name of consumers) {
+      await press(page, name);
+      await press(page, 'Run');
+    }
+    await panel(page).getByText('How many of the two print the record?').waitFor();
+    await group(page, 'my-app3').locator('header').getByText('stable').waitFor();
+    await press(page, 'producer.ts');
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+    await panel(page).getByText('A group gives each partition to one member').waitFor();
+    const silent = [];
+    for (const name of consumers) {
+      await press(page, name);
+      if (!(await output(page).innerText()).includes('hi there')) silent.push(name);
+    }
+    assert.equal(silent.length, 1);
+    await press(page, silent[0]);
+    await runWith(page, 'my-app3', 'my-app4');
+    await printed(page, "{ partition: 0, offset: '0', value: 'hi there' }");
+    await panel(page).getByText('The same group id makes colleagues').waitFor();
+    await page.screenshot({ path: join(context.shots, 'code-lesson.png') });
+    await panel(page).getByRole('button', { name: 'Start over' }).click();
+    await printed(page, 'Stopped: the cluster was closed');
+  },
+
+  'the lesson two-clients-one-key is solved with its last hint': async (context) => {
+    const page = await openCode(context, '#/learn/two-clients-one-key');
+    await press(page, 'Run');
+    await printed(page, 'user1 goes to partition 0');
+    await panel(page).getByText(/user1 by new-shop: 0, must be 1/).waitFor();
+    for (let hint = 0; hint < 3; hint += 1) await panel(page).getByRole('button', { name: /hint/ }).click();
+    await runWith(page, 'kafka.producer()', await panel(page).getByText(/^kafka\.producer/).innerText());
+    await panel(page).getByText('All writers of a topic must agree on the hash.').waitFor();
+  },
+
+  'the lesson serverless-door is solved with its programs': async (context) => {
+    const page = await openCode(context, '#/learn/serverless-door');
+    await addTopic(page, 'ulysses', 3);
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+    assert.equal((await entries(page)).at(-2), 'partition 0, offset 4');
+    await press(page, 'reader.ts');
+    await press(page, 'Run');
+    await printed(page, 'Finished');
+    assert.match(await output(page).innerText(), /^\[\].*Stately.*morning air/s);
+    await panel(page).getByText('Hide the brokers, and Kafka is still').waitFor();
+
+    // The reader has committed, so it gets only a new record.
+    await run(page, `
+      const kafka = new (require('@upstash/kafka').Kafka)({});
+      await kafka.producer().produceMany([{ topic: 'ulysses', value: { yes: 1 }, partition: 0, headers: [{ key: 'by', value: 'Molly' }] }]);
+      const request = { consumerGroupId: 'group_1', instanceId: 'other', topics: ['ulysses'], autoOffsetReset: 'earliest' };
+      let records = [];
+      while (records.length === 0) records = await kafka.consumer().consume(request);
+      for (const { offset, value, headers } of records) console.log(offset, value, headers);`);
+    await printed(page, 'Finished');
+    assert.deepEqual(await entries(page), [`5 {"yes":1} [ { key: 'by', value: 'Molly' } ]`, 'Finished']);
+  },
+};
