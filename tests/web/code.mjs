@@ -127,6 +127,15 @@ export const code = {
     await page.keyboard.type('// ');
     await press(page, 'Run');
     await printed(page, 'Finished');
+
+    // The consumer catches the error of a handler, and the program lives on while the consumer restarts.
+    await run(page, `${KAFKA}
+      const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'picky', retry: { retries: 0 } })];
+      await producer.connect(); await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] }); await producer.disconnect();
+      await consumer.connect(); await consumer.subscribe({ topic: 'orders', fromBeginning: true }); let tries = 0;
+      await consumer.run({ eachBatch: async () => { if (tries++ === 0) throw new Error('no tea'); console.log('second try') } });`);
+    await printed(page, 'Error: no tea line 5');
+    await printed(page, 'second try');
   },
 
   'a producer and two consumers run side by side on the stage': async (context) => {

@@ -313,9 +313,6 @@ impl State {
                 return Some(output);
             }
             let output = self.host.as_mut()?.poll()?;
-            if let WorldOutput::Program { client, event } = &output {
-                self.host.as_mut()?.world().report_event(*client, event);
-            }
             self.handle(output);
         }
     }
@@ -348,6 +345,7 @@ impl State {
             WorldOutput::Stopped { .. } => {}
             WorldOutput::Program { client, event } => {
                 let Some(world) = self.host.as_mut().map(Host::world) else { return };
+                world.report_event(client, &event);
                 let event = ClientEvent::of(event, world.wall().offset_from(world.now()));
                 self.outputs.extend(event.map(|event| Output::Client { client: client.0, event }));
             }

@@ -29,20 +29,18 @@ impl Cluster {
     /// Takes the answer to a tick.
     #[wasm_bindgen(js_name = takeReports)]
     pub fn take_reports(&self) -> Vec<u8> {
-        self.state.borrow_mut().host.as_mut().map(|host| host.world().take_reports()).unwrap_or_default().encode()
+        self.with_world(World::take_reports).unwrap_or_default().encode()
     }
 
     /// Reports that a handler has received a record.
     #[wasm_bindgen(js_name = reportConsumed)]
     pub fn report_consumed(&self, group: &str, topic: &str, partition: i32, offset: i64) {
-        if let Some(host) = &mut self.state.borrow_mut().host {
-            host.world().report_consumed(group, TopicPartition::new(topic, partition), offset);
-        }
+        let _ = self.with_world(|world| world.report_consumed(group, TopicPartition::new(topic, partition), offset));
     }
 
-    /// Whether a client is open, or reports are left to take.
+    /// Whether a client is open or will be, or reports are left to take.
     #[wasm_bindgen(js_name = hasMoreToReport)]
     pub fn has_more_to_report(&self) -> bool {
-        self.state.borrow_mut().host.as_mut().is_some_and(|host| host.world().has_more_to_report())
+        self.with_world(|world| world.has_more_to_report()).unwrap_or_default()
     }
 }

@@ -103,9 +103,10 @@ impl World {
         uplink.reports.drain(..uplink.reports.len().min(MAX_REPORTS)).collect()
     }
 
-    /// Whether the program has an open client, or reports that it has not sent yet.
+    /// Whether the program has an open client, a consumer that waits for its restart, or reports that it has not sent yet.
     pub fn has_more_to_report(&self) -> bool {
-        self.uplink.as_ref().is_some_and(|uplink| !uplink.reported.is_empty() || !uplink.reports.is_empty())
+        self.next_due().is_some()
+            || self.uplink.as_ref().is_some_and(|uplink| !uplink.reported.is_empty() || !uplink.reports.is_empty())
     }
 }
 
