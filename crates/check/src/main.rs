@@ -11,8 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::{panic, thread};
 
-use shore_check::cluster::shortest_script;
-use shore_check::{Counts, Report, Settings, run, run_cluster};
+use shore_check::{Counts, Report, Settings, cluster, run, run_cluster};
 use shore_sim::Event;
 use std::collections::BTreeMap;
 
@@ -53,7 +52,7 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
             report.log.iter().for_each(|line| println!("{line}"));
             println!("{report}");
             if report.problem.is_some() {
-                print_shortest_script(report.seed);
+                print_script(&cluster::shortest_script(report.seed));
             }
             Ok(report.problem.is_none())
         }
@@ -90,6 +89,9 @@ fn run_seeds(from: u64, to: u64, prints_all: bool) -> bool {
         if prints_all || !report.violations.is_empty() {
             println!("{report}");
         }
+        if failed == 0 && !report.violations.is_empty() {
+            print_script(&run::shortest_script(seed));
+        }
         failed += u64::from(!report.violations.is_empty());
     });
     println!("{} runs: {counts}\n{failed} runs failed", to - from);
@@ -108,7 +110,7 @@ fn run_clusters(from: u64, to: u64) -> bool {
             println!("{report}");
             // The search takes dozens of runs, and one bug can fail many seeds.
             if failed == 0 {
-                print_shortest_script(seed);
+                print_script(&cluster::shortest_script(seed));
             }
         }
         failed += u64::from(report.problem.is_some());
@@ -124,9 +126,9 @@ fn run_clusters(from: u64, to: u64) -> bool {
     failed == 0
 }
 
-fn print_shortest_script(seed: u64) {
-    println!("  These actions are enough to make it fail:");
-    shortest_script(seed).iter().for_each(|line| println!("    {line}"));
+fn print_script(script: &[String]) {
+    println!("  The failure needs {} of the planned actions:", script.len());
+    script.iter().for_each(|line| println!("    {line}"));
 }
 
 /// Runs seeds with one broker and with several until one fails. Returns the problem.

@@ -6,7 +6,7 @@ use core::time::Duration;
 use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::{Durability, NodeConfig, NodeView};
 use shore_sim::snapshot::NodeState;
-use shore_sim::{Action, ClientSpec, Disk, DiskModel, Event, EventKind, NodeAction, World};
+use shore_sim::{Action, ClientSpec, Disk, DiskModel, Event, EventKind, LinkAction, NodeAction, World};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::auditor::Auditor;
@@ -14,9 +14,10 @@ use crate::checker::{Checker, ReadRecords, Violation};
 use crate::counts::Counts;
 use crate::faults::{self, ADMIN};
 use crate::idle::{self, GroupTopics};
+use crate::shrink::shrink;
 use crate::supervisor::Supervisor;
 use crate::workloads::versions::{self, Kind};
-use crate::workloads::{Plan, WORKLOADS};
+use crate::workloads::{Plan, Script, WORKLOADS};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
@@ -121,6 +122,50 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const RECOVERY_CHECK_INTERVAL: Duration = Duration::from_millis(1_000);
 
 pub fn run(seed: u64, settings: Settings) -> Report {
+    let (workloads, faults) = draw_scripts(seed);
+    run_script(seed, settings, [workloads, faults].concat())
+}
+
+/// The faults that a seed needs to fail, beside its workloads and its crashes.
+pub fn shortest_script(seed: u64) -> Vec<String> {
+    let (workloads, faults) = draw_scripts(seed);
+    // A link that stays cut would fail any run.
+    let is_repair = |index: usize| matches!(faults[index].1, Action::Link(LinkAction::Heal { .. }));
+    let script_of = |kept: &[usize]| -> Script {
+        let indexes = (0..faults.len()).filter(|index| kept.contains(index) || is_repair(*index));
+        indexes.map(|index| faults[index].clone()).collect()
+    };
+    let fails = |kept: &[usize]| {
+        let script = [workloads.clone(), script_of(kept)].concat();
+        !run_script(seed, Settings::of_seed(seed), script).violations.is_empty()
+    };
+    let mut script = script_of(&shrink((0..faults.len()).collect(), fails));
+    script.sort_by_key(|(at, _)| *at);
+    script.iter().map(|(at, action)| format!("@{at} {action}")).collect()
+}
+
+/// The workloads and the faults of a seed. Each part has a random stream of its own, so that a change to one does not
+/// change the others.
+fn draw_scripts(seed: u64) -> (Script, Script) {
+    let mut clients = Vec::new();
+    let mut draw = |stream: &str, fill: &dyn Fn(&mut Plan<'_>)| {
+        let random = Random::stream(seed, stream);
+        let mut plan = Plan { script: Vec::new(), random, clients: &mut clients, needs_topic_ids: false };
+        fill(&mut plan);
+        plan.script
+    };
+    let mut workloads = draw(ADMIN, &|plan| versions::limit_versions(plan, ADMIN, Kind::Admin));
+    for workload in &WORKLOADS {
+        workloads.extend(draw(workload.name, &|plan| {
+            if plan.percent(workload.percent) {
+                (workload.plan)(plan);
+            }
+        }));
+    }
+    (workloads, draw("faults", &|plan| faults::plan(plan, NODE)))
+}
+
+fn run_script(seed: u64, settings: Settings, script: Script) -> Report {
     let mut random = Random::stream(seed, "run");
     let mut run = Run {
         world: World::new(seed),
@@ -129,7 +174,6 @@ pub fn run(seed: u64, settings: Settings) -> Report {
         supervisor: Supervisor::new(Random::stream(seed, "supervisor")),
         event_count: 0,
         record_limits: BTreeMap::new(),
-        clients: Vec::new(),
         events: Vec::new(),
         crashes_left: 1 + random.below(3),
         random,
@@ -142,7 +186,10 @@ pub fn run(seed: u64, settings: Settings) -> Report {
         run.world.start_trace();
     }
     run.world.subscribe();
-    run.start();
+    run.start_node();
+    for (at, action) in script {
+        run.world.act_at(at, action);
+    }
     run.run_until(Instant::ZERO + TIME_WITH_FAULTS, |_, _| false);
     let recovery = run.recover();
     let at = run.world.now();
@@ -177,7 +224,6 @@ struct Run {
     event_count: u64,
     /// How many records each producer sends, by name.
     record_limits: BTreeMap<String, u64>,
-    clients: Vec<String>,
     events: Vec<Event>,
     crashes_left: u64,
     random: Random,
@@ -186,8 +232,7 @@ struct Run {
 }
 
 impl Run {
-    /// Starts the node and plans the workloads and faults.
-    fn start(&mut self) {
+    fn start_node(&mut self) {
         let mut random = Random::stream(self.seed, "node");
         let mut config = node_config(self.seed, self.settings.durability);
         let mut set = |name: &str, value: &str| {
@@ -210,24 +255,6 @@ impl Run {
         self.checker.set_offsets_retention(Duration::from_secs(retention), Duration::from_secs(5));
         self.world.boot(config, Disk::Model(DiskModel::default()));
         self.plan_crash();
-        versions::limit_versions(&mut self.plan(ADMIN), ADMIN, Kind::Admin);
-        for workload in &WORKLOADS {
-            let mut plan = self.plan(workload.name);
-            if plan.percent(workload.percent) {
-                (workload.plan)(&mut plan);
-            }
-        }
-        faults::plan(&mut self.plan("faults"), NODE);
-    }
-
-    /// Each part of the plan has a random stream of its own, so that a change to one does not change the others.
-    fn plan(&mut self, stream: &str) -> Plan<'_> {
-        Plan {
-            world: &mut self.world,
-            random: Random::stream(self.seed, stream),
-            clients: &mut self.clients,
-            needs_topic_ids: false,
-        }
     }
 
     fn has_short_offsets_retention(&self) -> bool {

@@ -193,6 +193,8 @@ impl GroupChecker {
                 self.replaced.insert(group.to_string());
             }
             GroupEvent::GenerationStarted { group, .. } => {
+                // The number of a generation that was never stored is used again, with other members.
+                self.claims.remove(&**group);
                 self.replaced.remove(&**group);
             }
             _ => {}

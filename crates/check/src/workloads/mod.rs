@@ -13,7 +13,7 @@ use core::ops::Range;
 use core::time::Duration;
 use shore_base::{Instant, Random};
 use shore_client::{Acks, Assignor};
-use shore_sim::{Action, AdminAction, ClientAction, ConsumerSpec, Generator, ProducerSpec, Rate, World};
+use shore_sim::{Action, AdminAction, ClientAction, ConsumerSpec, Generator, ProducerSpec, Rate};
 use shore_wire::compress::Codec;
 use std::collections::BTreeMap;
 
@@ -34,9 +34,11 @@ pub(crate) const WORKLOADS: [Workload; 4] = [
     Workload { name: "transactions", percent: 50, plan: transactions::plan },
 ];
 
-/// Draws actions and schedules them in the world.
+pub(crate) type Script = Vec<(Instant, Action)>;
+
+/// Draws actions and their times.
 pub(crate) struct Plan<'a> {
-    pub world: &'a mut World,
+    pub script: Script,
     pub random: Random,
     /// All planned clients, which the faults choose from.
     pub clients: &'a mut Vec<String>,
@@ -73,7 +75,7 @@ impl Plan<'_> {
             self.clients.push(client.name().to_owned());
             versions::limit_versions(self, client.name(), Kind::of(client));
         }
-        self.world.act_at(Instant::ZERO + time, action);
+        self.script.push((Instant::ZERO + time, action));
     }
 
     /// Schedules an action at a random time, given in milliseconds from the start of the run.
@@ -84,7 +86,7 @@ impl Plan<'_> {
 
     /// Schedules an action at the start of the run.
     pub fn at_start(&mut self, action: Action) {
-        self.world.act_at(Instant::ZERO, action);
+        self.script.push((Instant::ZERO, action));
     }
 
     /// The action that creates a topic.
