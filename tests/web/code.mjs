@@ -82,6 +82,7 @@ export const code = {
       import { Kafka, type Admin } from 'kafka-shore';
       const admin: Admin = new Kafka({ brokers: [] }).admin();
       const unchecked: number = Buffer.from('tea').toString('hex');
+      process.once('SIGTERM', () => admin.disconnect());
       await admin.connect();
       console.log({ unchecked, isSame: require('kafkajs').Kafka === Kafka }, (await admin.listTopics()).includes('orders'));
       await admin.disconnect();`);
@@ -149,6 +150,7 @@ export const code = {
     await press(page, 'consumer.ts');
     await runWith(page, 'quickstart-events', 'payment-done');
     await printed(page, "value: 'paid'");
+    await printed(page, "[Consumer] Consumer has joined the group { 'payment-done': [ 0, 1, 2 ] }");
     await add(page, 'Consumer');
     await runWith(page, 'quickstart-events', 'payment-done');
     await printed(page, "value: 'paid'");

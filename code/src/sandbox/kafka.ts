@@ -1,10 +1,14 @@
 // The module behind 'kafkajs' and 'kafka-shore': the npm package, with clients that tell the page a little more.
 import * as api from '../../../js/src/entry/api.js';
 import type { ClusterHost } from '../../../js/src/host.js';
-import { callsOfErrors } from './output.js';
+import { callsOfErrors, printer } from './output.js';
 
 export function kafkaModule(host: ClusterHost) {
   class Kafka extends api.Kafka {
+    constructor(config: api.KafkaConfig) {
+      super({ logCreator: () => printBriefly, ...config });
+    }
+
     override producer(...config: Parameters<api.Kafka['producer']>) {
       return rememberCalls(super.producer(...config));
     }
@@ -21,6 +25,15 @@ export function kafkaModule(host: ClusterHost) {
     throw new api.UnsupportedError('A program in the Code tab uses the cluster on the stage. Connect to it with new Kafka().');
   };
   return { ...api, Kafka, KafkaShore: { create } };
+}
+
+/** The log lines of kafkajs are JSON, which would bury the output of the program in a narrow pane. */
+function printBriefly({ namespace, level, log }: api.LogEntry): void {
+  const print = printer(level === api.logLevel.ERROR ? 'error' : level === api.logLevel.WARN ? 'warn' : 'note');
+  // Only the loggers of the clients have a namespace. What the program logs itself stays complete.
+  const { timestamp, logger, message, ...fields } = log;
+  const details = namespace ? [fields.error, fields.memberAssignment] : [Object.keys(fields).length > 0 && fields];
+  print('%s', namespace ? `[${namespace}] ${message}` : message, ...details.filter(Boolean));
 }
 
 /** Reports the records that the handlers receive, for cards and goals. Shows the line of an error that they throw. */

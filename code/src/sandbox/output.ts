@@ -18,7 +18,7 @@ export function replaceConsole(): void {
   Object.assign(console, { log, info: log, debug: log, dir: (value: unknown) => log(value), table: log, trace: log, warn, error });
 }
 
-function printer(kind: Entry['kind']): (...values: unknown[]) => void {
+export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
     if (entriesOfTick++ >= ENTRIES_PER_TICK || !allowance.take()) leftOut += 1;
     else postMessage({ kind, text: textOf(values), line: values.map(lineOf).find(Boolean) } satisfies Entry);

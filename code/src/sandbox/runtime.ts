@@ -85,7 +85,10 @@ function provideGlobals(host: ClusterHost): void {
   };
   const exit = (code = 0) => end(code === 0 ? { kind: 'finished', text: 'Finished' } : { kind: 'failed', text: `Exit code ${code}` });
   const exports = {};
-  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process: { env: {}, exit } });
+  // Many samples wait for SIGTERM to disconnect. No signal arrives here.
+  const on = (): object => process;
+  const process = { env: {}, argv: ['node', FILE], exit, on, once: on };
+  Object.assign(globalThis, { Buffer, require, exports, module: { exports }, process });
   replaceConsole();
   replaceTimers();
 }
