@@ -206,8 +206,8 @@ export class ClusterHost implements Owner {
     this.#call((cluster) => cluster.fastForward(0));
   }
 
-  /** `isHeld`: the open connection keeps the process alive. */
-  connect(peer: Peer, broker: number, address: string, isHeld: boolean): number {
+  /** Without an address, the package connects for itself, past all faults of links. `isHeld`: the open connection keeps the process alive. */
+  connect(peer: Peer, broker: number, address: string | undefined, isHeld: boolean): number {
     const connection = ++this.#lastConnection;
     this.#connections.set(connection, { peer, isHeld: false });
     this.hold(connection, isHeld);
@@ -301,13 +301,13 @@ export class ClusterHost implements Owner {
   }
 
   #turn(hasSlept = false): void {
-    this.#sleep?.cancel();
-    this.#sleep = undefined;
     const millis = this.#call((cluster) => cluster.turn(hasSlept));
-    if (millis === undefined) return;
-    if (millis === 0) return this.#plan();
-    this.#sleep = this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis);
-    this.#sleep.hold(this.#isAwaited);
+    const last = this.#sleep;
+    this.#sleep = millis ? this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis) : undefined;
+    this.#sleep?.hold(this.#isAwaited);
+    // In this order, Node keeps its list of timers and does not build it again for each turn.
+    last?.cancel();
+    if (millis === 0) this.#plan();
   }
 
   /** Whether the process must not end before the cluster has answered. */

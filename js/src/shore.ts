@@ -144,7 +144,7 @@ export class KafkaShore implements AsyncDisposable {
     return ({ host, port, onConnect }) => {
       // Clients of a single broker may use any address.
       const index = this.#advertised.findIndex((address) => address.host === host && address.port === port);
-      const socket = this.#connect(Math.max(index, 0) + 1);
+      const socket = this.#connect(Math.max(index, 0) + 1, '127.0.0.1');
       queueMicrotask(() => {
         if (!socket.destroyed) onConnect();
       });
@@ -331,13 +331,13 @@ export class KafkaShore implements AsyncDisposable {
     }
   }
 
-  #connect(broker = 1): ShoreSocket {
+  #connect(broker = 1, address?: string): ShoreSocket {
     if (this.#closed) throw new ClosedError();
     const peer = {
       data: (bytes: Uint8Array) => void socket.emit('data', toBuffer(bytes)),
       ended: () => socket.ended(),
     };
-    const socket: ShoreSocket = new ShoreSocket(this.#host, this.#host.connect(peer, broker, '127.0.0.1', true));
+    const socket: ShoreSocket = new ShoreSocket(this.#host, this.#host.connect(peer, broker, address, true));
     if (this.#crash) socket.destroy(this.#crash);
     return socket;
   }

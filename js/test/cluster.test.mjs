@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { InvalidOptionError, KafkaShore } from '../dist/node.js';
 
 import { connected, consume, kafka, producer } from './kafka.mjs';
+import { until } from './until.mjs';
 
 const TOPIC = 'orders';
 /** The controller replaces a broker after this time without a heartbeat. Kafka's default is 9 seconds. */
@@ -32,6 +33,33 @@ test('unmodified kafkajs goes on when brokers die', async (t) => {
   });
   const records = await consume(client, 'readers', TOPIC, 6);
   assert.deepEqual(records.map(({ value }) => value.toString()), [0, 1, 2].flatMap((round) => [`order ${round}`, `order ${round} again`]));
+});
+
+test('faults of links reach unmodified kafkajs', async (t) => {
+  const shore = await KafkaShore.create('memory://');
+  t.after(() => shore.close());
+  const stored = async () => (await shore.records(TOPIC)).map(({ value }) => value).join(' ');
+  await connected(producer(kafka(shore)), async (orders) => {
+    let acknowledged;
+    const send = (value) => orders.send({ topic: TOPIC, messages: [{ value }] }).then(() => (acknowledged = value));
+    await send('first');
+
+    shore.act('cut-link from=1 to=outside oneway=true');
+    const held = send('held');
+    await until(async () => (await stored()) === 'first held');
+    assert.equal(acknowledged, 'first');
+    shore.act('heal-link from=1 to=outside');
+    await held;
+
+    shore.act('drop-connections from=outside answers=1');
+    await send('twice');
+    assert.equal(await stored(), 'first held twice twice');
+
+    shore.act('set-latency of=outside latency=100ms');
+    const before = shore.now();
+    await send('slow');
+    assert.ok(shore.now() - before >= 199);
+  });
 });
 
 test('each broker has a port', async (t) => {

@@ -398,3 +398,11 @@ for (const before of ['', 'shore.pause()', 'shore.broker(1).kill()']) {
     assert.equal(printed, 'ended');
   });
 }
+
+test("a client with the id of the cluster's own admin client does not swallow actions", async (t) => {
+  const shore = await open(t);
+  const admin = shore.kafka({ ...quiet, clientId: 'admin' }).admin();
+  await admin.connect();
+  shore.act('create-topic name=orders partitions=1');
+  await until(async () => (await admin.listTopics()).includes('orders'));
+});

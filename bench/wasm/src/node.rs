@@ -137,7 +137,7 @@ impl<S: Store> Node<S> {
     }
 
     pub fn connect(&mut self) -> ConnId {
-        self.world.connect(NODE, "127.0.0.1")
+        self.world.connect(NODE)
     }
 
     /// Sends a request and returns its response.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use js_sys::Uint8Array;
 use shore_base::{ConnId, Duration, NodeId, Wall};
+use shore_broker::Role;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, World, WorldOutput};
 use shore_web::host::Host;
@@ -94,7 +95,7 @@ pub struct State {
 }
 
 enum Input {
-    Connect { connection: u32, broker: NodeId, address: String },
+    Connect { connection: u32, broker: NodeId, address: Option<String> },
     Receive { connection: u32, bytes: Bytes },
     Disconnect { connection: u32 },
 }
@@ -187,8 +188,9 @@ impl Cluster {
         self.state.take();
     }
 
-    /// A client connects to a broker from `address`. The owner numbers connections and uses no number twice.
-    pub fn connect(&self, connection: u32, broker: i32, address: String) {
+    /// A client connects to a broker from `address`, or without one the package itself.
+    /// The owner numbers connections and uses no number twice.
+    pub fn connect(&self, connection: u32, broker: i32, address: Option<String>) {
         self.state.borrow_mut().inputs.push(Input::Connect { connection, broker: NodeId(broker), address });
     }
 
@@ -273,7 +275,10 @@ impl State {
         match input {
             Input::Connect { connection, broker, address } => {
                 let Some(host) = &mut self.host else { return };
-                let conn = host.world().connect(broker, &address);
+                let conn = match address {
+                    Some(address) => host.world().connect_client((broker, Role::Broker), &address),
+                    None => host.world().connect(broker),
+                };
                 self.numbers.insert(conn, connection);
                 self.connections.insert(connection, Connection::new(conn));
             }

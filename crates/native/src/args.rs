@@ -35,8 +35,8 @@ Options of serve:
   --controller-port PORT  Let brokers of other processes join this cluster, Apache Kafka's included: the
                           controllers listen on this port and the next ones
   --topic NAME:PARTITIONS Create this topic if it does not exist; can be repeated
-  --actions -             Read actions from standard input, one a line, such as `kill-node node=2`, and
-                          answer each with `ok` or `error: REASON`
+  --actions -             Read actions from standard input, one a line, such as `kill-node node=2` or
+                          `cut-link from=outside to=2`, and answer each with `ok` or `error: REASON`
   --config KEY=VALUE      Set a broker config, as in server.properties; can be repeated
   --help                  Print this
   --version               Print the version

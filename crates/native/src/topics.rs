@@ -33,7 +33,7 @@ impl TopicMaker {
             request.topics.push(topic);
         }
         let request = frame::encode_request(0, Some("shore"), VERSION, &request).expect("version 7 has all fields");
-        let conn = world.connect(node, "127.0.0.1");
+        let conn = world.connect(node);
         self.conn = Some(conn);
         world.receive(conn, request.body());
     }

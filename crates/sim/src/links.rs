@@ -15,9 +15,11 @@ use crate::queue::{Pending, Queue};
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Party {
+pub(crate) enum Endpoint {
     Actor(ActorId),
     Node(NodeId),
+    /// All clients outside the world, such as those over TCP.
+    Outside,
 }
 
 /// One connection to a node.
@@ -33,6 +35,8 @@ pub(crate) struct Connection {
     pub node_gone: bool,
     /// The connection is broken. Nothing arrives any more, except that both sides notice the break.
     pub dropped: bool,
+    /// Why the node has closed its side.
+    pub close_reason: Option<String>,
     last_to_node: Instant,
     last_to_client: Instant,
 }
@@ -40,13 +44,15 @@ pub(crate) struct Connection {
 /// The client's end of a connection.
 #[derive(Clone, Debug)]
 pub(crate) enum Client {
+    /// The host asks for itself. It has no link, so no fault reaches it.
+    Host,
     /// A client outside the world.
     Outside { address: String },
     /// `own` is the number that the client gave to the connection. It runs over the links of `link_owner`.
-    Inside { party: Party, own: ConnId, link_owner: Party },
+    Inside { endpoint: Endpoint, own: ConnId, link_owner: Endpoint },
 }
 
-/// How messages travel from one party to another.
+/// How messages travel from one endpoint to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Link {
     pub latency: Duration,
@@ -56,7 +62,7 @@ pub(crate) struct Link {
 }
 
 /// Sender and receiver of messages.
-type Way = (Party, Party);
+type Way = (Endpoint, Endpoint);
 type Held = (Direction, Pending, Option<EventId>);
 
 #[derive(Clone)]
@@ -70,7 +76,9 @@ pub(crate) struct Links {
     held: BTreeMap<Way, Vec<Held>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
     /// responses of all nodes.
-    responses_left: BTreeMap<(Party, Option<Party>), u64>,
+    responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
+    /// Some link has had a fault. Until then, messages of outside clients skip the queue, which saves a copy of each response.
+    pub has_had_faults: bool,
     random: Random,
 }
 
@@ -83,6 +91,7 @@ impl Links {
             links: BTreeMap::new(),
             held: BTreeMap::new(),
             responses_left: BTreeMap::new(),
+            has_had_faults: false,
             random: Random::stream(seed, "links"),
         }
     }
@@ -101,6 +110,7 @@ impl Links {
             client_gone: false,
             node_gone: false,
             dropped: false,
+            close_reason: None,
             last_to_node: Instant::ZERO,
             last_to_client: Instant::ZERO,
         };
@@ -128,7 +138,16 @@ impl Links {
         self.iter().filter(|(_, connection)| connection.node == node).map(|(conn, _)| conn).collect()
     }
 
-    /// Sends a message over a connection within the world. It arrives after the latency of the link, and after all
+    /// Whether the messages of a connection are delivered at once, without [`Self::send`].
+    pub fn is_direct(&self, connection: &Connection) -> bool {
+        match connection.client {
+            Client::Host => true,
+            Client::Outside { .. } => !self.has_had_faults,
+            Client::Inside { .. } => false,
+        }
+    }
+
+    /// Sends a message over a connection. It arrives after the latency of the link, and after all
     /// earlier messages in the same direction. A cut link holds it back.
     pub fn send(
         &mut self,
@@ -140,7 +159,7 @@ impl Links {
         cause: Option<EventId>,
     ) {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
-        let Some((client, node)) = connection.parties() else { return };
+        let Some((client, node)) = connection.endpoints() else { return };
         let (way, last) = match direction {
             Direction::ToNode => ((client, node), &mut connection.last_to_node),
             Direction::ToClient => ((node, client), &mut connection.last_to_client),
@@ -164,14 +183,14 @@ impl Links {
         self.default = (latency, jitter);
     }
 
-    pub fn set_latency(&mut self, one: Party, other: Party, latency: Duration, jitter: Duration) {
+    pub fn set_latency(&mut self, one: Endpoint, other: Endpoint, latency: Duration, jitter: Duration) {
         for way in [(one, other), (other, one)] {
             let link = self.link(way);
             (link.latency, link.jitter) = (latency, jitter);
         }
     }
 
-    /// Holds back the messages from one party to another.
+    /// Holds back the messages from one endpoint to another.
     pub fn cut(&mut self, way: Way) {
         self.link(way).cut = true;
     }
@@ -186,10 +205,10 @@ impl Links {
         }
     }
 
-    /// The connections between two parties, whichever opened them, or all connections of the first one.
-    pub fn between(&self, one: Party, other: Option<Party>) -> Vec<ConnId> {
+    /// The connections between two endpoints, whichever opened them, or all connections of the first one.
+    pub fn between(&self, one: Endpoint, other: Option<Endpoint>) -> Vec<ConnId> {
         let is_theirs = |connection: &Connection| {
-            connection.parties().is_some_and(|(client, node)| match other {
+            connection.endpoints().is_some_and(|(client, node)| match other {
                 Some(other) => (client, node) == (one, other) || (client, node) == (other, one),
                 None => client == one || node == one,
             })
@@ -198,13 +217,13 @@ impl Links {
     }
 
     /// Breaks the connection that carries a later response to a client: 1 is the next one.
-    pub fn drop_at_response(&mut self, client: Party, node: Option<Party>, responses: u64) {
+    pub fn drop_at_response(&mut self, client: Endpoint, node: Option<Endpoint>, responses: u64) {
         self.responses_left.insert((client, node), responses);
     }
 
     /// Counts a response. Returns whether its connection breaks now.
     pub fn breaks_with_response(&mut self, conn: ConnId) -> bool {
-        let Some((client, node)) = self.conns.get(&conn).and_then(Connection::parties) else { return false };
+        let Some((client, node)) = self.conns.get(&conn).and_then(Connection::endpoints) else { return false };
         let mut breaks = false;
         for key in [(client, Some(node)), (client, None)] {
             let Some(left) = self.responses_left.get_mut(&key) else { continue };
@@ -219,7 +238,7 @@ impl Links {
 
     /// The link over which a node sends messages to another.
     pub fn between_nodes(&self, one: NodeId, other: NodeId) -> Link {
-        let known = self.links.get(&(Party::Node(one), Party::Node(other)));
+        let known = self.links.get(&(Endpoint::Node(one), Endpoint::Node(other)));
         known.cloned().unwrap_or_else(|| self.default_link())
     }
 
@@ -235,15 +254,12 @@ impl Links {
 }
 
 impl Connection {
-    pub fn is_outside(&self) -> bool {
-        matches!(self.client, Client::Outside { .. })
-    }
-
-    /// The client and the node. `None` for a client outside the world.
-    fn parties(&self) -> Option<(Party, Party)> {
+    /// The client and the node. `None` for the host.
+    fn endpoints(&self) -> Option<(Endpoint, Endpoint)> {
         match self.client {
-            Client::Outside { .. } => None,
-            Client::Inside { link_owner, .. } => Some((link_owner, Party::Node(self.node))),
+            Client::Host => None,
+            Client::Outside { .. } => Some((Endpoint::Outside, Endpoint::Node(self.node))),
+            Client::Inside { link_owner, .. } => Some((link_owner, Endpoint::Node(self.node))),
         }
     }
 }

@@ -5,8 +5,7 @@
 
 use std::rc::Rc;
 
-use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, NodeId, Wall};
+use shore_base::{Duration, Instant, Wall};
 use shore_broker::NodeConfig;
 
 use crate::action::{Action, ActionId};
@@ -21,9 +20,6 @@ pub enum Input {
     Act(Action),
     SetWall(Wall),
     Boot(Box<NodeConfig>, Disk),
-    Connect { node: NodeId, address: String },
-    Receive { conn: ConnId, frame: Bytes },
-    Disconnect { conn: ConnId },
     Reports(ProgramId, Rc<Reports>),
     EndProgram(ProgramId),
 }
@@ -356,9 +352,6 @@ impl<W: Watcher> Moment<W> {
             Input::Act(action) => return self.world.act(action),
             Input::SetWall(wall) => self.world.set_wall(wall),
             Input::Boot(config, disk) => self.world.boot(*config, disk),
-            Input::Connect { node, address } => drop(self.world.connect(node, &address)),
-            Input::Receive { conn, frame } => self.world.receive(conn, frame),
-            Input::Disconnect { conn } => self.world.disconnect(conn),
             Input::Reports(program, reports) => self.world.repeat_reports(program, &reports)?,
             Input::EndProgram(program) => self.world.end_program(program),
         }

@@ -154,11 +154,11 @@ impl Broker {
     /// Asks the controller to hand over the partitions and to fence this broker. [`BrokerOutput::ShutDown`] follows.
     pub fn shut_down(&mut self) {
         match self.lifecycle.epoch() {
-            Some(epoch) => {
+            Some(epoch) if self.settings.flag("controlled.shutdown.enable") => {
                 self.lifecycle = Lifecycle::ShuttingDown { epoch, has_answer: false };
                 self.heartbeat();
             }
-            None => self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch: None }),
+            clean_epoch => self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch }),
         }
     }
 

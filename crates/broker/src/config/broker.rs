@@ -88,7 +88,7 @@ pub(crate) const BROKER_CONFIGS: &[BrokerConfig] = &[
         "How long a connection may be idle before the broker closes it."),
     fixed("connections.max.reauth.ms", Long, Some("0"), Ignored, Any,
         "How long a session lasts before the client must authenticate again; 0 means no limit."),
-    fixed("controlled.shutdown.enable", Boolean, Some("true"), Ignored, Any,
+    fixed("controlled.shutdown.enable", Boolean, Some("true"), Used, Any,
         "Whether a broker hands over its partitions before it stops."),
     fixed("controller.listener.names", List, None, Ignored, Any,
         "The names of the listeners that controllers use."),

@@ -24,9 +24,14 @@ impl Cluster {
     }
 
     fn with_controllers(count: usize) -> Self {
+        Self::with_configs(count, &[])
+    }
+
+    fn with_configs(controllers: usize, configs: &[(&str, &str)]) -> Self {
         let mut world = World::new(7);
         world.subscribe();
-        for config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..count]) {
+        for mut config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..controllers]) {
+            config.static_configs.extend(configs.iter().map(|&(name, value)| (name.into(), value.into())));
             world.boot(config, Disk::Model(DiskModel::default()));
         }
         let mut cluster = Self { world, events: Vec::new(), log: Vec::new() };
@@ -148,6 +153,26 @@ fn stopped_brokers_hand_over_their_partitions() {
         let (stop, start) = (format!("stop-node node={broker}"), format!("start-node node={broker}"));
         let cluster = run_with_faults("partitions=3", &[&stop, "wait 5", &start]);
         assert!(cluster.log.iter().all(|line| !line.contains("truncating")), "{}", cluster.log.join("\n"));
+    }
+}
+
+#[test]
+fn without_controlled_shutdown_a_stopped_broker_leads_until_its_session_expires() {
+    for (is_enabled, still_leads) in [("true", false), ("false", true)] {
+        let mut cluster = Cluster::with_configs(1, &[("controlled.shutdown.enable", is_enabled)]);
+        cluster.act("create-topic name=t partitions=3");
+        cluster.advance(1);
+        cluster.act("add-producer name=shop topic=t generator=numbered rate=200 limit=4000");
+        cluster.act("slow-disk node=2 latency=20ms");
+        cluster.advance(1);
+        cluster.act("stop-node node=2");
+        cluster.advance(1);
+        assert_eq!(cluster.state(1, "t").contains("2:"), still_leads);
+        cluster.advance(15);
+        assert!(!cluster.state(1, "t").contains('2'));
+        cluster.act("start-node node=2");
+        cluster.advance(30);
+        cluster.check_replicas("t");
     }
 }
 

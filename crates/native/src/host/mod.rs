@@ -269,7 +269,7 @@ impl<'a> Host<'a> {
                 log_line(format_args!("refused {peer}: max.connections={} are open", self.connections.len()));
                 continue;
             }
-            let conn = self.world.connect_to(node, &peer.ip().to_canonical().to_string());
+            let conn = self.world.connect_client(node, &peer.ip().to_canonical().to_string());
             let interest = Interest::READABLE | Interest::WRITABLE;
             let _ = socket.set_nodelay(true);
             if let Err(error) = self.resources.poll.registry().register(&mut socket, Token(conn.0 as usize), interest) {

@@ -4,10 +4,11 @@ use core::time::Duration;
 use shore_base::NodeId;
 
 use super::verbs::actions;
-use crate::links::Party;
+use crate::links::Endpoint;
 use crate::world::World;
 
 /// One end of a link. In text, a number is a node and a name is a client. `client:7` is the client with the name 7.
+/// `outside` stands for all clients outside the world, unless a client has that name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkEnd {
     Node(NodeId),
@@ -33,38 +34,42 @@ actions! {
 
 impl World {
     pub(super) fn act_on_link(&mut self, action: LinkAction) -> Result<(), String> {
+        self.links.has_had_faults |=
+            !matches!(action, LinkAction::SetLatency { latency: Duration::ZERO, jitter: Duration::ZERO, .. });
         match action {
             LinkAction::Cut { from, to, oneway } => {
-                let (from, to) = (self.party(&from)?, self.party(&to)?);
+                let (from, to) = (self.endpoint(&from)?, self.endpoint(&to)?);
                 self.links.cut((from, to));
                 if !oneway {
                     self.links.cut((to, from));
                 }
             }
             LinkAction::Heal { from, to } => {
-                let (from, to) = (self.party(&from)?, self.party(&to)?);
+                let (from, to) = (self.endpoint(&from)?, self.endpoint(&to)?);
                 for way in [(from, to), (to, from)] {
                     self.links.heal(&mut self.queue, self.now, way);
                 }
             }
             LinkAction::DropConnections { from, to, answers: 0 } => {
-                let (from, to) = (self.party(&from)?, to.map(|to| self.party(&to)).transpose()?);
+                let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
                 self.links.between(from, to).into_iter().for_each(|conn| self.drop_connection(conn));
             }
             LinkAction::DropConnections { from, to, answers } => {
-                let (from, to) = (self.party(&from)?, to.map(|to| self.party(&to)).transpose()?);
+                let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
                 self.links.drop_at_response(from, to, answers);
             }
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),
             LinkAction::SetLatency { of: Some(end), latency, jitter } => {
-                let end = self.party(&end)?;
+                let end = self.endpoint(&end)?;
                 let clients = self
                     .actors
                     .keys()
                     .chain(self.link_owners.values())
-                    .map(|&actor| Party::Actor(actor))
-                    .filter(|_| matches!(end, Party::Node(_)));
-                let others: Vec<Party> = self.nodes.keys().map(|&node| Party::Node(node)).chain(clients).collect();
+                    .map(|&actor| Endpoint::Actor(actor))
+                    .chain([Endpoint::Outside])
+                    .filter(|_| matches!(end, Endpoint::Node(_)));
+                let others: Vec<Endpoint> =
+                    self.nodes.keys().map(|&node| Endpoint::Node(node)).chain(clients).collect();
                 for other in others {
                     self.links.set_latency(end, other, latency, jitter);
                 }
@@ -73,13 +78,16 @@ impl World {
         Ok(())
     }
 
-    fn party(&self, end: &LinkEnd) -> Result<Party, String> {
+    fn endpoint(&self, end: &LinkEnd) -> Result<Endpoint, String> {
         match end {
             LinkEnd::Client(name) => match self.link_owners.get(name) {
-                Some(owner) => Ok(Party::Actor(*owner)),
-                None => self.find_actor(name).map(Party::Actor),
+                Some(owner) => Ok(Endpoint::Actor(*owner)),
+                None => match self.find_actor(name) {
+                    Err(_) if name == "outside" => Ok(Endpoint::Outside),
+                    found => found.map(Endpoint::Actor),
+                },
             },
-            LinkEnd::Node(node) if self.nodes.contains_key(node) => Ok(Party::Node(*node)),
+            LinkEnd::Node(node) if self.nodes.contains_key(node) => Ok(Endpoint::Node(*node)),
             LinkEnd::Node(node) => Err(format!("there is no node {node}")),
         }
     }

@@ -9,7 +9,7 @@ use super::{Arrival, MAX_RECORDS, MAX_REPORTS, ProgramId, Reading, Report, Statu
 use crate::action::Rate;
 use crate::actor::{ActorId, Role};
 use crate::event::{ActorEvent, EventKind};
-use crate::links::{Client, Party};
+use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
 use crate::snapshot::{ActorState, PartitionSnapshot};
 use crate::world::{ADMIN, CONSOLE, World};
@@ -109,7 +109,7 @@ impl World {
                 && let Some((coordinator, request)) = stand_in.leave_request()
             {
                 // The client's own connection may be waiting for the response to a JoinGroup request.
-                let conn = self.connect(coordinator, "127.0.0.1");
+                let conn = self.connect(coordinator);
                 self.receive(conn, request);
                 self.disconnect(conn);
             }
@@ -137,7 +137,7 @@ impl World {
 
     fn actor_at(&self, conn: ConnId) -> Option<ActorId> {
         match self.links.get(conn)?.client {
-            Client::Inside { party: Party::Actor(id), .. } => Some(id),
+            Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),
             _ => None,
         }
     }
@@ -192,7 +192,7 @@ impl World {
     }
 
     fn repeat_report(&mut self, id: ActorId, report: Report) -> Result<(), String> {
-        let party = Party::Actor(id);
+        let endpoint = Endpoint::Actor(id);
         let Some(actor) = self.actors.get_mut(&id) else { return Ok(()) };
         let Role::StandIn(stand_in) = &mut actor.role else { return Ok(()) };
         let mut emit = |event| {
@@ -206,16 +206,16 @@ impl World {
                 if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn)) {
                     return Err(MALFORMED.into());
                 }
-                self.dial(party, ConnId(conn), &host, port);
+                self.dial(endpoint, ConnId(conn), &host, port);
             }
             Report::Send { conn, frame } => {
                 if frame.starts_with(&ApiKey::JoinGroup.key().to_be_bytes()) {
                     let connection = actor.conns.get(&ConnId(conn)).and_then(|conn| self.links.get(*conn));
                     stand_in.coordinator = connection.map(|connection| connection.node);
                 }
-                self.send_request(party, ConnId(conn), frame);
+                self.send_request(endpoint, ConnId(conn), frame);
             }
-            Report::Hangup { conn } => self.hang_up(party, ConnId(conn)),
+            Report::Hangup { conn } => self.hang_up(endpoint, ConnId(conn)),
             Report::Acknowledged { topic, partition, base_offset, numbers } => {
                 stand_in.finished += numbers.len() as u64;
                 stand_in.topic.clone_from(&topic);

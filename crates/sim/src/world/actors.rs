@@ -6,7 +6,7 @@ use shore_client::{ClientConfig, Input, Output};
 use super::{World, WorldOutput};
 use crate::actor::{Actor, ActorId, Clock, ConsumerActor, ProducerActor, ProgramEvent, Role};
 use crate::event::{ActorEvent, EventKind};
-use crate::links::Party;
+use crate::links::Endpoint;
 use crate::node::NodeSlot;
 use crate::queue::Sleeper;
 
@@ -47,8 +47,9 @@ impl World {
         id
     }
 
+    /// Skips the clients of programs, which can have any name, even that of the cluster's own admin client.
     pub(crate) fn find_actor(&self, name: &str) -> Result<ActorId, String> {
-        let found = self.actors.iter().find(|(_, actor)| actor.name == name);
+        let found = self.actors.iter().find(|(_, actor)| actor.name == name && !matches!(actor.role, Role::Program(_)));
         found.map(|(id, _)| *id).ok_or_else(|| format!("there is no client called {name}"))
     }
 
@@ -100,9 +101,9 @@ impl World {
                 continue;
             }
             match output {
-                Output::Dial { conn, host, port } => self.dial(Party::Actor(id), conn, &host, port),
-                Output::Send { conn, frame } => self.send_request(Party::Actor(id), conn, frame.body()),
-                Output::Hangup { conn } => self.hang_up(Party::Actor(id), conn),
+                Output::Dial { conn, host, port } => self.dial(Endpoint::Actor(id), conn, &host, port),
+                Output::Send { conn, frame } => self.send_request(Endpoint::Actor(id), conn, frame.body()),
+                Output::Hangup { conn } => self.hang_up(Endpoint::Actor(id), conn),
                 Output::Event(event) => {
                     self.watch.add(self.now, || EventKind::Actor { actor: id, event });
                 }

@@ -1,14 +1,15 @@
-//! The client's side of connections within the world. A client is an actor, or a node that connects to another one.
+//! The client's side of connections. A client is an actor, a node that connects to another one, or outside the world.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use shore_base::{ConnId, NodeId};
 use shore_broker::Role;
+use shore_wire::frame::Frame;
 
 use super::{World, WorldOutput};
 use crate::event::{Direction, EventKind};
-use crate::links::{Client, Party};
+use crate::links::{Client, Endpoint};
 use crate::queue::Pending;
 
 /// What a client learns about its connection.
@@ -20,36 +21,37 @@ enum News {
 
 impl World {
     /// The connections of a client: the client's numbers and those of the world.
-    fn conns_of(&mut self, party: Party) -> Option<&mut BTreeMap<ConnId, ConnId>> {
-        match party {
-            Party::Actor(actor) => self.actors.get_mut(&actor).map(|actor| &mut actor.conns),
-            Party::Node(node) => self.nodes.get_mut(&node).map(|slot| &mut slot.conns),
+    fn conns_of(&mut self, endpoint: Endpoint) -> Option<&mut BTreeMap<ConnId, ConnId>> {
+        match endpoint {
+            Endpoint::Actor(actor) => self.actors.get_mut(&actor).map(|actor| &mut actor.conns),
+            Endpoint::Node(node) => self.nodes.get_mut(&node).map(|slot| &mut slot.conns),
+            Endpoint::Outside => None,
         }
     }
 
     /// Connects a client to the node that listens at an address.
-    pub(crate) fn dial(&mut self, party: Party, own: ConnId, host: &str, port: u16) {
+    pub(crate) fn dial(&mut self, endpoint: Endpoint, own: ConnId, host: &str, port: u16) {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
-        if let (Party::Node(node), None, Some(peers)) = (party, listener, &mut self.peers) {
+        if let (Endpoint::Node(node), None, Some(peers)) = (endpoint, listener, &mut self.peers) {
             let conn = self.links.new_conn();
             peers.insert(conn, (node, own));
             self.outputs.push_back(WorldOutput::Dial { conn, host: host.to_owned(), port });
-            if let Some(conns) = self.conns_of(party) {
+            if let Some(conns) = self.conns_of(endpoint) {
                 conns.insert(own, conn);
             }
             return;
         }
         // Connecting to an unknown address fails like a refused connection.
         let listener = listener.unwrap_or((NodeId(-1), Role::Broker));
-        let conn = self.links.open(listener, Client::Inside { party, own, link_owner: self.link_owner(party) });
-        if let Some(conns) = self.conns_of(party) {
+        let conn = self.links.open(listener, Client::Inside { endpoint, own, link_owner: self.link_owner(endpoint) });
+        if let Some(conns) = self.conns_of(endpoint) {
             conns.insert(own, conn);
         }
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    pub(crate) fn send_request(&mut self, party: Party, own: ConnId, frame: Bytes) {
-        let Some(conn) = self.conns_of(party).and_then(|conns| conns.get(&own)).copied() else { return };
+    pub(crate) fn send_request(&mut self, endpoint: Endpoint, own: ConnId, frame: Bytes) {
+        let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&own)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
             return self.outputs.push_back(WorldOutput::Ask { conn, frame });
         }
@@ -57,8 +59,8 @@ impl World {
         self.watch.add(self.now, || EventKind::RequestSent { conn, frame });
     }
 
-    pub(crate) fn hang_up(&mut self, party: Party, own: ConnId) {
-        if let Some(conn) = self.conns_of(party).and_then(|conns| conns.remove(&own)) {
+    pub(crate) fn hang_up(&mut self, endpoint: Endpoint, own: ConnId) {
+        if let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.remove(&own)) {
             self.close_for_node(conn);
         }
     }
@@ -96,8 +98,8 @@ impl World {
     pub(super) fn notify_client_of_close(&mut self, conn: ConnId) {
         self.notify_client(conn, News::Closed);
         let Some(connection) = self.links.get(conn) else { return };
-        if let Client::Inside { party, own, .. } = connection.client
-            && let Some(conns) = self.conns_of(party)
+        if let Client::Inside { endpoint, own, .. } = connection.client
+            && let Some(conns) = self.conns_of(endpoint)
         {
             conns.remove(&own);
         }
@@ -112,9 +114,20 @@ impl World {
 
     fn notify_client(&mut self, conn: ConnId, news: News) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.client_gone) else { return };
-        let Client::Inside { party, own: conn, .. } = connection.client else { return };
-        match party {
-            Party::Actor(id) => {
+        let (endpoint, conn) = match connection.client {
+            Client::Inside { endpoint, own, .. } => (endpoint, own),
+            Client::Host | Client::Outside { .. } => (Endpoint::Outside, conn),
+        };
+        match endpoint {
+            Endpoint::Outside => self.outputs.push_back(match news {
+                News::Opened => return,
+                News::Response(body) => WorldOutput::Respond { conn, frame: Frame::from_body(body) },
+                News::Closed => {
+                    let reason = connection.close_reason.as_deref().unwrap_or("the connection broke").to_owned();
+                    WorldOutput::Close { conn, reason }
+                }
+            }),
+            Endpoint::Actor(id) => {
                 let clock = self.clock();
                 if let Some(actor) = self.actors.get_mut(&id) {
                     use shore_client::Input;
@@ -127,7 +140,7 @@ impl World {
                 }
                 self.drive_actor(id);
             }
-            Party::Node(node) => {
+            Endpoint::Node(node) => {
                 use shore_broker::Input;
                 let input = match news {
                     News::Opened => Input::ChannelOpened { conn },
@@ -161,7 +174,7 @@ impl World {
     /// The connection of a [`WorldOutput::Dial`] broke, or could not be opened.
     pub fn peer_closed(&mut self, conn: ConnId) {
         if let Some((node, own)) = self.peers.as_mut().and_then(|peers| peers.remove(&conn)) {
-            if let Some(conns) = self.conns_of(Party::Node(node)) {
+            if let Some(conns) = self.conns_of(Endpoint::Node(node)) {
                 conns.remove(&own);
             }
             self.drive_node(node, shore_broker::Input::ChannelClosed { conn: own });

@@ -7,20 +7,24 @@ use shore_wire::frame::Frame;
 
 use super::{World, WorldOutput};
 use crate::event::{Direction, EventKind};
-use crate::links::{Client, Connection, Party};
+use crate::links::{Client, Connection, Endpoint};
 use crate::node::NodeSlot;
 use crate::queue::Pending;
 use crate::trace::Mark;
 
 impl World {
-    /// Opens a connection from outside to a broker. `address` is that of the client, which DescribeGroups returns.
-    pub fn connect(&mut self, node: NodeId, address: &str) -> ConnId {
-        self.connect_to((node, Role::Broker), address)
+    /// Opens a connection to a broker for the host's own requests. Faults of links do not reach it.
+    pub fn connect(&mut self, node: NodeId) -> ConnId {
+        self.open_from_outside((node, Role::Broker), Client::Host)
     }
 
-    /// Opens a connection from outside to one of a node's listeners.
-    pub fn connect_to(&mut self, (node, role): (NodeId, Role), address: &str) -> ConnId {
-        let conn = self.links.open((node, role), Client::Outside { address: address.to_owned() });
+    /// Opens a connection for an outside client. `address` is that of the client, which DescribeGroups returns.
+    pub fn connect_client(&mut self, listener: (NodeId, Role), address: &str) -> ConnId {
+        self.open_from_outside(listener, Client::Outside { address: address.to_owned() })
+    }
+
+    fn open_from_outside(&mut self, (node, role): (NodeId, Role), client: Client) -> ConnId {
+        let conn = self.links.open((node, role), client);
         if self.is_down(node) {
             self.close_for_client(conn, format!("node {node} is down"));
         } else {
@@ -31,24 +35,31 @@ impl World {
 
     /// Delivers a request, without its length prefix, on a connection from outside.
     pub fn receive(&mut self, conn: ConnId, frame: Bytes) {
-        if let Some(connection) = self.links.get(conn) {
-            self.deliver_request(connection.node, conn, frame);
+        match self.links.get(conn) {
+            Some(connection) if self.links.is_direct(connection) => self.deliver_request(connection.node, conn, frame),
+            _ => self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame }),
         }
     }
 
     /// Closes a connection from outside, after its client did.
     pub fn disconnect(&mut self, conn: ConnId) {
-        if let Some(connection) = self.links.remove(conn) {
+        if !self.is_direct(conn) {
+            self.close_for_node(conn);
+        } else if let Some(connection) = self.links.remove(conn) {
             self.watch.add(self.now, || EventKind::Closed { conn, reason: "closed by the client".into() });
             self.drive_node(connection.node, Input::Disconnected { conn });
         }
+    }
+
+    fn is_direct(&self, conn: ConnId) -> bool {
+        self.links.get(conn).is_some_and(|connection| self.links.is_direct(connection))
     }
 
     fn is_down(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_none_or(NodeSlot::is_down)
     }
 
-    /// Sends a message over a connection within the world.
+    /// Sends a message over the link of a connection.
     pub(super) fn send_over(&mut self, conn: ConnId, direction: Direction, pending: Pending) {
         self.links.send(&mut self.queue, self.now, conn, direction, pending, self.watch.cause);
     }
@@ -74,21 +85,24 @@ impl World {
         let (node, role) = (connection.node, connection.role);
         let client_host = match &connection.client {
             Client::Outside { address } => address.clone(),
-            Client::Inside { party: Party::Actor(actor), .. } => {
+            Client::Inside { endpoint: Endpoint::Actor(actor), .. } => {
                 format!("10.0.{}.{}", actor.0 / 250, actor.0 % 250 + 1)
             }
-            Client::Inside { party: Party::Node(node), .. } => format!("10.1.{}.{}", node.0 / 250, node.0 % 250 + 1),
+            Client::Inside { endpoint: Endpoint::Node(node), .. } => {
+                format!("10.1.{}.{}", node.0 / 250, node.0 % 250 + 1)
+            }
+            _ => "127.0.0.1".to_owned(),
         };
         let from = match connection.client {
-            Client::Inside { party: Party::Node(from), .. } => Some(from),
+            Client::Inside { endpoint: Endpoint::Node(from), .. } => Some(from),
             _ => None,
         };
         self.watch.add(self.now, || EventKind::Connected { conn, node, from });
         self.drive_node(node, Input::Connected { conn, role, client_host });
     }
 
-    /// A request from within the world reaches its node.
-    pub(super) fn deliver_inside_request(&mut self, conn: ConnId, frame: Bytes) {
+    /// A request has crossed its link and reaches its node.
+    pub(super) fn deliver_sent_request(&mut self, conn: ConnId, frame: Bytes) {
         let Some(connection) = self.links.get(conn) else { return };
         if !connection.node_gone && !connection.dropped {
             self.deliver_request(connection.node, conn, frame);
@@ -112,7 +126,7 @@ impl World {
             self.trace.note(self.now, Mark::Response, &[conn.0, frame.len() as u64], &[&parts.concat()]);
         }
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.node_gone) else { return };
-        if connection.is_outside() {
+        if self.links.is_direct(connection) {
             self.watch.add(self.now, || EventKind::Response { conn, frame: frame.clone() });
             self.outputs.push_back(WorldOutput::Respond { conn, frame });
             return;
@@ -131,9 +145,9 @@ impl World {
     pub(super) fn close_for_client(&mut self, conn: ConnId, reason: String) {
         let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.node_gone) else { return };
         connection.node_gone = true;
-        let is_outside = connection.is_outside();
+        connection.close_reason = Some(reason.clone());
         self.watch.add(self.now, || EventKind::Closed { conn, reason: reason.clone() });
-        if is_outside {
+        if self.is_direct(conn) {
             self.links.remove(conn);
             self.outputs.push_back(WorldOutput::Close { conn, reason });
         } else {
@@ -141,7 +155,7 @@ impl World {
         }
     }
 
-    /// The node notices that a connection within the world was closed or broke.
+    /// The node notices that a connection was closed or broke.
     pub(super) fn notify_node_of_close(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get_mut(conn) else { return };
         let (node, was_dropped) = (connection.node, connection.dropped);
@@ -162,9 +176,9 @@ impl World {
         self.links.get(conn).is_some_and(|connection| connection.dropped)
     }
 
-    /// Breaks a connection within the world. Messages in flight are lost, and both sides notice.
+    /// Breaks a connection. Messages in flight are lost, and both sides notice.
     pub(crate) fn drop_connection(&mut self, conn: ConnId) {
-        let is_open = |c: &&mut Connection| !c.node_gone && !c.client_gone && !c.dropped && !c.is_outside();
+        let is_open = |c: &&mut Connection| !c.node_gone && !c.client_gone && !c.dropped;
         let Some(connection) = self.links.get_mut(conn).filter(is_open) else { return };
         connection.dropped = true;
         self.trace.note(self.now, Mark::Dropped, &[conn.0], &[]);

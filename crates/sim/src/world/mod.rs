@@ -340,7 +340,7 @@ impl World {
         match pending {
             Pending::Dialled { conn } => self.answer_dial(conn),
             Pending::Accepted { conn } => self.deliver_accept(conn),
-            Pending::Request { conn, frame } => self.deliver_inside_request(conn, frame),
+            Pending::Request { conn, frame } => self.deliver_sent_request(conn, frame),
             Pending::Response { conn, frame } => self.deliver_response(conn, frame),
             Pending::ClosedForClient { conn } => self.notify_client_of_close(conn),
             Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),

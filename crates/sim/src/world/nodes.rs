@@ -7,7 +7,7 @@ use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use super::{World, WorldOutput};
 use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
-use crate::links::Party;
+use crate::links::Endpoint;
 use crate::node::{NodeSlot, Run};
 use crate::queue::{Pending, Sleeper};
 use crate::trace::Mark;
@@ -107,9 +107,9 @@ impl World {
             match output {
                 Output::Respond { conn, frame } => self.send_response(conn, frame),
                 Output::Close { conn, reason } => self.close_for_client(conn, reason),
-                Output::Dial { conn, host, port } => self.dial(Party::Node(node), conn, &host, port),
-                Output::Send { conn, frame } => self.send_request(Party::Node(node), conn, frame),
-                Output::HangUp { conn } => self.hang_up(Party::Node(node), conn),
+                Output::Dial { conn, host, port } => self.dial(Endpoint::Node(node), conn, &host, port),
+                Output::Send { conn, frame } => self.send_request(Endpoint::Node(node), conn, frame),
+                Output::HangUp { conn } => self.hang_up(Endpoint::Node(node), conn),
                 Output::Store(call) => self.submit_store_call(node, call),
                 Output::Event(event) => {
                     self.watch.add(self.now, || EventKind::Node { node, event });

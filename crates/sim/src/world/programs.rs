@@ -5,7 +5,7 @@ use shore_client::ClientConfig;
 
 use super::{World, WorldOutput};
 use crate::actor::{ActorId, Clock, ProgramActor, ProgramClient, Role};
-use crate::links::Party;
+use crate::links::Endpoint;
 use crate::queue::Sleeper;
 
 impl World {
@@ -44,11 +44,11 @@ impl World {
         self.queue.set_wake(Sleeper::Timer(timer), after.map(|after| (self.now + after, "a timer of a program")));
     }
 
-    /// The party whose links a client uses.
-    pub(super) fn link_owner(&self, party: Party) -> Party {
-        let Party::Actor(id) = party else { return party };
+    /// The endpoint whose links a client uses.
+    pub(super) fn link_owner(&self, endpoint: Endpoint) -> Endpoint {
+        let Endpoint::Actor(id) = endpoint else { return endpoint };
         let owner = self.actors.get(&id).and_then(|actor| self.link_owners.get(&actor.name));
-        owner.map_or(party, |owner| Party::Actor(*owner))
+        owner.map_or(endpoint, |owner| Endpoint::Actor(*owner))
     }
 
     /// Passes the events of a client on to its program.
