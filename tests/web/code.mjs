@@ -92,6 +92,12 @@ export const code = {
     await printed(page, 'Finished');
     assert.deepEqual(await entries(page), ["{ unchecked: '746561', isSame: true } true", 'Finished']);
 
+    await run(page, `
+      console.time('wait'); await new Promise(setImmediate); console.timeEnd('wait');
+      console.count(); console.count(); console.assert(true, 'right'); console.assert(false, 'wrong');`);
+    await printed(page, 'Finished');
+    assert.match((await entries(page)).join('|'), /^wait: [\d.]+ms\|default: 1\|default: 2\|Assertion failed: wrong\|Finished$/);
+
     // What a program has seen acknowledged survives the tab, and so does the program.
     await run(page, COUNTER.replace('orders', 'counts'));
     await printed(page, 'sent 2 ');

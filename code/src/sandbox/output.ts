@@ -2,6 +2,7 @@
 import { format } from 'node-inspect-extracted';
 
 import { Allowance, ENTRIES_PER_SECOND, ENTRIES_PER_TICK, MAX_TEXT_LENGTH, type Entry } from './messages.js';
+import { clusterMillis } from './timers.js';
 
 /** The name of the program in stacks. */
 export const FILE = 'shore-program';
@@ -16,6 +17,18 @@ export const callsOfErrors = new WeakMap<Error, Error>();
 export function replaceConsole(): void {
   const [log, warn, error] = [printer('info'), printer('warn'), printer('error')];
   Object.assign(console, { log, info: log, debug: log, dir: (value: unknown) => log(value), table: log, trace: log, warn, error });
+  const [counts, starts] = [new Map<string, number>(), new Map<string, number>()];
+  const logTime = (label = 'default') => log('%s: %dms', label, Math.round(clusterMillis() - (starts.get(label) ?? NaN)));
+  Object.assign(console, {
+    group: log,
+    groupCollapsed: log,
+    assert: (holds: unknown, ...values: unknown[]) => void (holds || error('Assertion failed:', ...values)),
+    count: (label = 'default') => log('%s: %d', label, counts.set(label, (counts.get(label) ?? 0) + 1).get(label)),
+    countReset: (label = 'default') => void counts.delete(label),
+    time: (label = 'default') => void starts.set(label, clusterMillis()),
+    timeLog: logTime,
+    timeEnd: logTime,
+  });
 }
 
 export function printer(kind: Entry['kind']): (...values: unknown[]) => void {

@@ -14,6 +14,8 @@ let now = 0;
 export function replaceTimers(): void {
   const clear = (id: number) => void timers.delete(id);
   Object.assign(globalThis, { setTimeout: starter(false), setInterval: starter(true), clearTimeout: clear, clearInterval: clear });
+  const setImmediate = (callback: () => void, ...values: unknown[]) => starter(false)(callback, 0, ...values);
+  Object.assign(globalThis, { setImmediate, clearImmediate: clear });
 }
 
 function starter(repeats: boolean) {
@@ -26,11 +28,13 @@ function starter(repeats: boolean) {
 
 export const sleep = (millis: number, value?: unknown) => new Promise((resolve) => starter(false)(resolve, millis, value));
 
+export const clusterMillis = (): number => now;
+
 export const hasTimers = (): boolean => timers.size > 0;
 
 /** Calls each timer that is due once, in order. `nextRound` lets the promises of one settle before the next. */
-export async function runTimers(clusterMillis: number, nextRound: () => Promise<void>): Promise<void> {
-  now = clusterMillis;
+export async function runTimers(millis: number, nextRound: () => Promise<void>): Promise<void> {
+  now = millis;
   const due = [...timers].filter(([, timer]) => timer.due <= now).sort(([, one], [, other]) => one.due - other.due);
   for (const [id, timer] of due) {
     if (!timers.has(id)) continue;
