@@ -31,6 +31,8 @@ export interface Timer {
 
 /** How long clients may take to finish before the cluster stops. */
 const MAX_CLOSE_MILLIS = 1_000;
+/** After so many early turns, the event loop comes round. A loop of awaited sends would block timers and sockets otherwise. */
+const MAX_EARLY_TURNS = 32;
 
 /** Connects one cluster of the core with sockets and timers. */
 export class ClusterHost implements Owner {
@@ -43,6 +45,8 @@ export class ClusterHost implements Owner {
   #wallAhead = 0;
   #sleep: Sleep | undefined;
   #isTurnPlanned = false;
+  #isEarlyTurnPlanned = false;
+  #earlyTurns = 0;
 
   #booting: Deferred<string | undefined> | undefined;
   #stopping: Deferred | undefined;
@@ -157,6 +161,21 @@ export class ClusterHost implements Owner {
     } finally {
       this.#plan();
     }
+  }
+
+  /**
+   * Takes a turn as soon as the program waits, because a round of the event loop would take a good part of a small request.
+   * The planned turn still follows, and sets the timer.
+   */
+  turnEarly(): void {
+    if (!this.#platform.afterPromises || this.#isEarlyTurnPlanned || this.#earlyTurns++ >= MAX_EARLY_TURNS) return;
+    this.#isEarlyTurnPlanned = true;
+    this.#plan();
+    // Clients rely on getting no event while their promises are still settling.
+    this.#platform.afterPromises(() => {
+      this.#isEarlyTurnPlanned = false;
+      if (!this.#fastForwarding) this.#call((cluster) => cluster.turn(false));
+    });
   }
 
   /** Opens a client in the core. It keeps the process alive until the event `closed`. */
@@ -296,18 +315,19 @@ export class ClusterHost implements Owner {
     this.#isTurnPlanned = true;
     this.#platform.soon(() => {
       this.#isTurnPlanned = false;
+      this.#earlyTurns = 0;
       this.#turn();
     });
   }
 
   #turn(hasSlept = false): void {
+    this.#sleep?.cancel();
+    this.#sleep = undefined;
     const millis = this.#call((cluster) => cluster.turn(hasSlept));
-    const last = this.#sleep;
-    this.#sleep = millis ? this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis) : undefined;
-    this.#sleep?.hold(this.#isAwaited);
-    // In this order, Node keeps its list of timers and does not build it again for each turn.
-    last?.cancel();
-    if (millis === 0) this.#plan();
+    if (millis === undefined) return;
+    if (millis === 0) return this.#plan();
+    this.#sleep = this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis);
+    this.#sleep.hold(this.#isAwaited);
   }
 
   /** Whether the process must not end before the cluster has answered. */

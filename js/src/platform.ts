@@ -11,6 +11,8 @@ export interface Platform {
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
   /** Calls back once the event loop has handled the events that are pending now. */
   soon(callback: () => void): void;
+  /** Calls back once all settled promises have run, before the event loop comes round. Browsers cannot do that. */
+  afterPromises?(callback: () => void): void;
   sleep(callback: () => void, millis: number): Sleep;
 }
 

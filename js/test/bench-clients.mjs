@@ -8,7 +8,8 @@ import { serve } from './serve.mjs';
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 
 const ROUNDS = Number(process.argv[2] ?? 7);
-const [SENDS, BATCHES] = [5_000, 100];
+/** V8 needs about one such round of sends to optimize the WebAssembly. */
+const [SENDS, BATCHES] = [20_000, 100];
 const value = 'x'.repeat(100);
 const batch = Array.from({ length: 1_000 }, () => ({ value }));
 const RECORDS = BATCHES * batch.length;

@@ -406,3 +406,11 @@ test("a client with the id of the cluster's own admin client does not swallow ac
   shore.act('create-topic name=orders partitions=1');
   await until(async () => (await admin.listTopics()).includes('orders'));
 });
+
+test('a loop of awaited sends lets the event loop come round', async (t) => {
+  const { producer } = await shop(t);
+  let hasComeRound = false;
+  setImmediate(() => (hasComeRound = true));
+  for (let count = 0; count < 100; count += 1) await send(producer, 'again');
+  assert.ok(hasComeRound);
+});

@@ -26,7 +26,7 @@ export class CoreClient {
     this.host = host;
     this.#retry = retry;
     this.#id = host.openClient(open, (event) => {
-      if (event.type === 'answered') return this.answer(event.call, event.error && errorOf(event.error), event.result);
+      if ('call' in event) return this.answer(event.call, event.error && errorOf(event.error), event.result);
       if (event.type === 'unreachable') this.#giveUpIfLate(event.broker);
       if (event.type === 'closed') this.#finish();
       listener(event);

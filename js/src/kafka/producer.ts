@@ -132,7 +132,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
     const batches = isReady ? this.#begin(client, send) : await this.#beginLater(source, send);
     try {
-      const results = await Promise.all(batches);
+      const results = batches.length === 1 ? [await batches[0]!] : await Promise.all(batches);
       return send.acks === 0 ? [] : results;
     } catch (error) {
       // The topic may be gone, or have other partitions.
@@ -193,15 +193,17 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   /** Hands the messages to the core. Returns the result of each batch. */
   #begin(client: CoreClient, { topics, acks, compression, timeout }: Send): Promise<RecordMetadata>[] {
     // An invalid message must fail the call before any topic gets its messages.
-    const encoded = [...topics].map(([topic, messages]) => {
+    const encoded = [];
+    for (const [topic, messages] of topics) {
       const records = encodeMessages(messages, this.#partitionsOf(topic, messages));
-      return { topic, records: topics.size > 1 ? records.slice() : records };
-    });
+      encoded.push({ topic, records: topics.size > 1 ? records.slice() : records });
+    }
     const batches = [];
     for (const { topic, records } of encoded) {
       const begun = client.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
       for (const call of callsOf<SentBatch>(client, begun)) batches.push(call.then((sent) => metadataOf(topic, sent)));
     }
+    client.host.turnEarly();
     return batches;
   }
 

@@ -17,7 +17,7 @@ use super::producer::TRANSACTION_CALL;
 #[wasm_bindgen(typescript_custom_section)]
 const EVENTS: &str = "
 export type ClientEvent =
-    | { readonly type: 'answered'; readonly call: number; readonly result: unknown; readonly error: Failure | null }
+    | { readonly type?: undefined; readonly call: number; readonly result: unknown; readonly error: Failure | null }
     | { readonly type: 'hasRecords' | 'needsProtocols' | 'closed' }
     | { readonly type: 'needsAssignment'; readonly generation: number; readonly protocol: string; readonly members: readonly [string, Uint8Array][] }
     | { readonly type: 'assigned'; readonly generation: number; readonly memberId: string; readonly leaderId: string; readonly protocol: string; readonly partitions: readonly Place[] }
@@ -51,19 +51,51 @@ export interface Failure {
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ClientEvent {
-    Answered { call: f64, result: Answer, error: Option<Failure> },
     HasRecords,
     NeedsProtocols,
-    NeedsAssignment { generation: i32, protocol: String, members: Vec<(String, ByteBuf)> },
-    Assigned { generation: i32, member_id: String, leader_id: String, protocol: String, partitions: Vec<Place> },
-    Committed { error: Option<Failure> },
-    Failed { error: Failure },
-    RequestSent { request: SentRequest },
-    RequestCompleted { request: SentRequest, size: u32 },
-    RequestTimedOut { request: SentRequest },
-    QueueSize { broker: String, size: u32 },
-    Unreachable { broker: String },
+    NeedsAssignment {
+        generation: i32,
+        protocol: String,
+        members: Vec<(String, ByteBuf)>,
+    },
+    Assigned {
+        generation: i32,
+        member_id: String,
+        leader_id: String,
+        protocol: String,
+        partitions: Vec<Place>,
+    },
+    Committed {
+        error: Option<Failure>,
+    },
+    Failed {
+        error: Failure,
+    },
+    RequestSent {
+        request: SentRequest,
+    },
+    RequestCompleted {
+        request: SentRequest,
+        size: u32,
+    },
+    RequestTimedOut {
+        request: SentRequest,
+    },
+    QueueSize {
+        broker: String,
+        size: u32,
+    },
+    Unreachable {
+        broker: String,
+    },
     Closed,
+    /// Each send has this event. It has no `type`, because decoding a string costs more than all other fields.
+    #[serde(untagged)]
+    Answered {
+        call: f64,
+        result: Answer,
+        error: Option<Failure>,
+    },
 }
 
 #[derive(Serialize)]
