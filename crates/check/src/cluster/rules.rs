@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use shore_base::{NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
-use shore_broker::view::{LogView, NodeView, PartitionView};
+use shore_broker::view::{BrokerView, LogView, NodeView, PartitionView};
 use shore_log::BatchHeader;
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind};
 
+use super::partitions_of;
 use crate::checker::BrokenRule;
 use crate::checker::node::NodeChecker;
 use crate::checker::records::RecordChecker;
@@ -186,27 +187,28 @@ fn check_in_sync_replicas<'a>(
 
 /// Rule 23: brokers that have read the metadata log up to the same offset have the same metadata.
 fn compare_metadata(views: &[NodeView]) -> Option<BrokenRule> {
-    let mut known: BTreeMap<i64, (NodeId, Vec<String>)> = BTreeMap::new();
+    let mut first_at: BTreeMap<i64, &NodeView> = BTreeMap::new();
     for view in views.iter().filter(|view| !view.topics.is_empty()) {
-        let (end, metadata) = (view.metadata_end, describe_metadata(view));
-        let (other, expected) = known.entry(end).or_insert_with(|| (view.node_id, metadata.clone()));
-        if let Some((expected, found)) = expected.iter().zip(&metadata).find(|(expected, found)| expected != found) {
-            let what = format!("at offset {end}, node {other} has {expected}, and node {} has {found}", view.node_id);
+        let other = *first_at.entry(view.metadata_end).or_insert(view);
+        if let Some((expected, found)) = metadata_of(other).zip(metadata_of(view)).find(|(one, other)| one != other) {
+            let (end, other, node) = (view.metadata_end, other.node_id, view.node_id);
+            let what = format!("at offset {end}, node {other} has {expected:?}, and node {node} has {found:?}");
             return Some(("23: the same metadata log gives the same metadata", what));
         }
     }
     None
 }
 
-fn describe_metadata(view: &NodeView) -> Vec<String> {
-    let brokers = view.brokers.iter().map(|broker| format!("{broker:?}"));
-    let partitions = view.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().map(|PartitionView { partition, leader, leader_epoch, replicas, isr, .. }| {
-            format!(
-                "{}-{partition} with leader {leader} in epoch {leader_epoch}, replicas {replicas:?} and ISR {isr:?}",
-                topic.name
-            )
-        })
+#[derive(Debug, PartialEq)]
+enum Metadata<'a> {
+    Broker(&'a BrokerView),
+    Partition { topic: &'a str, partition: i32, leader: i32, leader_epoch: i32, replicas: &'a [i32], isr: &'a [i32] },
+}
+
+fn metadata_of(view: &NodeView) -> impl Iterator<Item = Metadata<'_>> {
+    let partitions = partitions_of(view).map(|(topic, partition)| {
+        let PartitionView { partition, leader, leader_epoch, ref replicas, ref isr, .. } = *partition;
+        Metadata::Partition { topic: &topic.name, partition, leader, leader_epoch, replicas, isr }
     });
-    brokers.chain(partitions).collect()
+    view.brokers.iter().map(Metadata::Broker).chain(partitions)
 }
