@@ -47,12 +47,6 @@ export const EXPLAINED = [
     when: kafka => kafka === undefined,
   },
   {
-    name: 'the listeners of voters',
-    fidelity: 'DescribeQuorum omits the listener of a controller that is alone',
-    request: /^DescribeQuorum/,
-    path: /^nodes\.\d+\.listeners$/,
-  },
-  {
     name: 'text that is not UTF-8',
     fidelity: 'Text that is not valid UTF-8 closes the connection',
     request: /^raw/,

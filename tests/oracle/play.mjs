@@ -1,10 +1,14 @@
 // Sends the requests of a transcript to a broker and returns the normalized answers.
 import { batch, messages } from './batch.mjs'
 import { CLOSED, Connection, NOTHING } from './connection.mjs'
+import { errorName } from './errors.mjs'
 import { Normal } from './normal.mjs'
 import { resolve } from './notation.mjs'
 import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs'
 import { settle, transient } from './settle.mjs'
+
+/** The principal of a client without authentication, as brokers encode it. */
+const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0')
 
 /** @returns {Promise<{label: string, answer: unknown}[]>} one for each step with an answer */
 export async function play(transcript, broker, apis) {
@@ -37,7 +41,7 @@ class Player {
     const name = `${conn} ${node}`
     const there = this.connections[name]
     if (there && !there.closed) return there
-    const { address } = this.broker.nodes?.[node - 1] ?? this.broker
+    const { address } = node === 'controller' ? { address: `127.0.0.1:${this.broker.controller}` } : this.broker.nodes?.[node - 1] ?? this.broker
     return (this.connections[name] = new Connection(address))
   }
 
@@ -50,12 +54,14 @@ class Player {
       const connection = this.connection(step)
       const correlation = (connection.correlation += 1)
       const client = step.client === undefined ? 'oracle' : step.client
-      connection.send(encodeRequest(api, step.version, correlation, client, body, step.loose))
+      const request = encodeRequest(api, step.version, correlation, client, body, step.loose)
+      connection.send(step.isForwarded ? this.wrap(request, correlation) : request)
       if (step.api === 'Produce' && body.acks === 0) return undefined
       const frame = await connection.next()
       // Later requests on this connection would not be answered either.
       if (frame === NOTHING) connection.end()
-      return typeof frame === 'symbol' ? frame : decodeResponse(api, step.version, correlation, frame)
+      if (typeof frame === 'symbol') return frame
+      return decodeResponse(api, step.version, correlation, step.isForwarded ? this.unwrap(frame, correlation) : frame)
     }
     if (step.later) return void (this.pending[step.as] = { step, body, answer: ask() })
     let answer = await ask()
@@ -64,6 +70,18 @@ class Player {
       answer = await ask()
     }
     if (answer !== undefined) await this.keep(step, body, answer)
+  }
+
+  /** Puts a request into an envelope, as a broker does that forwards it. */
+  wrap(request, correlation) {
+    const envelope = { requestData: request.subarray(4), requestPrincipal: ANONYMOUS, clientHostAddress: Buffer.from([127, 0, 0, 1]) }
+    return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope)
+  }
+
+  unwrap(frame, correlation) {
+    const { errorCode, responseData } = decodeResponse(this.apis.Envelope, 0, correlation, frame)
+    if (errorCode !== 0) throw new Error(`the envelope has failed with ${errorName(errorCode)}`)
+    return responseData
   }
 
   async answer({ name }) {
@@ -77,7 +95,7 @@ class Player {
     const label = step.as ? `${step.label} as ${step.as}` : step.label
     if (answer === CLOSED || answer === NOTHING) return void this.answers.push({ label, answer: answer.description })
     if (step.as) this.scope.answers[step.as] = answer
-    await settle(this.broker, this.apis, step, body, answer)
+    if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, answer)
     this.answers.push({ label, answer: this.normal.answer(this.apis[step.api], step.version, body, answer) })
   }
 
@@ -108,6 +126,17 @@ class Player {
 
 // ---- Functions for transcripts ----
 
+/** The levels that a broker of Apache Kafka 4.3.1 supports. */
+const FEATURES = {
+  'metadata.version': [7, 30],
+  'eligible.leader.replicas.version': [0, 1],
+  'group.version': [0, 1],
+  'kraft.version': [0, 1],
+  'share.version': [0, 1],
+  'streams.version': [0, 1],
+  'transaction.version': [0, 2],
+}
+
 const CALLS = {
   batch,
   messages,
@@ -115,6 +144,10 @@ const CALLS = {
   join: (...parts) => parts.join(''),
   bytes: text => Buffer.from(String(text)),
   concat: (...parts) => Buffer.concat(parts),
+  /** The features with which a broker registers. Each of `changes` is the range of one, or null to leave it out. */
+  features: (changes = {}) => Object.entries({ ...FEATURES, ...changes })
+    .filter(([, range]) => range)
+    .map(([name, [minSupportedVersion, maxSupportedVersion]]) => ({ name, minSupportedVersion, maxSupportedVersion })),
   /** Encodes the metadata of a consumer in a group. */
   subscription: ({ version = 1, topics, userData = null, owned = [] }) => {
     const out = new Writer()

@@ -154,7 +154,7 @@ async function main(args) {
     for (const { name, text } of transcripts) console.log(`# ${name}\n${text}`)
     return true
   }
-  const { results: ours, versions } = await playByReferee(transcripts, () => startShore(), () => startCluster(CLUSTER))
+  const { results: ours, versions } = await playByReferee(transcripts, () => startShore(COMMON, ['--controller-port', 0]), () => startCluster(CLUSTER))
   if (flags.includes('--show')) return show(ours)
   const report = new Report()
   if (ours.has('the broker itself')) report.fail('shore', ours.get('the broker itself').message)

@@ -80,14 +80,15 @@ function steps(first, words, body, loose) {
   })
 }
 
-/** `@conn`, `on NODE`, `as NAME`, `later`, `client ID`, `again ERROR...`. */
+/** `@conn`, `on NODE`, `on controller`, `forwarded`, `as NAME`, `later`, `client ID`, `again ERROR...`. */
 function readOptions(words) {
   const options = { conn: '@main', again: [] }
   const rest = [...words]
   while (rest.length > 0) {
     const word = rest.shift()
     if (word.startsWith('@')) options.conn = word
-    else if (word === 'on') options.node = Number(rest.shift())
+    else if (word === 'on') options.node = rest[0] === 'controller' ? rest.shift() : Number(rest.shift())
+    else if (word === 'forwarded') Object.assign(options, { node: 'controller', isForwarded: true })
     else if (word === 'as') options.as = rest.shift()
     else if (word === 'later') options.later = true
     else if (word === 'client') options.client = rest[0] === 'null' ? rest.shift() && null : rest.shift().replace(/^"(.*)"$/, '$1')

@@ -55,7 +55,7 @@ struct InService {
 }
 
 /// How a request ends.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) enum End {
     Answer(Frame),
     /// Without a response.

@@ -40,23 +40,46 @@ pub(crate) struct Received {
 }
 
 impl Received {
-    /// Reads the header of a request, and takes a forwarded request out of its envelope.
-    pub fn read(request: RequestId, frame: &Bytes) -> Result<Self, DecodeError> {
-        let (head, body) = frame::decode_request_head(frame)?;
-        let received = |head: &frame::RequestHead, body, envelope| {
-            let api = ApiKey::from_key(head.api_key).ok_or(DecodeError::UnknownApiKey(head.api_key))?;
-            let (version, correlation_id) = (head.api_version, head.correlation_id);
-            Ok(Self { api, body, reply_to: ReplyTo { request, version, correlation_id, envelope } })
-        };
-        if head.api_key != ApiKey::Envelope.key() {
-            return received(&head, body, None);
+    /// Reads the header of a request, and takes a forwarded request out of its envelope. The error is how the request ends.
+    pub fn read(request: RequestId, frame: &Bytes) -> Result<Self, End> {
+        let close = |error: DecodeError| End::Close(error.to_string());
+        let outer = Self::read_header(request, frame, None).map_err(close)?;
+        if outer.api != ApiKey::Envelope {
+            return Ok(outer);
         }
-        let envelope: EnvelopeRequest = frame::decode_request(body, head.api_version)?;
-        let (inner, body) = frame::decode_request_head(&envelope.request_data)?;
-        let envelope = Envelope { version: head.api_version, correlation_id: head.correlation_id };
-        received(&inner, body, Some(envelope))
+        let ReplyTo { version, correlation_id, .. } = outer.reply_to;
+        let contents: EnvelopeRequest = frame::decode_request(outer.body, version).map_err(close)?;
+        let envelope = Envelope { version, correlation_id };
+        match Self::read_header(request, &contents.request_data, Some(envelope)) {
+            _ if contents.request_principal.is_none() => Err(ErrorCode::PrincipalDeserializationFailure),
+            _ if ![4, 16].contains(&contents.client_host_address.len()) => Err(ErrorCode::InvalidRequest),
+            Ok(inner) if NEVER_FORWARDED.contains(&inner.api) => Err(ErrorCode::InvalidRequest),
+            inner => inner.map_err(|_| ErrorCode::UnsupportedVersion),
+        }
+        .map_err(|error| envelope.refuse(error))
+    }
+
+    fn read_header(request: RequestId, frame: &Bytes, envelope: Option<Envelope>) -> Result<Self, DecodeError> {
+        let (head, body) = frame::decode_request_head(frame)?;
+        let api = ApiKey::from_key(head.api_key).ok_or(DecodeError::UnknownApiKey(head.api_key))?;
+        let (version, correlation_id) = (head.api_version, head.correlation_id);
+        Ok(Self { api, body, reply_to: ReplyTo { request, version, correlation_id, envelope } })
     }
 }
+
+/// The APIs of the controller's listener that nodes call only for themselves.
+const NEVER_FORWARDED: &[ApiKey] = &[
+    ApiKey::Fetch,
+    ApiKey::ApiVersions,
+    ApiKey::Vote,
+    ApiKey::BeginQuorumEpoch,
+    ApiKey::EndQuorumEpoch,
+    ApiKey::AlterPartition,
+    ApiKey::Envelope,
+    ApiKey::DescribeCluster,
+    ApiKey::BrokerRegistration,
+    ApiKey::BrokerHeartbeat,
+];
 
 impl ReplyTo {
     /// Encodes a response. A response that does not fit its version is a bug.
@@ -68,12 +91,19 @@ impl ReplyTo {
 
     /// Puts a response into an envelope if its request came in one.
     pub fn wrap(self, response: Frame) -> Frame {
-        if self.envelope.is_none() {
-            return response;
+        let Some(envelope) = self.envelope else { return response };
+        let mut contents = EnvelopeResponse::default();
+        contents.response_data = Some(response.body());
+        envelope.frame(&contents)
+    }
+
+    /// Ends a request that cannot be decoded. A broker that has forwarded it keeps its connection, or it would send the request
+    /// again, and hold up those of other clients.
+    pub fn refuse_unreadable(self, error: &DecodeError) -> End {
+        match self.envelope {
+            Some(envelope) => envelope.refuse(ErrorCode::UnsupportedVersion),
+            None => End::Close(error.to_string()),
         }
-        let mut envelope = EnvelopeResponse::default();
-        envelope.response_data = Some(response.body());
-        self.envelope_frame(&envelope)
     }
 
     /// The answer of a node that does not lead the quorum.
@@ -85,8 +115,10 @@ impl ReplyTo {
                 refusal
             }};
         }
+        if let Some(envelope) = self.envelope {
+            return envelope.refuse(ErrorCode::NotController);
+        }
         End::Answer(match api {
-            _ if self.envelope.is_some() => self.envelope_frame(&refusal!(EnvelopeResponse)),
             ApiKey::BrokerRegistration => self.frame(&refusal!(BrokerRegistrationResponse)),
             ApiKey::BrokerHeartbeat => self.frame(&refusal!(BrokerHeartbeatResponse)),
             ApiKey::AlterPartition => self.frame(&refusal!(AlterPartitionResponse)),
@@ -94,10 +126,17 @@ impl ReplyTo {
             _ => return End::Close("this node does not lead the quorum".to_owned()),
         })
     }
+}
 
-    fn envelope_frame(self, response: &EnvelopeResponse) -> Frame {
-        let Envelope { version, correlation_id } = self.envelope.expect("the request came in an envelope");
-        frame::encode_response(correlation_id, version, response).expect("an envelope has no invalid fields")
+impl Envelope {
+    fn refuse(self, error: ErrorCode) -> End {
+        let mut refusal = EnvelopeResponse::default();
+        refusal.error_code = error.code();
+        End::Answer(self.frame(&refusal))
+    }
+
+    fn frame(self, response: &EnvelopeResponse) -> Frame {
+        frame::encode_response(self.correlation_id, self.version, response).expect("an envelope has no invalid fields")
     }
 }
 

@@ -19,24 +19,24 @@ use crate::features::FEATURES;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: ApiVersionsRequest = ctx.decode(body)?;
-    if ctx.api_version >= 3 && !names_software(&request) {
-        let mut response = ApiVersionsResponse::default();
-        response.error_code = ErrorCode::InvalidRequest.code();
-        return Ok(Served::Answer(ctx.respond(&response)));
-    }
     let apis = APIS.iter().map(|api| (api.key, api.versions));
-    let response = api_versions(ctx.api_version, apis, &broker.image.features, broker.image_end() - 1);
+    let response = api_versions(&request, ctx.api_version, apis, &broker.image.features, broker.image_end() - 1);
     Ok(Served::Answer(ctx.respond(&response)))
 }
 
 /// Lists the APIs of a listener. `epoch` is the offset of the last metadata record that `features` include.
 pub(crate) fn api_versions(
+    request: &ApiVersionsRequest,
     version: i16,
     apis: impl Iterator<Item = (ApiKey, Versions)>,
     features: &BTreeMap<String, i16>,
     epoch: i64,
 ) -> ApiVersionsResponse {
     let mut response = ApiVersionsResponse::default();
+    if version >= 3 && !names_software(request) {
+        response.error_code = ErrorCode::InvalidRequest.code();
+        return response;
+    }
     response.api_keys = apis.map(version_range).collect();
     if version >= 3 {
         for feature in FEATURES {

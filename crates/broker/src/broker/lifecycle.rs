@@ -95,6 +95,9 @@ impl Broker {
             Some(response) if response.error_code == ErrorCode::InconsistentClusterId.code() => {
                 self.log_line("the controller belongs to another cluster".to_owned());
             }
+            Some(response) if response.error_code == ErrorCode::UnsupportedVersion.code() => {
+                self.log_line("the cluster has features of a newer release than Apache Kafka 4.3.1".to_owned());
+            }
             _ => self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register),
         }
     }

@@ -1,7 +1,10 @@
 //! Brokers: registration, heartbeats, fencing and controlled shutdown.
 
+use std::collections::BTreeSet;
+
 use shore_base::{Instant, Uuid};
 use shore_wire::error::ErrorCode;
+use shore_wire::messages::broker_registration_request::Feature;
 use shore_wire::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
     UnregisterBrokerRequest, UnregisterBrokerResponse,
@@ -13,7 +16,11 @@ use shore_wire::records::metadata::{
 use super::partition_change::{Election, PartitionChange};
 use super::{Controller, NOT_STORED};
 use crate::api::{from_wire, text};
+use crate::features::METADATA_VERSION;
 use crate::reply::ReplyTo;
+
+/// Kafka keeps the ids below this one for meanings such as "lost" and "unassigned".
+const RESERVED_DIRECTORY_IDS: u128 = 100;
 
 /// What the controller knows from the heartbeats of a broker. Another controller starts without this knowledge.
 #[derive(Clone, Debug)]
@@ -95,12 +102,32 @@ impl Controller {
         {
             return Some(ErrorCode::DuplicateBrokerRegistration);
         }
-        let is_elsewhere = |directory: &Uuid| {
-            self.image.brokers.iter().any(|(&id, other)| id != request.broker_id && other.log_dirs.contains(directory))
+        if request.is_migrating_zk_broker {
+            return Some(ErrorCode::BrokerIdNotRegistered);
+        }
+        let has_metadata_version = request.features.iter().any(|feature| &*feature.name == METADATA_VERSION);
+        if !self.has_valid_directories(request) || !has_metadata_version {
+            return Some(ErrorCode::InvalidRegistration);
+        }
+        (!self.supports_features(request)).then_some(ErrorCode::UnsupportedVersion)
+    }
+
+    /// A broker needs at least one directory, and each needs an id of its own.
+    fn has_valid_directories(&self, request: &BrokerRegistrationRequest) -> bool {
+        let others = self.image.brokers.iter().filter(|(id, _)| **id != request.broker_id);
+        let mut taken: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect();
+        let is_free = |id: Uuid| u128::from_be_bytes(id.0) >= RESERVED_DIRECTORY_IDS && taken.insert(id);
+        !request.log_dirs.is_empty() && request.log_dirs.iter().copied().map(from_wire).all(is_free)
+    }
+
+    /// Whether a broker supports the cluster's level of each feature. Of a feature that it does not name, it supports level 0.
+    fn supports_features(&self, request: &BrokerRegistrationRequest) -> bool {
+        let is_named = |name: &str| request.features.iter().any(|feature| &*feature.name == name);
+        let is_supported = |feature: &Feature| {
+            (feature.min_supported_version..=feature.max_supported_version).contains(&self.image.feature(&feature.name))
         };
-        let directories: Vec<Uuid> = request.log_dirs.iter().map(|&id| from_wire(id)).collect();
-        let is_invalid = directories.is_empty() || directories.iter().any(is_elsewhere);
-        is_invalid.then_some(ErrorCode::InvalidRegistration)
+        request.features.iter().all(is_supported)
+            && self.image.features.iter().all(|(name, &level)| level == 0 || is_named(name))
     }
 
     /// Whether another process runs with this broker's id. In Apache Kafka, a session also counts if the broker has stopped
@@ -225,7 +252,6 @@ impl Controller {
         records.push(MetadataRecord::UnregisterBroker { broker_id: id, broker_epoch: epoch });
         self.propose(&records);
         self.sessions.remove(&id);
-        response.error_message = None;
         let mut failed = UnregisterBrokerResponse::default();
         failed.error_code = NOT_STORED.code();
         failed.error_message = Some(text(NOT_STORED.message()));

@@ -35,6 +35,7 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use crate::api::{RequestId, text};
 use crate::config::{Settings, topic_config, topic_value};
+use crate::connection::End;
 use crate::event::Event;
 use crate::features::ELIGIBLE_LEADER_REPLICAS;
 use crate::image::{MetadataImage, Topic};
@@ -80,7 +81,7 @@ pub(crate) struct Controller {
 #[derive(Clone, Debug)]
 pub(crate) enum ControllerOutput {
     Respond { request: RequestId, frame: Frame },
-    Close { request: RequestId, reason: String },
+    End { request: RequestId, end: End },
     Event(Event),
 }
 
@@ -207,9 +208,10 @@ impl Controller {
         }
         if self.is_active() {
             for received in std::mem::take(&mut self.early) {
-                let request = received.reply_to.request;
+                let to = received.reply_to;
                 if let Err(error) = self.handle(quorum, received) {
-                    self.outputs.push_back(ControllerOutput::Close { request, reason: error.to_string() });
+                    self.outputs
+                        .push_back(ControllerOutput::End { request: to.request, end: to.refuse_unreadable(&error) });
                 }
             }
         }

@@ -21,7 +21,7 @@ const fn api(key: ApiKey, min: i16, max: i16) -> (ApiKey, Versions) {
 
 /// Sorted by key. Brokers forward requests in all versions that they serve themselves.
 const APIS: &[(ApiKey, Versions)] = &[
-    api(ApiKey::Fetch, 12, 18),
+    api(ApiKey::Fetch, 4, 18),
     api(ApiKey::ApiVersions, 0, 4),
     api(ApiKey::CreateTopics, 0, 7),
     api(ApiKey::DeleteTopics, 0, 6),
@@ -48,8 +48,12 @@ const APIS: &[(ApiKey, Versions)] = &[
 
 /// Serves a request. Returns how it ends, unless the quorum or the controller answers it later.
 pub(super) fn serve(machines: &mut Machines, node: &NodeConfig, id: RequestId, frame: &Bytes) -> Option<End> {
-    let served = Received::read(id, frame).and_then(|received| serve_received(machines, node, received));
-    served.unwrap_or_else(|error| Some(End::Close(error.to_string())))
+    let received = match Received::read(id, frame) {
+        Ok(received) => received,
+        Err(end) => return Some(end),
+    };
+    let reply_to = received.reply_to;
+    serve_received(machines, node, received).unwrap_or_else(|error| Some(reply_to.refuse_unreadable(&error)))
 }
 
 fn serve_received(
@@ -70,7 +74,8 @@ fn serve_received(
         }
         (ApiKey::ApiVersions, _) => {
             let (features, end) = (quorum.image().features, quorum.log.end_offset());
-            let response = api_versions(to.version, APIS.iter().copied(), &features, end - 1);
+            let request = frame::decode_request(body, to.version)?;
+            let response = api_versions(&request, to.version, APIS.iter().copied(), &features, end - 1);
             return Ok(Some(End::Answer(to.frame(&response))));
         }
         (ApiKey::DescribeCluster, _) => {

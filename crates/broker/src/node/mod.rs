@@ -364,7 +364,7 @@ impl Node {
             is_active = true;
             match output {
                 ControllerOutput::Respond { request, frame } => self.end_request(request, End::Answer(frame)),
-                ControllerOutput::Close { request, reason } => self.end_request(request, End::Close(reason)),
+                ControllerOutput::End { request, end } => self.end_request(request, end),
                 ControllerOutput::Event(event) => self.outputs.push_back(Output::Event(event)),
             }
         }

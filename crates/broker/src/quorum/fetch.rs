@@ -7,7 +7,7 @@ use shore_wire::fetch::{CurrentLeader, EpochEnd, FetchResponseBuilder, FetchedPa
 use shore_wire::messages::FetchRequest;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 
-use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, is_metadata, sole};
+use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, sole};
 use crate::api::{from_wire, to_wire};
 use crate::node::NodeAddress;
 use crate::reply::ReplyTo;
@@ -25,10 +25,8 @@ pub(super) struct ParkedFetch {
 
 impl Quorum {
     pub(super) fn fetch(&mut self, reply_to: ReplyTo, request: FetchRequest) {
-        let is_ours = |topic: &&FetchTopic| match reply_to.version {
-            ..13 => is_metadata(&topic.topic),
-            _ => from_wire(topic.topic_id) == METADATA_TOPIC_ID,
-        };
+        // Versions without topic ids fail, as in Apache Kafka.
+        let is_ours = |topic: &&FetchTopic| from_wire(topic.topic_id) == METADATA_TOPIC_ID;
         let partition = sole(&request.topics).filter(is_ours).and_then(|topic| sole(&topic.partitions));
         let partition = partition.filter(|partition| partition.partition == 0).ok_or(ErrorCode::InvalidRequest);
         let partition = match self.check_cluster(request.cluster_id.as_ref()).and(partition) {

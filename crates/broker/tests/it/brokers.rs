@@ -7,7 +7,7 @@ use shore_broker::Role;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use shore_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use shore_wire::messages::broker_registration_request::Listener;
+use shore_wire::messages::broker_registration_request::{Feature, Listener};
 use shore_wire::messages::create_topics_request::CreatableReplicaAssignment;
 use shore_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use shore_wire::messages::describe_topic_partitions_request::TopicRequest;
@@ -57,6 +57,11 @@ impl Cluster {
         request.cluster_id = config().cluster_id.to_string().into();
         request.incarnation_id = uuid(incarnation);
         request.listeners = vec![listener];
+        for name in self.server.node.view().features.into_keys() {
+            let mut feature = Feature::default();
+            (feature.name, feature.max_supported_version) = (name.into(), i16::MAX);
+            request.features.push(feature);
+        }
         request.log_dirs = vec![uuid(100 + broker as u8)];
         let response = self.server.ask_on(self.controller, 4, &request);
         if response.error_code == 0 {
