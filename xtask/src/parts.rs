@@ -161,7 +161,7 @@ pub fn oracle(arguments: &[String]) -> Outcome {
     node()?;
     broker()?;
     let script = match arguments {
-        [name] if matches!(name.as_str(), "cluster" | "elections") => name,
+        [name] if matches!(name.as_str(), "cluster" | "elections" | "joining") => name,
         _ => "run",
     };
     let options = if script == "run" { arguments } else { &[] };

@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, NodeId, Wall};
-use shore_broker::{Input, Node, Output, Role};
-use shore_log::memory::MemoryStore;
-use shore_log::storage::{StoreCall, StoreOp, Token};
+use shore_base::{ConnId, Duration, Instant, NodeId};
+use shore_broker::{Input, Role};
 use shore_wire::frame;
 use shore_wire::messages::fetch_response::PartitionData;
 use shore_wire::messages::{
@@ -16,63 +14,23 @@ use shore_wire::messages::{
     RequestResponsePair, VoteRequest,
 };
 
-use crate::harness::{WALL, config};
+use crate::harness::config;
+use crate::recording::{Exchange, Recording, Substitute, decode_request};
 
-const RECORDING: &str = include_str!("elections.txt");
 /// The timeouts of the three controllers, for elections and for fetches.
 const TIMEOUTS: [&str; 3] = ["1000", "2500", "4000"];
 
 #[test]
 fn our_quorum_elects_like_apache_kafka() {
-    let recording = Recording::read();
+    let mut recording = Recording::read(include_str!("elections.txt"));
+    // Before the first election, the controllers look for a leader in an order of their own.
+    let first = recording.exchanges.iter().position(|exchange| exchange.api != "Fetch").unwrap();
+    recording.exchanges.drain(..first);
     let compared = [1, 2, 3].map(|id| recording.replay(id));
     assert!(compared.iter().sum::<usize>() >= 100, "{compared:?} messages were compared");
 }
 
-struct Recording {
-    voters: &'static str,
-    directories: Vec<&'static str>,
-    exchanges: Vec<Exchange>,
-}
-
-/// A request from one controller to another, and its response.
-#[derive(Debug)]
-struct Exchange {
-    asked: Instant,
-    answered: Instant,
-    from: i32,
-    to: i32,
-    api: &'static str,
-    version: i16,
-    request: Bytes,
-    response: Bytes,
-}
-
 impl Recording {
-    fn read() -> Self {
-        let mut lines = RECORDING.lines().filter(|line| !line.starts_with('#'));
-        let (voters, directories) = (lines.next().unwrap(), lines.next().unwrap().split(',').collect());
-        let mut exchanges = Vec::new();
-        while let Some(head) = lines.next() {
-            let words: Vec<&str> = head.split([' ', ':']).filter(|word| !word.is_empty()).collect();
-            let [asked, answered, from, "to", to, api, version] = words[..] else { panic!("{head}") };
-            let at = |text: &str| Instant::from_millis(text.parse().unwrap());
-            exchanges.push(Exchange {
-                asked: at(asked),
-                answered: at(answered),
-                from: from.parse().unwrap(),
-                to: to.parse().unwrap(),
-                api,
-                version: version.parse().unwrap(),
-                request: bytes(lines.next().unwrap()),
-                response: bytes(lines.next().unwrap()),
-            });
-        }
-        // Before the first election, the controllers look for a leader in an order of their own.
-        let first = exchanges.iter().position(|exchange| exchange.api != "Fetch").unwrap();
-        Self { voters, directories, exchanges: exchanges.split_off(first) }
-    }
-
     fn port(&self, id: i32) -> u16 {
         let voter = self.voters.split(',').nth(id as usize - 1).unwrap();
         voter.rsplit(':').next().unwrap().parse().unwrap()
@@ -102,7 +60,7 @@ impl Recording {
         let mut events: Vec<(Instant, bool, &Exchange)> = asked.chain(answered).collect();
         events.sort_by_key(|(at, is_response, _)| (*at, !is_response));
 
-        let mut controller = Controller::start(id, self, events[0].0);
+        let mut controller = Substitute::start_controller(id, self, events[0].0);
         // The connections on which our quorum waits for responses, by the time of the recorded request.
         let mut waiting = BTreeMap::new();
         let mut compared = 0;
@@ -142,11 +100,6 @@ impl Recording {
     }
 }
 
-fn bytes(hex: &str) -> Bytes {
-    let hex = hex.trim();
-    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
-}
-
 impl Exchange {
     fn fetched(&self) -> Option<PartitionData> {
         let response =
@@ -163,9 +116,7 @@ impl Exchange {
     }
 
     fn fetch_offset(&self) -> i64 {
-        let (_, body) = frame::decode_request_head(&self.request).unwrap();
-        let request = frame::decode_request::<FetchRequest>(body, self.version).unwrap();
-        request.topics[0].partitions[0].fetch_offset
+        decode_request::<FetchRequest>(self.version, &self.request).topics[0].partitions[0].fetch_offset
     }
 
     fn request_text(&self, request: &Bytes) -> String {
@@ -190,81 +141,30 @@ impl Exchange {
 }
 
 fn request_text<M: KafkaRequest + Debug>(version: i16, request: &Bytes) -> String {
-    let (_, body) = frame::decode_request_head(request).unwrap();
-    format!("{:#?}", frame::decode_request::<M>(body, version).unwrap())
+    format!("{:#?}", decode_request::<M>(version, request))
 }
 
 fn response_text<M: RequestResponsePair<Response: KafkaResponse + Debug>>(version: i16, response: &Bytes) -> String {
     format!("{:#?}", frame::decode_response::<M::Response>(response.clone(), version).unwrap().1)
 }
 
-/// Our quorum in the place of a recorded controller.
-struct Controller {
-    node: Node,
-    store: MemoryStore,
-    now: Instant,
-    /// The ports at the other ends of the node's connections.
-    ports: BTreeMap<ConnId, u16>,
-    /// Requests that the recorded controllers have not got yet.
-    sent: Vec<(ConnId, Bytes)>,
-    responses: Vec<(ConnId, Bytes)>,
-}
-
-impl Controller {
-    fn start(id: i32, recording: &Recording, now: Instant) -> Self {
-        let mut config = config();
+impl Substitute {
+    fn start_controller(id: i32, recording: &Recording, now: Instant) -> Self {
+        let (mut config, at) = (config(), id as usize - 1);
         config.node_id = NodeId(id);
-        let (at, cluster) = (id as usize - 1, config.cluster_id);
         for (name, value) in [
             ("process.roles", "controller"),
-            ("controller.quorum.voters", recording.voters),
             ("controller.quorum.election.timeout.ms", TIMEOUTS[at]),
             ("controller.quorum.fetch.timeout.ms", TIMEOUTS[at]),
         ] {
             config.static_configs.insert(name.to_owned(), value.to_owned());
         }
-        let mut store = MemoryStore::default();
-        let directory = recording.directories[at];
-        let text = format!("version=1\nnode.id={id}\ncluster.id={cluster}\ndirectory.id={directory}\n");
-        let op = StoreOp::Replace { file: config.directory.join("meta.properties"), bytes: text.into() };
-        store.carry_out(StoreCall::Store { token: Token(0), ops: vec![op] });
-
-        let node = Node::new(config, now, Wall::from_millis(WALL)).unwrap();
-        let mut controller = Self { node, store, now, ports: BTreeMap::new(), sent: Vec::new(), responses: Vec::new() };
+        let mut controller = Self::start(config, recording.voters, recording.directories[at], now);
         for peer in 1..=3 {
             let (conn, client_host) = (ConnId(peer), "127.0.0.1".to_owned());
             controller.input(Input::Connected { conn, role: Role::Controller, client_host });
         }
         controller
-    }
-
-    fn input(&mut self, input: Input) {
-        self.node.handle(self.now, input);
-        while let Some(output) = self.node.poll() {
-            match output {
-                Output::Respond { conn, frame } => self.responses.push((conn, frame.body())),
-                Output::Dial { conn, port, .. } => {
-                    self.ports.insert(conn, port);
-                    self.node.handle(self.now, Input::ChannelOpened { conn });
-                }
-                Output::Send { conn, frame } => self.sent.push((conn, frame)),
-                Output::HangUp { conn } => self.sent.retain(|(sent, _)| *sent != conn),
-                Output::Store(call) => {
-                    let reply = self.store.carry_out(call);
-                    self.node.handle(self.now, Input::Store(reply));
-                }
-                Output::Ready | Output::Event(_) | Output::Log(_) => {}
-                Output::Close { .. } | Output::BootFailed { .. } | Output::Stopped => panic!("{output:?}"),
-            }
-        }
-    }
-
-    fn advance(&mut self, to: Instant) {
-        while let Some((at, _)) = self.node.next_wake().filter(|(at, _)| *at <= to) {
-            self.now = self.now.max(at);
-            self.input(Input::Wake);
-        }
-        self.now = self.now.max(to);
     }
 
     /// Delivers a recorded request, and returns the response.
@@ -273,12 +173,6 @@ impl Controller {
         self.input(Input::Request { conn, frame: exchange.request.clone() });
         let at = self.responses.iter().position(|(to, _)| *to == conn)?;
         Some(self.responses.remove(at).1)
-    }
-
-    /// Delivers a recorded response.
-    fn respond(&mut self, conn: ConnId, request: &Bytes, response: &Bytes) {
-        let correlation_id = &request[4..8];
-        self.input(Input::Response { conn, frame: [correlation_id, &response[4..]].concat().into() });
     }
 
     /// Waits until the node sends a request of the same API to the same controller.
