@@ -47,14 +47,16 @@ export const topics = {
 
     // The address also contains the selection and the shown partition.
     await page.getByLabel('Partition', { exact: true }).selectOption('1');
-    await record(page, 1).click();
+    // The rows of the other partitions stay until the worker has answered.
+    const chosen = records(page).getByRole('button', { name: 'Record 1 of partition 1' });
+    await chosen.click();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor();
     await page.reload();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor({ timeout: 60_000 });
     assert.equal(await page.getByLabel('Partition', { exact: true }).inputValue(), '1');
     await page.goBack();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor({ state: 'detached' });
-    await record(page, 1).waitFor();
+    await chosen.waitFor();
     await place(page, 'Sandbox').click();
     await growing(page);
     await page.goto(`${url}#/topics/nothing`);

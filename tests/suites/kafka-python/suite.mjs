@@ -31,7 +31,8 @@ export function tests(home) {
   const lines = run(join(home, 'source'), python, [...args, '--collect-only', '-q', FOLDER], env(home)).split('\n')
   return lines.filter(line => line.includes('::')).map(id => {
     const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '')
-    return { name, id, subset: !/^(sasl|ssl)::/.test(name) && !notes[name] }
+    // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
+    return { name, id, alone: name.includes('transactional'), subset: !/^(sasl|ssl)::/.test(name) && !notes[name] }
   })
 }
 
