@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal};
 use std::sync::atomic::Ordering;
+use std::thread;
 use std::time::Instant;
 
 use crate::runner::{self, Outcome, Run};
@@ -16,6 +17,9 @@ pub struct Part {
     prepare: fn() -> Outcome,
     run: fn(strict: bool) -> Outcome,
 }
+
+/// This part keeps all cores busy and measures no time. So it runs beside the later ones, which often wait.
+const SEEDS: &str = "seeds";
 
 pub const PARTS: &[Part] = &[
     Part {
@@ -40,8 +44,16 @@ pub const PARTS: &[Part] = &[
         run: |_| unit(),
     },
     Part {
-        name: "seeds",
-        about: "Lessons, and simulated runs with crashes, torn writes, lost responses, and faulty disks and links",
+        name: "simulator",
+        about: "Tests of simulated clusters, of the rules that they must keep, and of the lessons",
+        only_strict: None,
+        prepare: nothing,
+        // They use the same optimized build as the seeds.
+        run: |_| Run::line("cargo test --locked --quiet --profile sim -p shore-check -p shore-lesson").go(),
+    },
+    Part {
+        name: SEEDS,
+        about: "Simulated runs with crashes, torn writes, lost responses, and faulty disks and links",
         only_strict: Some(
             "1,900 more of the 2,000 seeds, 480 more of the 500 with several brokers, and 100 fresh ones",
         ),
@@ -102,28 +114,47 @@ pub fn run(arguments: &[String]) -> Outcome {
     }
     // In a terminal, programs show their progress and use colours.
     runner::KEEP_ENDS.store(!io::stdout().is_terminal(), Ordering::Relaxed);
-    let (mut ends, mut summary) = (Vec::new(), Vec::new());
-    let mut failed = false;
-    for part in PARTS.iter().filter(|part| names.is_empty() || names.contains(&part.name)) {
-        println!("\n=== {}: {}", part.name, part.about);
-        let start = Instant::now();
-        let (result, is_failure) = match (part.prepare)().map(|()| (part.run)(strict)) {
-            Err(reason) => (format!("SKIPPED: {reason}"), strict),
-            Ok(Err(reason)) => {
-                let (reason, end) = reason.split_once('\n').unwrap_or((&reason, ""));
-                ends.extend((!end.is_empty()).then(|| format!("=== {} ended with\n{}\n", part.name, last_lines(end))));
-                (format!("FAILED: {reason}"), true)
+    let verdicts = thread::scope(|scope| {
+        let (mut verdicts, mut beside) = (Vec::new(), None);
+        for part in PARTS.iter().filter(|part| names.is_empty() || names.contains(&part.name)) {
+            println!("\n=== {}: {}", part.name, part.about);
+            if part.name == SEEDS {
+                beside = Some(scope.spawn(move || run_part(part, strict)));
+            } else {
+                verdicts.push(run_part(part, strict));
             }
-            Ok(Ok(())) => match part.only_strict.filter(|_| !strict) {
-                Some(rest) => (format!("passed; left for --strict: {rest}"), false),
-                None => ("passed".to_owned(), false),
-            },
-        };
-        failed |= is_failure;
-        summary.push(format!("{:<8} {:>4} s  {result}", part.name, start.elapsed().as_secs()));
-    }
-    println!("\n{}\n{}", ends.join("\n"), summary.join("\n"));
-    if failed { Err("some parts failed".to_owned()) } else { Ok(()) }
+        }
+        verdicts.extend(beside.map(|thread| thread.join().expect("a part does not panic")));
+        verdicts
+    });
+    println!();
+    verdicts.iter().filter_map(|verdict| verdict.end.as_ref()).for_each(|end| println!("{end}"));
+    verdicts.iter().for_each(|verdict| println!("{}", verdict.summary));
+    if verdicts.iter().any(|verdict| verdict.is_failure) { Err("some parts failed".to_owned()) } else { Ok(()) }
+}
+
+struct Verdict {
+    summary: String,
+    is_failure: bool,
+    /// The last lines of a part that has failed.
+    end: Option<String>,
+}
+
+fn run_part(part: &Part, strict: bool) -> Verdict {
+    let start = Instant::now();
+    let (result, is_failure, end) = match (part.prepare)().map(|()| (part.run)(strict)) {
+        Err(reason) => (format!("SKIPPED: {reason}"), strict, None),
+        Ok(Err(reason)) => {
+            let (reason, end) = reason.split_once('\n').unwrap_or((&reason, ""));
+            let end = (!end.is_empty()).then(|| format!("=== {} ended with\n{}\n", part.name, last_lines(end)));
+            (format!("FAILED: {reason}"), true, end)
+        }
+        Ok(Ok(())) => match part.only_strict.filter(|_| !strict) {
+            Some(rest) => (format!("passed; left for --strict: {rest}"), false, None),
+            None => ("passed".to_owned(), false, None),
+        },
+    };
+    Verdict { summary: format!("{:<9} {:>4} s  {result}", part.name, start.elapsed().as_secs()), is_failure, end }
 }
 
 /// Few enough lines of a failed part that its reason and those of other parts fit on one screen.
@@ -252,14 +283,13 @@ fn npm(strict: bool) -> Outcome {
     Run::line("npm test --").args([if strict { "--strict" } else { "--fast" }]).within("js").go()
 }
 
-/// The tests of simulated runs and of lessons use the same optimized build as the runs.
 fn seeds(strict: bool) -> Outcome {
-    Run::line("cargo test --locked --quiet --profile sim -p shore-check -p shore-lesson").go()?;
-    let (single, clusters) = if strict { ("2000", "500") } else { ("100", "20") };
-    sim(&["seeds".to_owned(), single.to_owned()])?;
-    sim(&["clusters".to_owned(), clusters.to_owned()])?;
+    let gently = |arguments: &str| Run::line(&format!("nice -n 19 {SIM} {arguments}")).go();
+    let (single, clusters) = if strict { (2000, 500) } else { (100, 20) };
+    gently(&format!("seeds {single}"))?;
+    gently(&format!("clusters {clusters}"))?;
     if strict {
-        sim(&["clusters".to_owned(), "100".to_owned(), fresh_seed().to_string()])?;
+        gently(&format!("clusters 100 {}", fresh_seed()))?;
     }
     Ok(())
 }
@@ -269,9 +299,11 @@ fn fresh_seed() -> u64 {
     u64::from_str_radix(&page::version()[..10], 16).expect("the version is a hexadecimal hash")
 }
 
+const SIM: &str = "cargo run --locked --quiet --profile sim -p shore-check --";
+
 /// `cargo xtask sim seed N | seeds COUNT [FROM] | cluster N | clusters COUNT [FROM]`
 pub fn sim(arguments: &[String]) -> Outcome {
-    Run::line("cargo run --locked --quiet --profile sim -p shore-check --").args(arguments).go()
+    Run::line(SIM).args(arguments).go()
 }
 
 /// `cargo xtask lesson NAME`
