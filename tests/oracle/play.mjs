@@ -41,7 +41,7 @@ class Player {
     const name = `${conn} ${node}`
     const there = this.connections[name]
     if (there && !there.closed) return there
-    const { address } = node === 'controller' ? { address: `127.0.0.1:${this.broker.controller}` } : this.broker.nodes?.[node - 1] ?? this.broker
+    const address = node === 'controller' ? `127.0.0.1:${this.broker.controller}` : (this.broker.nodes?.[node - 1] ?? this.broker).address
     return (this.connections[name] = new Connection(address))
   }
 
@@ -72,7 +72,7 @@ class Player {
     if (answer !== undefined) await this.keep(step, body, answer)
   }
 
-  /** Puts a request into an envelope, as a broker does that forwards it. */
+  /** Puts a request into an envelope, like a broker that forwards it. */
   wrap(request, correlation) {
     const envelope = { requestData: request.subarray(4), requestPrincipal: ANONYMOUS, clientHostAddress: Buffer.from([127, 0, 0, 1]) }
     return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope)
@@ -144,7 +144,7 @@ const CALLS = {
   join: (...parts) => parts.join(''),
   bytes: text => Buffer.from(String(text)),
   concat: (...parts) => Buffer.concat(parts),
-  /** The features with which a broker registers. Each of `changes` is the range of one, or null to leave it out. */
+  /** The features with which a broker registers. `changes` gives a feature another range, or null to leave it out. */
   features: (changes = {}) => Object.entries({ ...FEATURES, ...changes })
     .filter(([, range]) => range)
     .map(([name, [minSupportedVersion, maxSupportedVersion]]) => ({ name, minSupportedVersion, maxSupportedVersion })),
