@@ -1,4 +1,4 @@
-//! The measured brokers. Each is a process of its own.
+//! The measured brokers. Each runs in its own process.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -39,7 +39,7 @@ impl Kind {
 /// A broker, or a cluster of several.
 pub struct Broker {
     pub kind: Kind,
-    /// The addresses of all brokers, with commas between.
+    /// The addresses of all brokers, separated by commas.
     pub bootstrap: String,
     /// Apache Kafka has one for each broker.
     processes: Vec<Child>,
@@ -48,7 +48,7 @@ pub struct Broker {
 
 /// Where `shore serve` stores its logs.
 #[derive(Clone, Copy, Debug)]
-pub enum Place {
+pub enum Storage {
     /// In memory. Without a ceiling, it keeps everything that a benchmark writes.
     Memory {
         ceiling_mib: Option<u32>,
@@ -56,25 +56,25 @@ pub enum Place {
     Files,
 }
 
-/// Starts all brokers that this machine can run, to compare producing. `shore serve` in memory keeps as much as the mock
-/// broker; the brokers with files keep everything.
+/// Starts all brokers that this machine can run, to compare producing. `shore serve` in memory keeps as much as the
+/// mock broker; the brokers with files keep everything.
 pub fn for_producing() -> Result<Vec<Broker>, String> {
-    let memory = Place::Memory { ceiling_mib: Some(MOCK_KEEPS_MIB * PARTITIONS as u32) };
-    let mut brokers = vec![Broker::mock()?, Broker::shore(memory)?, Broker::shore(Place::Files)?];
+    let memory = Storage::Memory { ceiling_mib: Some(MOCK_KEEPS_MIB * PARTITIONS as u32) };
+    let mut brokers = vec![Broker::mock()?, Broker::shore(memory)?, Broker::shore(Storage::Files)?];
     brokers.extend(tansu_and_kafka());
     Ok(brokers)
 }
 
 /// Starts all brokers that keep everything, to compare consuming.
 pub fn for_consuming() -> Result<Vec<Broker>, String> {
-    let mut brokers = vec![Broker::shore(Place::Memory { ceiling_mib: None })?, Broker::shore(Place::Files)?];
+    let mut brokers = vec![Broker::shore(Storage::Memory { ceiling_mib: None })?, Broker::shore(Storage::Files)?];
     brokers.extend(tansu_and_kafka());
     Ok(brokers)
 }
 
 /// Starts the brokers that store everything in files.
 pub fn with_files() -> Result<Vec<Broker>, String> {
-    Ok(vec![Broker::shore(Place::Files)?, Broker::kafka(1)?])
+    Ok(vec![Broker::shore(Storage::Files)?, Broker::kafka(1)?])
 }
 
 /// Starts a cluster of three brokers of each kind, with files.
@@ -96,10 +96,10 @@ impl Broker {
         Ok(Self { kind: Kind::Mock, bootstrap: line, processes: vec![process], scratch: Vec::new() })
     }
 
-    pub fn shore(place: Place) -> Result<Self, String> {
-        let scratch = matches!(place, Place::Files).then(|| scratch("shore"));
+    pub fn shore(storage: Storage) -> Result<Self, String> {
+        let scratch = matches!(storage, Storage::Files).then(|| scratch("shore"));
         let mut options = vec!["--port".to_owned(), "0".to_owned()];
-        if let Place::Memory { ceiling_mib: Some(ceiling) } = place {
+        if let Storage::Memory { ceiling_mib: Some(ceiling) } = storage {
             options.extend(["--memory-ceiling".to_owned(), format!("{ceiling}M")]);
         }
         Self::serve(&options, scratch)
@@ -150,7 +150,8 @@ impl Broker {
             .stderr(Stdio::null())
             .spawn()
             .map_err(|error| error.to_string())?;
-        Self { kind: Kind::Tansu, bootstrap: address, processes: vec![process], scratch: Vec::new() }.listening()
+        Self { kind: Kind::Tansu, bootstrap: address, processes: vec![process], scratch: Vec::new() }
+            .wait_until_listening()
     }
 
     /// Starts Apache Kafka with its default configs. Each node is a broker and a controller.
@@ -168,8 +169,8 @@ impl Broker {
         let bootstrap = ports.iter().map(|(port, _)| format!("127.0.0.1:{port}")).collect::<Vec<_>>().join(",");
         let mut cluster = Self { kind: Kind::Kafka, bootstrap, processes: Vec::new(), scratch: Vec::new() };
         for (id, (port, controller)) in (1..).zip(&ports) {
-            let home = scratch("kafka");
-            let properties = home.join("server.properties");
+            let directory = scratch("kafka");
+            let properties = directory.join("server.properties");
             let text = format!(
                 "node.id={id}\nprocess.roles=broker,controller\ncontroller.quorum.voters={}\n\
                  controller.listener.names=CONTROLLER\n\
@@ -178,10 +179,10 @@ impl Broker {
                  listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
                  log.dirs={}\noffsets.topic.replication.factor={nodes}\n{DELETE_DELAY}\n",
                 voters.join(","),
-                home.join("data").display()
+                directory.join("data").display()
             );
             fs::write(&properties, text).map_err(|error| error.to_string())?;
-            cluster.scratch.push(home);
+            cluster.scratch.push(directory);
             let format = ["kafka.tools.StorageTool", "format", "-t", "kafkashoreAAAAAAAAAAAw", "-c"];
             let formatted = java().args(format).arg(&properties).status().map_err(|error| format!("java: {error}"))?;
             if !formatted.success() {
@@ -190,7 +191,7 @@ impl Broker {
             let process = java().arg("kafka.Kafka").arg(&properties).spawn();
             cluster.processes.push(process.map_err(|error| format!("java: {error}"))?);
         }
-        cluster.listening()
+        cluster.wait_until_listening()
     }
 
     /// Kills the first broker of a cluster.
@@ -205,7 +206,7 @@ impl Broker {
     }
 
     /// Waits until all brokers accept connections.
-    fn listening(self) -> Result<Self, String> {
+    fn wait_until_listening(self) -> Result<Self, String> {
         let deadline = Instant::now() + Duration::from_secs(60);
         while self.bootstrap.split(',').any(|address| TcpStream::connect(address).is_err()) {
             if Instant::now() > deadline {

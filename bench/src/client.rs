@@ -1,5 +1,5 @@
-//! The clients: librdkafka, called like from C, without copies of payloads and with many messages per call; and kafkajs
-//! in a process of its own.
+//! The clients: librdkafka through its C API, without copying payloads and with many messages per call; and kafkajs in
+//! a separate process.
 
 use std::ffi::{CStr, CString, c_char, c_void};
 use std::io::Write;
@@ -15,7 +15,7 @@ use crate::brokers::PARTITIONS;
 
 /// Messages per call.
 const BULK: usize = 1_000;
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 static FAILED: AtomicU64 = AtomicU64::new(0);
 
@@ -23,26 +23,36 @@ struct Client(*mut raw::rd_kafka_t);
 
 impl Client {
     fn new(kind: rd::RDKafkaType, settings: &[(&str, &str)]) -> Self {
-        let mut why = [0 as c_char; 512];
+        let mut error_text = [0 as c_char; 512];
         // SAFETY: the strings live through the calls; the configuration is handed over to the client.
         unsafe {
             let conf = raw::rd_kafka_conf_new();
             for (key, value) in settings {
-                let (name, text) = (c(key), c(value));
-                let set = raw::rd_kafka_conf_set(conf, name.as_ptr(), text.as_ptr(), why.as_mut_ptr(), why.len());
-                assert!(set == rd::RDKafkaConfRes::RD_KAFKA_CONF_OK, "{key}: {:?}", CStr::from_ptr(why.as_ptr()));
+                let (name, text) = (c_string(key), c_string(value));
+                let set = raw::rd_kafka_conf_set(
+                    conf,
+                    name.as_ptr(),
+                    text.as_ptr(),
+                    error_text.as_mut_ptr(),
+                    error_text.len(),
+                );
+                assert!(
+                    set == rd::RDKafkaConfRes::RD_KAFKA_CONF_OK,
+                    "{key}: {:?}",
+                    CStr::from_ptr(error_text.as_ptr())
+                );
             }
             if kind == rd::RDKafkaType::RD_KAFKA_PRODUCER {
                 raw::rd_kafka_conf_set_dr_msg_cb(conf, Some(delivered));
             }
-            let client = raw::rd_kafka_new(kind, conf, why.as_mut_ptr(), why.len());
-            assert!(!client.is_null(), "{:?}", CStr::from_ptr(why.as_ptr()));
+            let client = raw::rd_kafka_new(kind, conf, error_text.as_mut_ptr(), error_text.len());
+            assert!(!client.is_null(), "{:?}", CStr::from_ptr(error_text.as_ptr()));
             Self(client)
         }
     }
 
     fn poll(&self) {
-        // SAFETY: the client lives.
+        // SAFETY: the handle is valid until `drop`.
         unsafe { raw::rd_kafka_poll(self.0, 0) };
     }
 }
@@ -74,7 +84,7 @@ pub fn produce(bootstrap: &str, topic: &str, record: usize, batch: usize, count:
         ("topic.metadata.refresh.sparse", "true"),
     ];
     let client = Client::new(rd::RDKafkaType::RD_KAFKA_PRODUCER, &settings);
-    let name = c(topic);
+    let name = c_string(topic);
     let payload = payload(record);
     FAILED.store(0, Ordering::Relaxed);
     // SAFETY: payload and messages outlive every delivery, because the flush below waits for all of them.
@@ -95,20 +105,20 @@ pub fn produce(bootstrap: &str, topic: &str, record: usize, batch: usize, count:
             partition = (partition + 1) % PARTITIONS;
             if taken < wanted {
                 raw::rd_kafka_poll(client.0, 1);
-                assert!(begin.elapsed() < PATIENCE, "{bootstrap}: {sent} of {count} after {PATIENCE:?}");
+                assert!(begin.elapsed() < TIMEOUT, "{bootstrap}: {sent} of {count} after {TIMEOUT:?}");
             }
         }
-        let flushed = raw::rd_kafka_flush(client.0, PATIENCE.as_millis() as i32);
+        let flushed = raw::rd_kafka_flush(client.0, TIMEOUT.as_millis() as i32);
         let time = begin.elapsed();
-        assert!(flushed == rd::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR, "{bootstrap}: not all was acknowledged");
+        assert!(flushed == rd::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR, "{bootstrap}: unacknowledged records");
         assert_eq!(FAILED.load(Ordering::Relaxed), 0, "{bootstrap}: records failed");
         raw::rd_kafka_topic_destroy(topic);
         time
     }
 }
 
-/// Reads `count` records from the beginning of all partitions. Returns the time since the first ones arrived, without the
-/// search for brokers and offsets, and the number of records in that time.
+/// Reads `count` records from the beginning of all partitions. Returns the time since the first ones arrived, which
+/// excludes the metadata and offset lookups, and the number of records in that time.
 pub fn consume(bootstrap: &str, topic: &str, count: usize) -> (Duration, usize) {
     let settings = [
         ("bootstrap.servers", bootstrap),
@@ -120,8 +130,8 @@ pub fn consume(bootstrap: &str, topic: &str, count: usize) -> (Duration, usize) 
         ("check.crcs", "true"),
     ];
     let client = Client::new(rd::RDKafkaType::RD_KAFKA_CONSUMER, &settings);
-    let name = c(topic);
-    // SAFETY: handles are destroyed in the order that librdkafka asks for; messages once read.
+    let name = c_string(topic);
+    // SAFETY: handles are destroyed in the order that librdkafka requires, and messages after they are read.
     unsafe {
         raw::rd_kafka_poll_set_consumer(client.0);
         let queue = raw::rd_kafka_queue_get_consumer(client.0);
@@ -141,9 +151,10 @@ pub fn consume(bootstrap: &str, topic: &str, count: usize) -> (Duration, usize) 
                 read += usize::from((*message).err == rd::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR);
                 raw::rd_kafka_message_destroy(message);
             }
-            assert!(begin.elapsed() < PATIENCE, "{bootstrap}: read {read} of {count} after {PATIENCE:?}");
+            assert!(begin.elapsed() < TIMEOUT, "{bootstrap}: read {read} of {count} after {TIMEOUT:?}");
             if before == 0 && read > 0 {
-                (begin, before) = (Instant::now(), read);
+                begin = Instant::now();
+                before = read;
             }
         }
         let time = begin.elapsed();
@@ -168,18 +179,19 @@ pub fn kafkajs_send(bootstrap: &str, topic: &str) -> Result<f64, String> {
 
 pub fn create_topic(bootstrap: &str, topic: &str, (partitions, replicas): (i32, i32), configs: &[(&str, &str)]) {
     let client = Client::new(rd::RDKafkaType::RD_KAFKA_PRODUCER, &[("bootstrap.servers", bootstrap)]);
-    let name = c(topic);
-    let mut why = [0 as c_char; 512];
-    // SAFETY: what is made here is destroyed here.
+    let name = c_string(topic);
+    let mut error_text = [0 as c_char; 512];
+    // SAFETY: every object that this block creates is destroyed once, after its last use.
     unsafe {
-        let wanted = raw::rd_kafka_NewTopic_new(name.as_ptr(), partitions, replicas, why.as_mut_ptr(), why.len());
+        let wanted =
+            raw::rd_kafka_NewTopic_new(name.as_ptr(), partitions, replicas, error_text.as_mut_ptr(), error_text.len());
         for (key, value) in configs {
-            let (key, value) = (c(key), c(value));
+            let (key, value) = (c_string(key), c_string(value));
             raw::rd_kafka_NewTopic_set_config(wanted, key.as_ptr(), value.as_ptr());
         }
         let queue = raw::rd_kafka_queue_new(client.0);
         raw::rd_kafka_CreateTopics(client.0, &mut wanted.clone(), 1, ptr::null(), queue);
-        expect_good(queue, topic);
+        expect_success(queue, topic);
         raw::rd_kafka_NewTopic_destroy(wanted);
         raw::rd_kafka_queue_destroy(queue);
     }
@@ -187,13 +199,13 @@ pub fn create_topic(bootstrap: &str, topic: &str, (partitions, replicas): (i32, 
 
 pub fn delete_topic(bootstrap: &str, topic: &str) {
     let client = Client::new(rd::RDKafkaType::RD_KAFKA_PRODUCER, &[("bootstrap.servers", bootstrap)]);
-    let name = c(topic);
+    let name = c_string(topic);
     // SAFETY: as above.
     unsafe {
         let unwanted = raw::rd_kafka_DeleteTopic_new(name.as_ptr());
         let queue = raw::rd_kafka_queue_new(client.0);
         raw::rd_kafka_DeleteTopics(client.0, &mut unwanted.clone(), 1, ptr::null(), queue);
-        expect_good(queue, topic);
+        expect_success(queue, topic);
         raw::rd_kafka_DeleteTopic_destroy(unwanted);
         raw::rd_kafka_queue_destroy(queue);
     }
@@ -210,7 +222,7 @@ pub fn serve_mock() {
     }
     std::io::stdout().flush().expect("the parent process reads this");
     loop {
-        std::thread::sleep(PATIENCE);
+        std::thread::sleep(TIMEOUT);
         client.poll();
     }
 }
@@ -220,7 +232,7 @@ unsafe fn wait_for_metadata(client: &Client, topic: *mut raw::rd_kafka_topic_t) 
     let begin = Instant::now();
     loop {
         let mut metadata: *const raw::rd_kafka_metadata = ptr::null();
-        // SAFETY: what is given out is destroyed.
+        // SAFETY: the metadata is only read after a successful call, and is then destroyed.
         unsafe {
             let error = raw::rd_kafka_metadata(client.0, 0, topic, &mut metadata, 5_000);
             if error == rd::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
@@ -232,16 +244,16 @@ unsafe fn wait_for_metadata(client: &Client, topic: *mut raw::rd_kafka_topic_t) 
                 }
             }
         }
-        assert!(begin.elapsed() < PATIENCE, "the topic does not appear");
+        assert!(begin.elapsed() < TIMEOUT, "the topic does not appear");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
-unsafe fn expect_good(queue: *mut raw::rd_kafka_queue_t, topic: &str) {
+unsafe fn expect_success(queue: *mut raw::rd_kafka_queue_t, topic: &str) {
     // SAFETY: the event is ours.
     unsafe {
-        let event = raw::rd_kafka_queue_poll(queue, PATIENCE.as_millis() as i32);
-        assert!(!event.is_null(), "{topic}: no answer");
+        let event = raw::rd_kafka_queue_poll(queue, TIMEOUT.as_millis() as i32);
+        assert!(!event.is_null(), "{topic}: no response");
         let error = raw::rd_kafka_event_error(event);
         assert!(error == rd::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR, "{topic}: {error:?}");
         raw::rd_kafka_event_destroy(event);
@@ -260,6 +272,6 @@ fn payload(len: usize) -> Vec<u8> {
     (0..len).map(|_| next()).collect()
 }
 
-fn c(text: &str) -> CString {
+fn c_string(text: &str) -> CString {
     CString::new(text).expect("the text has no zero byte")
 }

@@ -1,13 +1,13 @@
-//! Measures with Apache Kafka's tools ProducerPerformance and ConsumerPerformance, and the defaults of its clients. Each
-//! round starts a new JVM and does not count its warm-up.
+//! Measures with Apache Kafka's tools ProducerPerformance and ConsumerPerformance, and the defaults of its clients.
+//! Each round starts a new JVM and does not count its warm-up.
 
 use std::process::Command;
 
 use crate::brokers::{self, Broker, Kind};
 use crate::report::Case;
-use crate::{Options, in_turn};
+use crate::{Options, rotated};
 
-/// One of this many records warms up the JVM of the producer.
+/// The first 1/WARMUP of the records warms up the JVM of the producer.
 const WARMUP: usize = 5;
 
 /// Produces to brokers with files, then consumes the records.
@@ -18,7 +18,7 @@ pub fn bench(options: &Options) -> Result<(), String> {
         let mut producing = Case::new(format!("ProducerPerformance, {record} B records"), "MB/s", &brokers);
         let mut consuming = Case::new(format!("ConsumerPerformance, {record} B records"), "MB/s", &brokers);
         for round in 0..=options.rounds {
-            for (index, broker) in in_turn(&brokers, round) {
+            for (index, broker) in rotated(&brokers, round) {
                 let topic = format!("java-{record}-{round}");
                 broker.create_topic(&topic);
                 let produced = produce(broker, &topic, record, count)?;
@@ -27,8 +27,8 @@ pub fn bench(options: &Options) -> Result<(), String> {
                 let name = broker.kind.name();
                 eprintln!("java: {record} B, round {round}: {name} {produced:.0} MB/s in, {consumed:.0} MB/s out");
                 if round > 0 {
-                    producing.round(index, produced);
-                    consuming.round(index, consumed);
+                    producing.add(index, produced);
+                    consuming.add(index, consumed);
                 }
             }
         }
@@ -83,19 +83,19 @@ fn tool(arguments: &[&str]) -> Result<String, String> {
     let jars = brokers::kafka_jars()?;
     let class_path = format!("{}/*", jars.display());
     let java = Command::new("java").args(["-Xms256m", "-Xmx512m", "-cp", &class_path]).args(arguments).output();
-    let ended = java.map_err(|error| format!("java: {error}"))?;
-    let said = String::from_utf8_lossy(&ended.stdout).into_owned();
-    if ended.status.success() { Ok(said) } else { Err(said + &String::from_utf8_lossy(&ended.stderr)) }
+    let output = java.map_err(|error| format!("java: {error}"))?;
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    if output.status.success() { Ok(stdout) } else { Err(stdout + &String::from_utf8_lossy(&output.stderr)) }
 }
 
 /// `80000 steady state records sent, 40322.580645 records/sec (...`
-fn produced_per_second(said: &str) -> Option<f64> {
-    let line = said.lines().find(|line| line.contains(" steady state records sent, "))?;
+fn produced_per_second(stdout: &str) -> Option<f64> {
+    let line = stdout.lines().find(|line| line.contains(" steady state records sent, "))?;
     line.split(", ").nth(1)?.split(' ').next()?.parse().ok()
 }
 
-/// The last column, `fetch.nMsg.sec`, of the line below the head.
-fn consumed_per_second(said: &str) -> Option<f64> {
-    let mut lines = said.lines().skip_while(|line| !line.contains("fetch.nMsg.sec"));
+/// The last column, `fetch.nMsg.sec`, of the line below the header.
+fn consumed_per_second(stdout: &str) -> Option<f64> {
+    let mut lines = stdout.lines().skip_while(|line| !line.contains("fetch.nMsg.sec"));
     lines.nth(1)?.rsplit(", ").next()?.parse().ok()
 }

@@ -1,8 +1,8 @@
 //! Compares `shore serve` with reference brokers: librdkafka's mock broker, tansu and Apache Kafka.
 //!
 //! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|cluster]...` prints rows for the table of
-//! `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of them. A figure
-//! is the median of all rounds but the first, which warms up the JVM.
+//! `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of them. A
+//! figure is the median of all rounds but the first, which warms up the JVM.
 
 mod brokers;
 mod client;
@@ -11,13 +11,13 @@ mod report;
 
 use std::time::Instant;
 
-use brokers::{Broker, Kind, Place};
+use brokers::{Broker, Kind, Storage};
 use report::Case;
 
 /// Record sizes and the batch sizes that they are sent in.
 const RECORDS: [usize; 2] = [100, 1_000];
 const BATCHES: [usize; 2] = [16 << 10, 1 << 20];
-/// How often `start` starts the broker.
+/// How many times `start` starts the broker.
 const STARTS: usize = 11;
 
 struct Options {
@@ -59,14 +59,14 @@ fn exit(error: &str) -> ! {
     std::process::exit(2)
 }
 
-/// Measures the time from the start of the process to its ready line, and its memory then.
+/// Measures the time from the start of the process to its ready line, and its resident memory at that point.
 fn start() {
-    for (place, name) in [(Place::Memory { ceiling_mib: None }, "in memory"), (Place::Files, "with files")] {
+    for (storage, name) in [(Storage::Memory { ceiling_mib: None }, "in memory"), (Storage::Files, "with files")] {
         let mut times = Vec::new();
         let mut memory = 0;
         for _ in 0..STARTS {
             let begin = Instant::now();
-            let broker = Broker::shore(place).unwrap_or_else(|error| exit(&error));
+            let broker = Broker::shore(storage).unwrap_or_else(|error| exit(&error));
             times.push(begin.elapsed().as_secs_f64() * 1e3);
             memory = memory.max(broker.resident_bytes().unwrap_or(0));
         }
@@ -83,13 +83,13 @@ fn produce(options: &Options) {
     for case in cases() {
         compare_producing(options, &brokers, case, "").print(&[
             (Kind::Memory, Kind::Mock, ">= 0.75x"),
-            (Kind::Memory, Kind::Tansu, above_tansu(case.0)),
+            (Kind::Memory, Kind::Tansu, goal_against_tansu(case.0)),
             (Kind::Files, Kind::Kafka, "> 1x"),
         ]);
     }
 }
 
-/// How often the leaders of a cluster are killed.
+/// How many times the failover is measured.
 const FAILOVERS: usize = 3;
 
 /// Compares clusters of three brokers: producing to three replicas, and the time until a killed broker is replaced.
@@ -100,7 +100,7 @@ fn cluster(options: &Options) {
         let case = compare_producing(options, &clusters, (record, BATCHES[0]), " to three replicas");
         case.print(&[(Kind::Files, Kind::Kafka, ">= 2x")]);
     }
-    let mut case = Case::new("time until others lead the partitions of a killed broker".to_owned(), "ms", &clusters);
+    let mut case = Case::new("leader failover time after a broker is killed".to_owned(), "ms", &clusters);
     drop(clusters);
     for round in 0..FAILOVERS {
         for (index, mut cluster) in start().into_iter().enumerate() {
@@ -109,19 +109,19 @@ fn cluster(options: &Options) {
             cluster.kill_first();
             let time = client::produce(&cluster.bootstrap, "failover", RECORDS[0], BATCHES[0], 4_000);
             eprintln!("failover: round {round}: {} {} ms", cluster.kind.name(), time.as_millis());
-            case.round(index, time.as_secs_f64() * 1e3);
+            case.add(index, time.as_secs_f64() * 1e3);
         }
     }
     case.print(&[(Kind::Files, Kind::Kafka, "<= 1x")]);
 }
 
-/// Measures how fast clients produce records of one size in batches of another.
+/// Measures the produce throughput for one record size and one batch size.
 fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (usize, usize), to: &str) -> Case {
     let count = options.megabytes * 1_000_000 / record;
     let mut case =
         Case::new(format!("producing {record} B records in {} KiB batches{to}", batch >> 10), "MB/s", brokers);
     for round in 0..=options.rounds {
-        for (index, broker) in in_turn(brokers, round) {
+        for (index, broker) in rotated(brokers, round) {
             let topic = format!("produce-{batch}-{record}-{round}");
             broker.create_topic(&topic);
             let time = client::produce(&broker.bootstrap, &topic, record, batch, count);
@@ -129,7 +129,7 @@ fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (us
             let rate = (count * record) as f64 / time.as_secs_f64() / 1e6;
             eprintln!("produce: {record} B in {batch} B, round {round}: {} {rate:.0} MB/s", broker.kind.name());
             if round > 0 {
-                case.round(index, rate);
+                case.add(index, rate);
             }
         }
     }
@@ -148,12 +148,12 @@ fn consume(options: &Options) {
             client::produce(&broker.bootstrap, &topic, record, batch, count);
         }
         for round in 0..=options.rounds {
-            for (index, broker) in in_turn(&brokers, round) {
+            for (index, broker) in rotated(&brokers, round) {
                 let (time, read) = client::consume(&broker.bootstrap, &topic, count);
                 let rate = (read * record) as f64 / time.as_secs_f64() / 1e6;
                 eprintln!("consume: {record} B in {batch} B, round {round}: {} {rate:.0} MB/s", broker.kind.name());
                 if round > 0 {
-                    case.round(index, rate);
+                    case.add(index, rate);
                 }
             }
         }
@@ -161,7 +161,7 @@ fn consume(options: &Options) {
         case.print(&[
             (Kind::Files, Kind::Kafka, "> 1x"),
             (Kind::Memory, Kind::Kafka, "> 1x"),
-            (Kind::Memory, Kind::Tansu, above_tansu(record)),
+            (Kind::Memory, Kind::Tansu, goal_against_tansu(record)),
         ]);
     }
 }
@@ -171,14 +171,14 @@ fn send(options: &Options) {
     let brokers = brokers::for_producing().unwrap_or_else(|error| exit(&error));
     let mut case = Case::new("kafkajs awaits a send of 100 B, median".to_owned(), "us", &brokers);
     for round in 0..=options.rounds {
-        for (index, broker) in in_turn(&brokers, round) {
+        for (index, broker) in rotated(&brokers, round) {
             let topic = format!("send-{round}");
             broker.create_topic(&topic);
             let median = client::kafkajs_send(&broker.bootstrap, &topic).unwrap_or_else(|error| exit(&error));
             broker.delete_topic(&topic);
             eprintln!("send: round {round}: {} {median:.0} us", broker.kind.name());
             if round > 0 {
-                case.round(index, median);
+                case.add(index, median);
             }
         }
     }
@@ -191,7 +191,7 @@ fn send(options: &Options) {
 }
 
 /// The goal compared with tansu, which is slower the larger the records are.
-fn above_tansu(record: usize) -> &'static str {
+fn goal_against_tansu(record: usize) -> &'static str {
     if record == RECORDS[0] { ">= 1.1x" } else { ">= 3x" }
 }
 
@@ -200,7 +200,7 @@ fn cases() -> impl Iterator<Item = (usize, usize)> {
     BATCHES.into_iter().flat_map(|batch| RECORDS.map(|record| (record, batch)))
 }
 
-/// All brokers. Each round starts with another one.
-fn in_turn(brokers: &[Broker], round: usize) -> impl Iterator<Item = (usize, &Broker)> {
+/// Returns all brokers, in an order that starts with a different one in each round.
+fn rotated(brokers: &[Broker], round: usize) -> impl Iterator<Item = (usize, &Broker)> {
     brokers.iter().enumerate().cycle().skip(round % brokers.len()).take(brokers.len())
 }

@@ -14,7 +14,7 @@ impl Case {
         Self { name, unit, brokers: brokers.iter().map(|broker| (broker.kind, Vec::new())).collect() }
     }
 
-    pub fn round(&mut self, broker: usize, value: f64) {
+    pub fn add(&mut self, broker: usize, value: f64) {
         self.brokers[broker].1.push(value);
     }
 

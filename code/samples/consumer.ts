@@ -4,7 +4,7 @@ const kafka = new Kafka({ clientId: 'my-app', brokers: ['localhost:9092'] })
 const consumer = kafka.consumer({ groupId: 'my-app3' })
 await consumer.connect()
 
-// fromBeginning counts only until the group has committed an offset.
+// fromBeginning applies only until the group has committed an offset.
 await consumer.subscribe({ topic: 'quickstart-events', fromBeginning: true })
 await consumer.run({
   eachMessage: async ({ partition, message }) => {

@@ -16,4 +16,4 @@ for (let read = 0; read < 5; ) {
 }
 
 // Corrected: a well-known tutorial explains the first [] with eventual
-// consistency. The records are there. The reader is joining its group.
+// consistency. The records are there. The consumer is joining its group.

@@ -12,14 +12,14 @@ export class Editor {
   readonly #view: EditorView;
 
   constructor(name: string, source: string, on: { change(): void; run(): void }) {
-    // In a shadow root, CodeMirror needs no <style> element, which the policy of the page forbids.
+    // In a shadow root, CodeMirror needs no <style> element, which the page's Content Security Policy forbids.
     const root = this.element.attachShadow({ mode: 'open' });
     const run = () => {
       on.run();
       return true;
     };
     const extensions = [
-      // Tab is not among the keys, so that it leads out of the editor.
+      // Tab is not bound, so that it moves the focus out of the editor.
       keymap.of([{ key: 'Mod-Enter', run }, ...defaultKeymap, ...historyKeymap]),
       [typescriptLanguage, history(), lineNumbers(), indentOnInput(), bracketMatching(), errorLine, theme, syntaxHighlighting(colors)],
       EditorView.lineWrapping,

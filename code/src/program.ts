@@ -6,7 +6,7 @@ import { isEnd, type Entry } from './sandbox/messages.js';
 /** Older entries of the output are removed. */
 const MAX_ENTRIES = 300;
 
-/** A program of the visitor: its editor, its output, and its run. */
+/** A user's program: its editor, its output, and its current execution. */
 export class Program {
   readonly name: string;
   readonly editor: Editor;

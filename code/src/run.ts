@@ -2,14 +2,14 @@
 import { element } from './dom.js';
 import { isEnd, type Entry, type Start } from './sandbox/messages.js';
 
-/** The query of this script is the version of the page. It keeps a cache from mixing two builds. */
-const addressOf = (file: string) => new URL(file + new URL(import.meta.url).search, import.meta.url).href;
+/** This script's query string is the page version. It keeps the HTTP cache from mixing two builds. */
+const urlOf = (file: string) => new URL(file + new URL(import.meta.url).search, import.meta.url).href;
 
 let cluster: Worker | undefined;
 let files: Promise<[ArrayBuffer, ArrayBuffer]> | undefined;
 const runs = new Set<Run>();
 
-/** Names the worker whose cluster the programs use. */
+/** Sets the worker whose cluster the programs use. */
 export function setCluster(worker: Worker | undefined): void {
   if (worker === cluster) return;
   cluster = worker;
@@ -17,7 +17,7 @@ export function setCluster(worker: Worker | undefined): void {
 }
 
 export class Run {
-  readonly #frame = element('iframe', { hidden: true, src: addressOf('sandbox.html') });
+  readonly #frame = element('iframe', { hidden: true, src: urlOf('sandbox.html') });
   readonly #ended = new AbortController();
   readonly #onEntry: (entry: Entry) => void;
   #port: MessagePort | undefined;
@@ -29,7 +29,7 @@ export class Run {
   }
 
   stop(): void {
-    // Once the cluster knows the program, the frame has to tell it of the end.
+    // Once the cluster knows the program, the frame must notify it before the program ends.
     if (this.#port) this.#port.postMessage('stop');
     else this.end({ kind: 'stopped', text: 'Stopped' });
   }
@@ -46,17 +46,18 @@ export class Run {
     const [[runtime, wasm], frame] = await Promise.all([loadFiles(), this.#openFrame()]);
     if (!runs.has(this)) return;
     if (!cluster) throw new Error('the cluster is not running yet');
-    const [toPage, toCluster] = [new MessageChannel(), new MessageChannel()];
+    const toPage = new MessageChannel();
+    const toCluster = new MessageChannel();
     this.#port = toPage.port1;
     this.#port.onmessage = ({ data }) => (isEnd(data) ? this.end(data) : this.#onEntry(data));
     cluster.postMessage(toCluster.port1, [toCluster.port1]);
-    // The origin of the frame has no name.
+    // The frame has an opaque origin, so the target origin must be '*'.
     frame.postMessage({ runtime, wasm, source } satisfies Start, '*', [toPage.port2, toCluster.port2]);
   }
 
   #openFrame(): Promise<Window> {
     this.#frame.sandbox.add('allow-scripts');
-    // The frame is outside of the tab, so that the program goes on while the visitor looks at something else.
+    // The frame is outside of the tab, so that the program keeps running when the user switches tabs.
     document.body.append(this.#frame);
     const frame = this.#frame.contentWindow!;
     const { signal } = this.#ended;
@@ -66,7 +67,7 @@ export class Run {
 
 function loadFiles(): Promise<[ArrayBuffer, ArrayBuffer]> {
   const load = async (file: string) => {
-    const response = await fetch(addressOf(file));
+    const response = await fetch(urlOf(file));
     if (!response.ok) throw new Error(`${file} cannot be loaded (${response.status})`);
     return response.arrayBuffer();
   };

@@ -1,4 +1,4 @@
-// The inside of the Code tab. www/code_loader.js calls the exported functions.
+// The contents of the Code tab. www/code_loader.js calls the exported functions.
 import { element, icon } from './dom.js';
 import { Program } from './program.js';
 
@@ -20,11 +20,11 @@ const FIRST_SAMPLES = 'producer.ts consumer.ts';
 
 const tabs = new Map<string, Tab>();
 
-/** Each lesson has its own programs, which begin as its `samples`. Both are empty outside of lessons. */
-export function show(place: Element, lesson: string, samples: string): void {
+/** Each lesson has its own programs, initially its `samples`. Both strings are empty outside of lessons. */
+export function show(container: Element, lesson: string, samples: string): void {
   const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), (samples || FIRST_SAMPLES).split(' '));
   tabs.set(lesson, tab);
-  place.replaceChildren(tab.tools, tab.body);
+  container.replaceChildren(tab.tools, tab.body);
 }
 
 class Tab {
@@ -59,7 +59,7 @@ class Tab {
       this.#save();
       menu.value = '';
     };
-    // On a closed list, an arrow key would choose the first sample at once.
+    // On a closed <select>, an arrow key would choose the first sample at once.
     menu.onkeydown = (event) => {
       if (!event.key.startsWith('Arrow') || !menu.showPicker) return;
       event.preventDefault();

@@ -99,7 +99,7 @@ fn open(store: &mut MemoryStore, start_offset: i64) -> (Log, RecoveryReport) {
             flush(&mut log, store);
             return (log, report);
         }
-        let StoreReply::Loaded { result, .. } = store.carry_out(StoreCall::Load { token: Token(0), reads }) else {
+        let StoreReply::Loaded { result, .. } = store.execute(StoreCall::Load { token: Token(0), reads }) else {
             unreachable!("the reply to a load has its result")
         };
         recovery.add_loaded(result.expect("the files exist"));

@@ -142,7 +142,7 @@ impl Server {
                 }
                 Output::Close { conn, .. } => drop(self.responses.remove(&conn)),
                 Output::Store(request) => {
-                    let reply = self.store.carry_out(request);
+                    let reply = self.store.execute(request);
                     self.node.handle(self.now, Input::Store(reply));
                 }
                 Output::BootFailed { reason } => panic!("the node does not start: {reason}"),

@@ -11,7 +11,10 @@ import { EXECUTABLE, FLAGS } from '../../tests/web/chromium.mjs';
 
 const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.mjs': 'text/javascript', '.wasm': 'application/wasm' };
 
-/** Opens the page in a directory and prints what it logs. Fails unless the page sets its title to `ok` and logs no errors. */
+/**
+ * Opens the page in a directory and prints what it logs. Fails unless the page sets its title to `ok` and logs no
+ * errors.
+ */
 export async function inChromium(directory) {
   const { url, close } = await serve(directory);
   const browser = await chromium.launch({ executablePath: EXECUTABLE, headless: true, args: FLAGS });

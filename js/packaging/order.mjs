@@ -1,7 +1,8 @@
 /** Sends an order with the package's own clients and reads it, on the cluster that they find or start. */
 export async function order({ CompressionTypes, Kafka, logLevel }) {
   const kafka = new Kafka({ brokers: ['localhost:9092'], logLevel: logLevel.ERROR });
-  const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'shop' })];
+  const producer = kafka.producer();
+  const consumer = kafka.consumer({ groupId: 'shop' });
   await Promise.all([producer.connect(), consumer.connect()]);
   await producer.send({ topic: 'tea', compression: CompressionTypes.ZSTD, messages: [{ key: '7', value: 'grüner Tee', headers: { cups: '2' } }] });
   await consumer.subscribe({ topics: ['tea'], fromBeginning: true });

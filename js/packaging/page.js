@@ -1,5 +1,5 @@
 // The test that every bundled page runs: a cluster in memory, and one in IndexedDB that survives closing and refuses
-// to open if its files do not fit.
+// to open if its files are incompatible.
 
 import { order } from './order.mjs';
 

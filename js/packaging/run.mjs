@@ -1,4 +1,4 @@
-// Packs the package, installs the tarball in several small projects and runs them.
+// The packaging tests: pack the package, install the tarball in several small consumer projects, and run them.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -14,31 +14,31 @@ import { checkContents } from './contents.mjs';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const js = join(here, '..');
 const tools = join(js, 'node_modules');
-const homes = join(js, '..', 'target', 'npm');
+const workDirectory = join(js, '..', 'target', 'npm');
 
-/** Runs all tests, or only the one that needs the least. Returns the reasons why some tests were skipped. */
+/** Runs all packaging tests, or only the ESM one. Returns the reasons why some tests were skipped. */
 export async function packaging({ all }) {
-  rmSync(homes, { recursive: true, force: true });
-  mkdirSync(homes, { recursive: true });
+  rmSync(workDirectory, { recursive: true, force: true });
+  mkdirSync(workDirectory, { recursive: true });
   const tarball = pack();
   const skipped = [];
 
-  await step('node, ESM', () => node(home('esm', tarball, ['kafkajs']), 'esm.mjs'));
+  await step('node, ESM', () => node(project('esm', tarball, ['kafkajs']), 'esm.mjs'));
   if (!all) return ['the other packaging tests: --strict runs them'];
-  await step('node, CommonJS', () => node(home('cjs', tarball, ['kafkajs']), 'cjs.cjs'));
-  await step('TypeScript, node16 and bundler', () => typescript(home('types', tarball, ['kafkajs', '@types'])));
-  await step('Jest, with its search for open handles', () => jest(home('jest', tarball, ['kafkajs'])));
+  await step('node, CommonJS', () => node(project('cjs', tarball, ['kafkajs']), 'cjs.cjs'));
+  await step('TypeScript, node16 and bundler', () => typescript(project('types', tarball, ['kafkajs', '@types'])));
+  await step('Jest, with open handle detection', () => jest(project('jest', tarball, ['kafkajs'])));
 
   const why = noChromium();
   if (why) {
-    skipped.push(`the browser homes: ${why}`);
+    skipped.push(`the packaging tests in a browser: ${why}`);
     return skipped;
   }
   await step('a plain module script, in Chromium', () => inChromium(page('plain', tarball)));
   await step('a worker, in Chromium', () => inChromium(page('worker', tarball)));
   await step('Vite, in Chromium', () => inChromium(vite(page('vite', tarball))));
   await step('webpack, in Chromium', async () => inChromium(await webpack(page('webpack', tarball))));
-  await step('unmodified kafkajs in a page, in Chromium', async () => inChromium(await kafkajs(home('kafkajs', tarball))));
+  await step('unmodified kafkajs in a page, in Chromium', async () => inChromium(await kafkajs(project('kafkajs', tarball))));
   return skipped;
 }
 
@@ -49,16 +49,16 @@ async function step(name, use) {
 }
 
 function pack() {
-  const [{ filename, files, size, unpackedSize }] = JSON.parse(quietly('npm', ['pack', '--json', '--pack-destination', homes], js));
+  const [{ filename, files, size, unpackedSize }] = JSON.parse(quietly('npm', ['pack', '--json', '--pack-destination', workDirectory], js));
   checkContents(files.map(({ path }) => path), JSON.parse(readFileSync(join(js, 'package.json'), 'utf8')));
   console.log(`tarball ${(size / 1024).toFixed(0)} KiB, unpacked ${(unpackedSize / 1024).toFixed(0)} KiB, ${files.length} files`);
-  return join(homes, filename);
+  return join(workDirectory, filename);
 }
 
-/** Copies a project and installs the tarball in it. `links` are packages of js/node_modules that the project needs, too. */
-function home(name, tarball, links = []) {
-  const directory = join(homes, name);
-  cpSync(join(here, 'homes', name), directory, { recursive: true });
+/** Copies a consumer project and installs the tarball in it. `links` names packages to link from js/node_modules. */
+function project(name, tarball, links = []) {
+  const directory = join(workDirectory, name);
+  cpSync(join(here, 'projects', name), directory, { recursive: true });
   cpSync(join(here, 'order.mjs'), join(directory, 'order.mjs'));
   if (!existsSync(join(directory, 'package.json'))) writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
   quietly('npm', ['install', '--offline', '--no-audit', '--no-fund', '--no-save', '--package-lock=false', tarball], directory);
@@ -73,18 +73,20 @@ function node(directory, file) {
 
 function typescript(directory) {
   const tsc = join(tools, 'typescript', 'bin', 'tsc');
-  for (const project of ['tsconfig.node16.json', 'tsconfig.bundler.json']) quietly(process.execPath, [tsc, '--project', project], directory);
+  for (const config of ['tsconfig.node16.json', 'tsconfig.bundler.json']) {
+    quietly(process.execPath, [tsc, '--project', config], directory);
+  }
 }
 
 function jest(directory) {
   const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'NOTHING' };
-  const said = quietly(process.execPath, [join(tools, 'jest', 'bin', 'jest.js'), '--detectOpenHandles', '--ci'], directory, env);
-  assert.doesNotMatch(said, /open handle|did not exit/);
+  const output = quietly(process.execPath, [join(tools, 'jest', 'bin', 'jest.js'), '--detectOpenHandles', '--ci'], directory, env);
+  assert.doesNotMatch(output, /open handle|did not exit/);
 }
 
 /** A project with the test page. */
 function page(name, tarball) {
-  const directory = home(name, tarball);
+  const directory = project(name, tarball);
   cpSync(join(here, 'page.js'), join(directory, 'page.js'));
   return directory;
 }

@@ -35,7 +35,7 @@ export async function findLeaders(socket: FrameSocket, topic: string): Promise<n
   return request(socket, `describe the topic '${topic}'`, () => core.leadersRequest(topic), core.leadersOutcome);
 }
 
-/** Reads a partition from its leader, up to the end that it has now. */
+/** Reads a partition from its leader, up to its current end. */
 export async function readRecords(socket: FrameSocket, topic: string, partition: number, readUncommitted: boolean): Promise<StoredRecord[]> {
   const what = `read ${topic}-${partition}`;
   const records: StoredRecord[] = [];
@@ -45,7 +45,8 @@ export async function readRecords(socket: FrameSocket, topic: string, partition:
     const { messages, position, highWatermark } = decodeRecords(await request(socket, what, encode, (frame) => core.fetchOutcome(frame, from)))[0]!;
     for (const { offset, timestamp, key, value, headers } of messages) records.push({ partition, offset, timestamp, key, value, headers });
     // An open transaction stops the read before the high watermark.
-    [from, end] = [position, position === from ? from : Math.min(end, highWatermark)];
+    end = position === from ? from : Math.min(end, highWatermark);
+    from = position;
   }
   return records;
 }

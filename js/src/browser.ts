@@ -2,7 +2,7 @@ import { StoreFailedError, StoreLockedError, StoreVersionError, UnsupportedError
 import type { Platform, Sleep } from './platform.js';
 import { Store, type OpenFailure } from './wasm/kafka_shore.js';
 
-/** A message to this page itself arrives sooner than a timer fires, and hidden tabs do not delay it. */
+/** A `MessageChannel` message arrives sooner than a timer fires, and hidden tabs do not throttle it. */
 const { port1, port2 } = new MessageChannel();
 const callbacks: (() => void)[] = [];
 port1.onmessage = () => callbacks.shift()?.();

@@ -3,14 +3,14 @@ import type { Buffer } from './types.js';
 export const encoder = new TextEncoder();
 export const decoder = new TextDecoder();
 
-/** Returns its text where programs for Node expect that of a `Buffer`. */
+/** A fallback for `Buffer`: its `toString()` decodes UTF-8, as Node programs expect. */
 class TextBytes extends Uint8Array {
   override toString(): string {
     return decoder.decode(this);
   }
 }
 
-/** Returns a function that makes a `Buffer` of a part of these bytes, without a copy. */
+/** Returns a function that wraps a slice of these bytes in a `Buffer`, without copying. */
 export function slicerOf({ buffer, byteOffset }: Uint8Array): (start: number, length: number) => Buffer {
   const { Buffer } = globalThis;
   if (Buffer) return (start, length) => Buffer.from(buffer, byteOffset + start, length);

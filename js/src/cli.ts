@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
 
 import { KafkaShore, ListenError, StoreFailedError, StoreLockedError, type CreateOptions } from './entry/node.js';
 import { InvalidOptionError, KafkaShoreError, messageOf } from './errors.js';
@@ -34,24 +35,37 @@ use the directory, 5 another process uses the directory, 130 ended by a second C
 
 const TOPIC_ALREADY_EXISTS = 36;
 
-interface Serve {
-  port: number;
-  listen: string;
-  advertise: { readonly host: string; readonly port: number } | undefined;
-  data: string | undefined;
-  durability: CreateOptions['durability'];
-  memoryBytes: number | undefined;
+const OPTIONS = {
+  port: { type: 'string' },
+  listen: { type: 'string' },
+  advertise: { type: 'string' },
+  data: { type: 'string' },
+  durability: { type: 'string' },
+  'memory-ceiling': { type: 'string' },
+  topic: { type: 'string', multiple: true },
+  config: { type: 'string', multiple: true },
+} as const;
+
+type OptionValues = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+
+interface ServeOptions {
+  readonly port: number;
+  readonly listen: string;
+  readonly advertise: { readonly host: string; readonly port: number } | undefined;
+  readonly data: string | undefined;
+  readonly durability: CreateOptions['durability'];
+  readonly memoryBytes: number | undefined;
   readonly topics: { readonly name: string; readonly partitions: number }[];
   readonly config: Record<string, string>;
 }
 
-async function main(args: readonly string[]): Promise<void> {
+async function main(args: string[]): Promise<void> {
   if (args.includes('--help') || args.includes('-h')) return void process.stdout.write(HELP);
   if (args.includes('--version')) return void process.stdout.write(`${version()}\n`);
   await serve(parse(args));
 }
 
-async function serve(options: Serve): Promise<void> {
+async function serve(options: ServeOptions): Promise<void> {
   const { data, durability, memoryBytes, config, listen, port, advertise } = options;
   const shore = await KafkaShore.create(data === undefined ? 'memory://' : `file://${data}`, { config, memoryBytes, durability });
   shore.on('log', (line) => printError(line));
@@ -86,58 +100,37 @@ function closeOnSignals(shore: KafkaShore): void {
   process.on('SIGTERM', stop);
 }
 
-function parse(args: readonly string[]): Serve {
-  const serve: Serve = {
-    port: 9092,
-    listen: '127.0.0.1',
-    advertise: undefined,
-    data: undefined,
-    durability: undefined,
-    memoryBytes: undefined,
-    topics: [],
-    config: {},
-  };
-  const rest = [...args];
-  for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
-    const [, flag, attached] = /^(--[a-z]+)(?:=(.*))?$/s.exec(arg) ?? [undefined, arg, undefined];
-    const value = (): string => {
-      const found = attached ?? rest.shift();
-      if (found === undefined) throw new InvalidOptionError(`${flag} needs a value`);
-      return found;
-    };
-    switch (flag) {
-      case '--port':
-        serve.port = parsePort(value());
-        break;
-      case '--listen':
-        serve.listen = value().replace(/^\[(.*)\]$/, '$1');
-        break;
-      case '--advertise':
-        serve.advertise = parseHostPort(value());
-        break;
-      case '--data':
-        serve.data = value();
-        break;
-      case '--durability':
-        serve.durability = value() as CreateOptions['durability'];
-        break;
-      case '--memory-ceiling':
-        serve.memoryBytes = parseBytes(value());
-        break;
-      case '--topic':
-        serve.topics.push(parseTopic(value()));
-        break;
-      case '--config':
-        Object.assign(serve.config, parseConfig(value()));
-        break;
-      default:
-        throw new InvalidOptionError(`there is no option \`${arg}\`; \`kafka-shore --help\` lists the options`);
+function parse(args: string[]): ServeOptions {
+  // The errors of strict mode take several lines and do not mention --help, so the tokens are checked here.
+  const { values, tokens } = parseArgs({ args, options: OPTIONS, strict: false, tokens: true });
+  for (const token of tokens) {
+    if (token.kind !== 'option' || !Object.hasOwn(OPTIONS, token.name)) {
+      const arg = args[token.index];
+      throw new InvalidOptionError(`there is no option \`${arg}\`; \`kafka-shore --help\` lists the options`);
     }
+    if (token.value === undefined) throw new InvalidOptionError(`${token.rawName} needs a value`);
   }
-  if (serve.data === undefined && serve.durability !== undefined && serve.durability !== 'memory') {
+  const options = values as OptionValues;
+  const { port = '9092', listen = '127.0.0.1', advertise, data, durability, topic = [], config = [] } = options;
+  const memoryCeiling = options['memory-ceiling'];
+  if (data === undefined && durability !== undefined && durability !== 'memory') {
     throw new InvalidOptionError('--durability written and synced need --data');
   }
-  return serve;
+  return {
+    port: parsePort(port),
+    listen: stripBrackets(listen),
+    advertise: advertise === undefined ? undefined : parseHostPort(advertise),
+    data,
+    durability: durability as CreateOptions['durability'],
+    memoryBytes: memoryCeiling === undefined ? undefined : parseBytes(memoryCeiling),
+    topics: topic.map(parseTopic),
+    config: Object.fromEntries(config.map(parseConfig)),
+  };
+}
+
+/** An IPv6 address may be written as `[::1]`. */
+function stripBrackets(host: string): string {
+  return host.replace(/^\[(.*)\]$/, '$1');
 }
 
 function parsePort(text: string): number {
@@ -160,7 +153,7 @@ function parseHostPort(text: string): { host: string; port: number } {
   if (!host || !port || Number(port) === 0 || Number(port) > 65_535) {
     throw new InvalidOptionError(`--advertise takes host:port, not \`${text}\``);
   }
-  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
+  return { host: stripBrackets(host), port: Number(port) };
 }
 
 function parseTopic(text: string): { name: string; partitions: number } {
@@ -169,10 +162,10 @@ function parseTopic(text: string): { name: string; partitions: number } {
   return { name, partitions: Number(partitions) };
 }
 
-function parseConfig(text: string): Record<string, string> {
+function parseConfig(text: string): [key: string, value: string] {
   const at = text.indexOf('=');
   if (at < 1) throw new InvalidOptionError(`--config takes key=value, not \`${text}\``);
-  return { [text.slice(0, at)]: text.slice(at + 1) };
+  return [text.slice(0, at), text.slice(at + 1)];
 }
 
 function version(): string {

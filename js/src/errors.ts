@@ -61,7 +61,7 @@ export class StoreVersionError extends KafkaShoreError {
   }
 }
 
-/** The store cannot be opened or written, or its files do not fit the broker. */
+/** The store cannot be opened or written, or its files are incompatible with the broker. */
 export class StoreFailedError extends KafkaShoreError {
   constructor(message: string, cause?: unknown) {
     super('STORE_FAILED', message, { cause });
@@ -89,7 +89,7 @@ export class CoreFailedError extends KafkaShoreError {
   }
 }
 
-/** The broker answered a request with an error. */
+/** The broker responded with an error. */
 export class BrokerError extends KafkaShoreError {
   /** Kafka's error code, such as 36 for TOPIC_ALREADY_EXISTS. */
   readonly errorCode: number;

@@ -1,7 +1,8 @@
 import { Deferred } from './deferred.js';
 import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, messageOf } from './errors.js';
+import type { ClusterCallbacks } from './imports.js';
 import type { Platform, Sleep } from './platform.js';
-import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Owner, type Store } from './wasm/kafka_shore.js';
+import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Store } from './wasm/kafka_shore.js';
 
 /** The client's end of a connection. */
 export interface Peer {
@@ -25,28 +26,28 @@ export interface HostEvents {
 export interface Timer {
   /** Also resolves when the cluster stops or restarts. */
   readonly done: Promise<void>;
-  /** Lets the timer expire now. */
+  /** Fires the timer now. */
   finish(): void;
 }
 
 /** How long clients may take to finish before the cluster stops. */
 const MAX_CLOSE_MILLIS = 1_000;
-/** After so many early turns, the event loop comes round. A loop of awaited sends would block timers and sockets otherwise. */
-const MAX_EARLY_TURNS = 32;
+/** Yield to the event loop after this many early iterations, or a loop of awaited sends would starve I/O and timers. */
+const MAX_EARLY_ITERATIONS = 32;
 
-/** Connects one cluster of the core with sockets and timers. */
-export class ClusterHost implements Owner {
+/** Connects one cluster in the wasm core to sockets and timers. */
+export class ClusterHost implements ClusterCallbacks {
   readonly #platform: Platform;
   readonly #store: Store;
   readonly #events: HostEvents;
 
   #cluster: Cluster = new Cluster(this);
-  /** How far the cluster's wall clock is ahead of the real one, in milliseconds: what was fast-forwarded. */
-  #wallAhead = 0;
+  /** How far fast-forwarding has moved the cluster's wall clock ahead of the real one, in milliseconds. */
+  #wallOffsetMillis = 0;
   #sleep: Sleep | undefined;
-  #isTurnPlanned = false;
-  #isEarlyTurnPlanned = false;
-  #earlyTurns = 0;
+  #isIterationScheduled = false;
+  #isEarlyIterationScheduled = false;
+  #earlyIterations = 0;
 
   #booting: Deferred<string | undefined> | undefined;
   #stopping: Deferred | undefined;
@@ -55,15 +56,15 @@ export class ClusterHost implements Owner {
   readonly #connections = new Map<number, Connection>();
   #lastConnection = 0;
   #heldConnections = 0;
-  /** The listener of each client of the core. */
+  /** The event listener of each client in the core. */
   readonly #clients = new Map<number, (event: ClientEvent) => void>();
   #clientsClosed: (() => void) | undefined;
   readonly #timers = new Map<number, Deferred>();
   #lastTimer = 0;
-  /** Set from the moment that the nodes begin to stop until they run again. */
+  /** Pending from the start of a shutdown until the nodes run again. */
   #outage: Deferred | undefined;
-  /** Why no nodes will run any more. */
-  #end: Error | undefined;
+  /** Set if the cluster is closed or has failed permanently. */
+  #terminalError: Error | undefined;
   #isPaused = false;
 
   constructor(platform: Platform, store: Store, events: HostEvents) {
@@ -73,39 +74,39 @@ export class ClusterHost implements Owner {
   }
 
   /** Starts a node on the store, and resolves when it serves clients. `wall` sets its clock. */
-  async boot(options: NodeOptions, wall = Date.now() + this.#wallAhead): Promise<void> {
+  async boot(options: NodeOptions, wall = Date.now() + this.#wallOffsetMillis): Promise<void> {
     await this.#store.waitUntilIdle();
     const { promise: booted } = (this.#booting = new Deferred());
     this.#call((cluster) => cluster.boot(this.#store, options, wall));
-    this.#turn();
-    const refusal = await booted;
-    if (refusal !== undefined) {
+    this.#runIteration();
+    const failure = await booted;
+    if (failure !== undefined) {
       this.kill();
-      throw new StoreFailedError(`The broker cannot start: ${refusal}`);
+      throw new StoreFailedError(`The broker cannot start: ${failure}`);
     }
-    this.#sleep?.hold(this.#isAwaited);
+    this.#sleep?.hold(this.#keepsProcessAlive);
     this.#outage?.resolve();
     this.#outage = undefined;
   }
 
   /** Waits for a restart that is under way. */
   async whenRunning(): Promise<void> {
-    while (this.#outage && !this.#end) await this.#outage.promise;
-    if (this.#end) throw this.#end;
+    while (this.#outage && !this.#terminalError) await this.#outage.promise;
+    if (this.#terminalError) throw this.#terminalError;
   }
 
   /** Refuses new clients with this error, or accepts them again. */
-  setEnd(error: Error | undefined): void {
-    this.#end = error;
+  setTerminalError(error: Error | undefined): void {
+    this.#terminalError = error;
     this.#outage?.resolve();
     this.#outage &&= new Deferred();
   }
 
   get isClosed(): boolean {
-    return this.#end instanceof ClosedError;
+    return this.#terminalError instanceof ClosedError;
   }
 
-  /** Ends all connections and stops the node, which writes what it would otherwise have to recover. */
+  /** Closes all connections and shuts the nodes down cleanly, so that they need no recovery. */
   async stop(): Promise<void> {
     this.#outage ??= new Deferred();
     this.pause(false);
@@ -113,42 +114,42 @@ export class ClusterHost implements Owner {
     const wall = this.#cluster.wall();
     if (wall !== undefined) {
       await this.#closeClients();
-      this.#wallAhead = wall - Date.now();
+      this.#wallOffsetMillis = wall - Date.now();
       const { promise: stopped } = (this.#stopping = new Deferred());
       this.#call((cluster) => cluster.stop());
-      this.#turn();
+      this.#runIteration();
       await stopped;
     }
-    this.#forgetNode();
+    this.#discardNodes();
   }
 
   /** Ends all connections and the node, as if the process had been killed. */
   kill(): void {
     this.#outage ??= new Deferred();
     this.#endConnections();
-    this.#wallAhead = 0;
-    this.#forgetNode();
+    this.#wallOffsetMillis = 0;
+    this.#discardNodes();
   }
 
   /** The cluster's wall clock, in milliseconds since 1970. */
   get wall(): number {
-    return this.#cluster.wall() ?? Date.now() + this.#wallAhead;
+    return this.#cluster.wall() ?? Date.now() + this.#wallOffsetMillis;
   }
 
-  /** Lets virtual time pass as fast as possible. Clients take part in it. */
+  /** Advances virtual time as fast as possible, also for the package's own clients. */
   async fastForward(millis: number): Promise<void> {
     const { promise: done } = (this.#fastForwarding = new Deferred());
     this.#call((cluster) => cluster.fastForward(millis));
-    this.#plan();
+    this.#scheduleIteration();
     await done;
   }
 
-  /** Carries out an action such as `kill-node node=2`. */
+  /** Executes an action such as `kill-node node=2`. */
   act(action: string): void {
     this.use((cluster) => cluster.act(action));
   }
 
-  /** Calls the core for a program, which learns what is wrong with its arguments. */
+  /** Calls into the wasm core, and turns argument errors into exceptions. */
   use<T>(call: (cluster: Cluster) => T): T {
     try {
       return call(this.#cluster);
@@ -159,22 +160,23 @@ export class ClusterHost implements Owner {
       this.#fail(failure);
       throw failure;
     } finally {
-      this.#plan();
+      this.#scheduleIteration();
     }
   }
 
   /**
-   * Takes a turn as soon as the program waits, because a round of the event loop would take a good part of a small request.
-   * The planned turn still follows, and sets the timer.
+   * Runs an iteration as soon as the microtask queue is empty, because waiting for the event loop would add noticeable
+   * latency to a small request. The scheduled iteration still follows, and sets the timer.
    */
-  turnEarly(): void {
-    if (!this.#platform.afterPromises || this.#isEarlyTurnPlanned || this.#earlyTurns++ >= MAX_EARLY_TURNS) return;
-    this.#isEarlyTurnPlanned = true;
-    this.#plan();
+  runEarlyIteration(): void {
+    if (!this.#platform.afterMicrotasks || this.#isEarlyIterationScheduled) return;
+    if (this.#earlyIterations++ >= MAX_EARLY_ITERATIONS) return;
+    this.#isEarlyIterationScheduled = true;
+    this.#scheduleIteration();
     // Clients rely on getting no event while their promises are still settling.
-    this.#platform.afterPromises(() => {
-      this.#isEarlyTurnPlanned = false;
-      if (!this.#fastForwarding) this.#call((cluster) => cluster.turn(false));
+    this.#platform.afterMicrotasks(() => {
+      this.#isEarlyIterationScheduled = false;
+      if (!this.#fastForwarding) this.#call((cluster) => cluster.runIteration(false));
     });
   }
 
@@ -182,13 +184,14 @@ export class ClusterHost implements Owner {
   openClient(open: (cluster: Cluster) => number, listener: (event: ClientEvent) => void): number {
     const client = this.use(open);
     this.#clients.set(client, listener);
-    this.#sleep?.hold(this.#isAwaited);
+    this.#sleep?.hold(this.#keepsProcessAlive);
     return client;
   }
 
   /** The timer keeps the process alive. */
   startTimer(millis: number): Timer {
-    const [timer, expired] = [++this.#lastTimer, new Deferred()];
+    const timer = ++this.#lastTimer;
+    const expired = new Deferred();
     this.#timers.set(timer, expired);
     this.use((cluster) => cluster.setTimer(timer, millis));
     const finish = (): void => {
@@ -207,14 +210,14 @@ export class ClusterHost implements Owner {
     this.use((cluster) => cluster.pause(isPaused));
   }
 
-  /** Does the next thing that is due in a paused cluster, and waits until the clients have reacted. */
+  /** Runs the next scheduled event of a paused cluster, and waits until the clients have reacted. */
   async step(): Promise<string | undefined> {
     if (!this.#isPaused) throw new InvalidOptionError('step() needs a paused cluster; call pause() first');
-    const nextRound = (): Promise<void> => new Promise((resolve) => this.#platform.soon(resolve));
+    const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => this.#platform.soon(resolve));
     // Calls that the program has just made come first.
-    await nextRound();
+    await yieldToEventLoop();
     const what = this.use((cluster) => cluster.step());
-    await nextRound();
+    await yieldToEventLoop();
     return what;
   }
 
@@ -225,13 +228,16 @@ export class ClusterHost implements Owner {
     this.#call((cluster) => cluster.fastForward(0));
   }
 
-  /** Without an address, the package connects for itself, past all faults of links. `isHeld`: the open connection keeps the process alive. */
+  /**
+   * Opens a connection. The package's own requests pass no `address`, and bypass link faults. If `isHeld` is true, the
+   * open connection keeps the process alive.
+   */
   connect(peer: Peer, broker: number, address: string | undefined, isHeld: boolean): number {
     const connection = ++this.#lastConnection;
     this.#connections.set(connection, { peer, isHeld: false });
     this.hold(connection, isHeld);
     this.#call((cluster) => cluster.connect(connection, broker, address));
-    this.#plan();
+    this.#scheduleIteration();
     return connection;
   }
 
@@ -239,13 +245,13 @@ export class ClusterHost implements Owner {
   write(connection: number, bytes: Uint8Array): void {
     if (!this.#connections.has(connection)) return;
     this.#call((cluster) => cluster.receive(connection, bytes));
-    this.#plan();
+    this.#scheduleIteration();
   }
 
   disconnect(connection: number): void {
-    if (!this.#forget(connection)) return;
+    if (!this.#removeConnection(connection)) return;
     this.#call((cluster) => cluster.disconnect(connection));
-    this.#plan();
+    this.#scheduleIteration();
   }
 
   hold(connection: number, isHeld: boolean): void {
@@ -253,13 +259,13 @@ export class ClusterHost implements Owner {
     if (!entry || entry.isHeld === isHeld) return;
     entry.isHeld = isHeld;
     this.#heldConnections += isHeld ? 1 : -1;
-    this.#sleep?.hold(this.#isAwaited);
+    this.#sleep?.hold(this.#keepsProcessAlive);
   }
 
-  // The core calls the following methods during a turn.
+  // The core calls the following methods during an iteration.
 
   wake(): void {
-    this.#plan();
+    this.#scheduleIteration();
   }
 
   respond(connection: number, frame: Uint8Array): void {
@@ -268,7 +274,7 @@ export class ClusterHost implements Owner {
   }
 
   close(connection: number, reason: string): void {
-    const entry = this.#forget(connection);
+    const entry = this.#removeConnection(connection);
     if (!entry) return;
     this.log(`closed connection ${connection}: ${reason}`);
     callListener(() => entry.peer.ended());
@@ -294,8 +300,8 @@ export class ClusterHost implements Owner {
     callListener(() => this.#events.log(line));
   }
 
-  booted(refusal: string | undefined): void {
-    this.#booting?.resolve(refusal);
+  booted(failure: string | undefined): void {
+    this.#booting?.resolve(failure);
     this.#booting = undefined;
   }
 
@@ -309,29 +315,29 @@ export class ClusterHost implements Owner {
     this.#fastForwarding = undefined;
   }
 
-  /** Takes one turn for everything that happens until the event loop comes round. */
-  #plan(): void {
-    if (this.#isTurnPlanned) return;
-    this.#isTurnPlanned = true;
+  /** Schedules one iteration for all inputs that arrive before the event loop's next task. */
+  #scheduleIteration(): void {
+    if (this.#isIterationScheduled) return;
+    this.#isIterationScheduled = true;
     this.#platform.soon(() => {
-      this.#isTurnPlanned = false;
-      this.#earlyTurns = 0;
-      this.#turn();
+      this.#isIterationScheduled = false;
+      this.#earlyIterations = 0;
+      this.#runIteration();
     });
   }
 
-  #turn(hasSlept = false): void {
+  #runIteration(hasSlept = false): void {
     this.#sleep?.cancel();
     this.#sleep = undefined;
-    const millis = this.#call((cluster) => cluster.turn(hasSlept));
+    const millis = this.#call((cluster) => cluster.runIteration(hasSlept));
     if (millis === undefined) return;
-    if (millis === 0) return this.#plan();
-    this.#sleep = this.#platform.sleep(() => this.#isTurnPlanned || this.#turn(true), millis);
-    this.#sleep.hold(this.#isAwaited);
+    if (millis === 0) return this.#scheduleIteration();
+    this.#sleep = this.#platform.sleep(() => this.#isIterationScheduled || this.#runIteration(true), millis);
+    this.#sleep.hold(this.#keepsProcessAlive);
   }
 
-  /** Whether the process must not end before the cluster has answered. */
-  get #isAwaited(): boolean {
+  /** Whether someone is waiting for the cluster, so that its timer must keep the process alive. */
+  get #keepsProcessAlive(): boolean {
     return this.#heldConnections + this.#clients.size + this.#timers.size > 0 || this.#booting !== undefined || this.#stopping !== undefined;
   }
 
@@ -355,7 +361,7 @@ export class ClusterHost implements Owner {
     if (error instanceof CoreFailedError) callListener(() => this.#events.failed(error));
   }
 
-  #forgetNode(): void {
+  #discardNodes(): void {
     this.#cluster.kill();
     this.#sleep?.cancel();
     this.#sleep = undefined;
@@ -369,7 +375,7 @@ export class ClusterHost implements Owner {
     this.stopped();
   }
 
-  #forget(connection: number): Connection | undefined {
+  #removeConnection(connection: number): Connection | undefined {
     const entry = this.#connections.get(connection);
     if (!entry) return undefined;
     this.hold(connection, false);
@@ -377,20 +383,20 @@ export class ClusterHost implements Owner {
     return entry;
   }
 
-  /** Lets members leave their groups, so that nobody waits for them. Without brokers, that is not possible. */
+  /** Lets consumers leave their groups, so that no rebalance waits for them. Times out if no broker is running. */
   async #closeClients(): Promise<void> {
     if (this.#clients.size === 0) return;
     const closed = new Promise<void>((resolve) => (this.#clientsClosed = resolve));
     this.#call((cluster) => [...this.#clients.keys()].forEach((client) => cluster.closeClient(client)));
-    this.#plan();
-    const patience = this.#platform.sleep(() => this.#clientsClosed?.(), MAX_CLOSE_MILLIS);
+    this.#scheduleIteration();
+    const timeout = this.#platform.sleep(() => this.#clientsClosed?.(), MAX_CLOSE_MILLIS);
     await closed;
-    patience.cancel();
+    timeout.cancel();
   }
 
   #endConnections(): void {
     for (const [connection, { peer }] of [...this.#connections]) {
-      this.#forget(connection);
+      this.#removeConnection(connection);
       callListener(() => peer.ended());
     }
   }
@@ -400,7 +406,7 @@ function panicError(error: unknown): CoreFailedError {
   return new CoreFailedError(`The broker failed, which is a bug in kafka-shore: ${takePanicMessage() ?? messageOf(error)}`, error);
 }
 
-/** Calls a listener of the user. An error that it throws is reported as uncaught and does not disturb the core. */
+/** Calls a user's listener. An error that it throws is reported as uncaught and does not disturb the core. */
 function callListener(listener: () => void): void {
   try {
     listener();

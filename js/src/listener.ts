@@ -79,7 +79,7 @@ function bindFailure(error: NodeJS.ErrnoException, port: number, address: string
     case 'EADDRINUSE':
       return `port ${port} on ${address} is in use by another program; choose another port, or 0 for a free one`;
     case 'EACCES':
-      return `port ${port} on ${address} needs more rights than this process has; choose one above 1023`;
+      return `port ${port} on ${address} needs more privileges than this process has; choose one above 1023`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${address} is not an address of this machine`;

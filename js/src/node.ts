@@ -19,8 +19,8 @@ export const node: Platform = {
   },
   listen: (host, broker, options) => listen(net, host, broker, options),
   soon: (callback) => void setImmediate(callback),
-  // Within a promise, the next tick comes after all other promises.
-  afterPromises: (callback) => void Promise.resolve(callback).then(process.nextTick),
+  // When called from a microtask, `process.nextTick` runs its callback after the microtask queue is empty.
+  afterMicrotasks: (callback) => void Promise.resolve(callback).then(process.nextTick),
   sleep(callback, millis): Sleep {
     const timer = setTimeout(callback, millis);
     return {

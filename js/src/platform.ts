@@ -11,8 +11,8 @@ export interface Platform {
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
   /** Calls back once the event loop has handled the events that are pending now. */
   soon(callback: () => void): void;
-  /** Calls back once all settled promises have run, before the event loop comes round. Browsers cannot do that. */
-  afterPromises?(callback: () => void): void;
+  /** Calls back once the microtask queue is empty, before the next task. Browsers cannot do that. */
+  afterMicrotasks?(callback: () => void): void;
   sleep(callback: () => void, millis: number): Sleep;
 }
 
@@ -24,10 +24,10 @@ export interface Sleep {
 
 let platform: Platform | undefined;
 let packagedWasm: (() => Promise<WasmSource>) | undefined;
-/** Loads the core that all clusters of this process share. Resolves to what identifies its code. */
+/** Loads the core that all clusters of this process share. Resolves to the identity of its code. */
 let loading: Promise<unknown> | undefined;
 
-/** Called by the entries of the package. The slim entries have no `wasm`. */
+/** Called by the package's entry points. The slim ones have no `wasm`. */
 export function provide(provided: Platform, wasm?: () => Promise<WasmSource>): void {
   platform = provided;
   packagedWasm ??= wasm;
@@ -37,7 +37,7 @@ export function currentPlatform(): Platform {
   return platform!;
 }
 
-/** Loads the core at the first call. Later calls may bring the same code again, but no other. */
+/** Loads the core at the first call. Later calls may pass the same code again, but no other. */
 export async function loadCore(given: WasmSource | undefined): Promise<void> {
   if (!loading) {
     loading = load(given).catch((error: unknown) => {
@@ -75,7 +75,7 @@ async function readCode(source: WasmSource): Promise<WebAssembly.Module | Uint8A
   return new Uint8Array(await code.arrayBuffer());
 }
 
-/** A module is identified by itself, bytes by their number and an FNV-1a hash. */
+/** A module is identified by itself, bytes by their length and an FNV-1a hash. */
 function identityOf(code: WebAssembly.Module | Uint8Array): unknown {
   if (code instanceof WebAssembly.Module) return code;
   let hash = 0x811c9dc5;

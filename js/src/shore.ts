@@ -42,7 +42,7 @@ const LEADER_NOT_AVAILABLE = 5;
 
 /** The clusters of this process, oldest first. */
 const clusters = new Set<KafkaShore>();
-/** The cluster for clients that have found none, while it starts. */
+/** The default cluster while it starts. Clients create it if the process has no cluster. */
 let starting: Promise<KafkaShore> | undefined;
 
 /** A Kafka cluster in this process. */
@@ -54,8 +54,8 @@ export class KafkaShore implements AsyncDisposable {
   readonly #options: ClusterOptions;
   readonly #layout: Layout;
   readonly #listeners: { [E in keyof KafkaShoreEvents]: Set<KafkaShoreEvents[E]> } = { log: new Set(), error: new Set() };
-  /** Of each broker. */
-  #advertised: readonly Address[];
+  /** The advertised address of each broker. */
+  #advertised: Address[];
   #listener: Listener | undefined;
   /** Settles when the last call that starts or stops the broker is done. Such calls run one after the other. */
   #work: Promise<unknown> = Promise.resolve();
@@ -82,7 +82,7 @@ export class KafkaShore implements AsyncDisposable {
     const location = parseUri(uri);
     const clusterOptions = readOptions(options);
     if (options.seed !== undefined && location.kind !== 'memory') {
-      throw new InvalidOptionError(`a seed needs memory://, because writes to ${location.text} take another time in each run`);
+      throw new InvalidOptionError(`a seed needs memory://, because writes to ${location.text} take a different time in each run`);
     }
     await loadCore(options.wasm);
     const platform = currentPlatform();
@@ -134,7 +134,7 @@ export class KafkaShore implements AsyncDisposable {
     };
   }
 
-  /** Does something to the cluster, such as `cut-link from=1 to=2`. Throws if that is impossible. */
+  /** Executes an action, such as `cut-link from=1 to=2`. Throws if the action is invalid or not applicable. */
   act(action: string): void {
     this.#openHost().act(action);
   }
@@ -192,12 +192,14 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
-    await this.#ask((socket) => createTopic(socket, name, options));
+    await this.#withSocket((socket) => createTopic(socket, name, options));
   }
 
-  /** The records of a topic, by partition and offset. No group reads them, and the cluster may be paused. */
+  /**
+   * The records of a topic, by partition and offset. Needs no consumer group, and works while the cluster is paused.
+   */
   async records(topic: string, { partition, readUncommitted = false }: RecordsOptions = {}): Promise<StoredRecord[]> {
-    const leaders = await this.#ask((socket) => findLeaders(socket, topic));
+    const leaders = await this.#withSocket((socket) => findLeaders(socket, topic));
     if (partition !== undefined && leaders[partition] === undefined) {
       throw new InvalidOptionError(`${topic} has no partition ${String(partition)}; its partitions are 0 to ${leaders.length - 1}`);
     }
@@ -206,19 +208,19 @@ export class KafkaShore implements AsyncDisposable {
       if (!this.#host.readyBrokers().includes(leader)) {
         throw new BrokerError(LEADER_NOT_AVAILABLE, `${topic}-${partition} has no running leader. Start its broker, or let time pass until another one leads.`);
       }
-      return this.#ask((socket) => readRecords(socket, topic, partition, readUncommitted), leader);
+      return this.#withSocket((socket) => readRecords(socket, topic, partition, readUncommitted), leader);
     };
     return (await Promise.all((partition === undefined ? [...leaders.keys()] : [partition]).map(read))).flat();
   }
 
   /** The producers that have written to a partition, and where their open transactions start. */
   async describeProducers(topic: string, partition = 0): Promise<ProducerState[]> {
-    return this.#ask((socket) => describeProducers(socket, topic, partition));
+    return this.#withSocket((socket) => describeProducers(socket, topic, partition));
   }
 
   /** All transactional ids of the cluster and the states of their transactions. */
   async describeTransactions(): Promise<TransactionState[]> {
-    return this.#ask(describeTransactions);
+    return this.#withSocket(describeTransactions);
   }
 
   /** The cluster's wall clock, in milliseconds since 1970. `fastForward` puts it ahead of `Date.now()`. */
@@ -227,8 +229,8 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /**
-   * Lets the cluster's time pass as fast as possible, with its retention, compaction and timeouts. The clients of `kafka()`
-   * take part. Other clients live in real time, so the sessions of their group members expire.
+   * Advances the cluster's clock as fast as possible, and runs retention, compaction and timeouts on the way. The
+   * clients of `kafka()` share this clock. Other clients run in real time, so their group sessions expire.
    */
   async fastForward(millis: number): Promise<void> {
     if (!(millis >= 0 && millis <= MAX_FAST_FORWARD_MILLIS)) {
@@ -246,17 +248,21 @@ export class KafkaShore implements AsyncDisposable {
     this.#openHost().pause(false);
   }
 
-  /** Lets the next thing happen in a paused cluster, and returns what it was, such as "a request arrives". */
+  /** Runs the next event of a paused cluster, and returns its description, such as "a request arrives". */
   async step(): Promise<string | undefined> {
     return this.#exclusively(() => this.#host.step());
   }
 
-  /** Copies the topics, records, configs and committed offsets of a cluster in memory. Its clients notice nothing. */
+  /**
+   * Copies the topics, records, configs and committed offsets of an in-memory cluster, without disturbing its clients.
+   */
   async snapshot(): Promise<Snapshot> {
     return this.#exclusively(async () => ({ ...this.#storeInMemory().contents()!, brokers: this.#layout.brokers, now: this.now() }));
   }
 
-  /** Restarts the cluster from a snapshot, of this cluster or another. Open connections end, and groups have no members. */
+  /**
+   * Restarts the cluster from a snapshot, of this cluster or another. Open connections end, and groups have no members.
+   */
   async restore(snapshot: Snapshot): Promise<void> {
     await this.#exclusively(async () => {
       const store = this.#storeInMemory();
@@ -321,11 +327,11 @@ export class KafkaShore implements AsyncDisposable {
     for (const listener of this.#listeners[event]) (listener as (value: unknown) => void)(value);
   }
 
-  async #ask<T>(question: (socket: FrameSocket) => Promise<T>, broker?: number): Promise<T> {
+  async #withSocket<T>(use: (socket: FrameSocket) => Promise<T>, broker?: number): Promise<T> {
     await this.#work.catch(() => undefined);
     const socket = this.#connect(broker ?? this.#host.readyBrokers()[0]);
     try {
-      return await question(socket);
+      return await use(socket);
     } finally {
       socket.destroy();
     }
@@ -342,7 +348,7 @@ export class KafkaShore implements AsyncDisposable {
     return socket;
   }
 
-  /** Restarts a crashed broker on its store, which is as after a killed process. Gives up after several crashes. */
+  /** Restarts a crashed broker on its store, as after a killed process. Gives up after several crashes. */
   #recover(error: CoreFailedError): void {
     this.#emit('error', error);
     if (++this.#crashes > MAX_CRASHES) this.#setCrash(error);
@@ -351,10 +357,10 @@ export class KafkaShore implements AsyncDisposable {
 
   #setCrash(error: Error | undefined): void {
     this.#crash = error;
-    if (!this.#closed) this.#host.setEnd(error);
+    if (!this.#closed) this.#host.setTerminalError(error);
   }
 
-  /** Boots on other files, so earlier crashes no longer count. */
+  /** Boots on new store contents, so earlier crashes no longer count. */
   async #bootAfresh(wall?: number): Promise<void> {
     this.#setCrash(undefined);
     this.#crashes = 0;
@@ -367,23 +373,24 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   async #boot(wall = this.#options.seed === undefined ? undefined : SEEDED_START): Promise<void> {
-    await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers: this.#layout.controllers }, wall);
+    const controllers = [...this.#layout.controllers];
+    await this.#host.boot({ ...this.#options, addresses: this.#advertised, controllers }, wall);
   }
 
   /** Runs work that starts or stops the broker, after all earlier work of this kind. */
   async #exclusively<T>(work: () => Promise<T>): Promise<T> {
     if (this.#closed) throw new ClosedError();
-    const turn = this.#work.catch(() => undefined).then(() => {
+    const result = this.#work.catch(() => undefined).then(() => {
       if (this.#closed) throw new ClosedError();
       return work();
     });
-    this.#work = turn;
-    return turn;
+    this.#work = result;
+    return result;
   }
 
   async #shutDown(): Promise<void> {
     clusters.delete(this);
-    this.#host.setEnd(new ClosedError());
+    this.#host.setTerminalError(new ClosedError());
     this.#host.stopFastForward(new ClosedError());
     await this.#work.catch(() => undefined);
     await this.#listener?.close();

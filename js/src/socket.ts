@@ -1,5 +1,5 @@
 /** The cluster that a socket is connected to. */
-export interface Line {
+export interface Transport {
   /** Copies the bytes. */
   write(connection: number, bytes: Uint8Array): void;
   disconnect(connection: number): void;
@@ -10,17 +10,17 @@ export interface Line {
 type Listener = (...args: never[]) => void;
 
 /**
- * A connection to the cluster in this process, with the parts of `net.Socket` that Kafka clients use. Writes may contain
- * parts of frames or several frames. Each 'data' event has one response frame.
+ * A connection to the cluster in this process, with the parts of `net.Socket` that Kafka clients use. Writes may
+ * contain parts of frames or several frames. Each 'data' event has one response frame.
  */
 export class ShoreSocket {
-  readonly #line: Line;
+  readonly #transport: Transport;
   readonly #connection: number;
   readonly #listeners = new Map<string, Set<Listener>>();
   #open = true;
 
-  constructor(line: Line, connection: number) {
-    this.#line = line;
+  constructor(transport: Transport, connection: number) {
+    this.#transport = transport;
     this.#connection = connection;
   }
 
@@ -76,7 +76,7 @@ export class ShoreSocket {
   /** Never asks the writer to wait for 'drain': the cluster copies the bytes at once. */
   write(data: Uint8Array | string, encoding?: unknown, callback?: unknown): boolean {
     const done = typeof encoding === 'function' ? encoding : callback;
-    if (this.#open) this.#line.write(this.#connection, typeof data === 'string' ? fromText(data, encoding) : data);
+    if (this.#open) this.#transport.write(this.#connection, typeof data === 'string' ? fromText(data, encoding) : data);
     if (typeof done === 'function') {
       const error = this.#open ? undefined : new Error('This socket has been ended');
       queueMicrotask(() => (done as (error?: Error) => void)(error));
@@ -91,7 +91,7 @@ export class ShoreSocket {
 
   destroy(error?: Error): this {
     if (!this.#open) return this;
-    this.#line.disconnect(this.#connection);
+    this.#transport.disconnect(this.#connection);
     this.ended(error);
     return this;
   }
@@ -108,12 +108,12 @@ export class ShoreSocket {
   }
 
   ref(): this {
-    if (this.#open) this.#line.hold(this.#connection, true);
+    if (this.#open) this.#transport.hold(this.#connection, true);
     return this;
   }
 
   unref(): this {
-    if (this.#open) this.#line.hold(this.#connection, false);
+    if (this.#open) this.#transport.hold(this.#connection, false);
     return this;
   }
 

@@ -13,18 +13,18 @@ export interface CreateOptions {
    */
   readonly durability?: 'memory' | 'written' | 'synced';
   /**
-   * For `memory://`, the size of all logs, by default 1 GiB; above it, the oldest segments are deleted. For other stores,
-   * the size of the cache, by default 256 MiB.
+   * For `memory://`, the size of all logs, by default 1 GiB; above it, the oldest segments are deleted. For other
+   * stores, the size of the cache, by default 256 MiB.
    */
   readonly memoryBytes?: number;
   /**
-   * Makes a cluster in `memory://` and its own clients repeatable: a program that waits only for them gets the same ids, times
-   * and order of events in each run. The clock starts at 2026-01-01T00:00:00Z.
+   * Makes a cluster in `memory://` and its own clients deterministic: a program that waits only for them gets the same
+   * ids, times and order of events in each run. The clock starts at 2026-01-01T00:00:00Z.
    */
   readonly seed?: number;
   /**
-   * The code of `kafka-shore/kafka-shore.wasm`. Only `kafka-shore/slim` needs it. All clusters of a process share the code
-   * of the first call; a later call with other code fails.
+   * The code of `kafka-shore/kafka-shore.wasm`. Only `kafka-shore/slim` needs it. All clusters of a process share the
+   * code of the first call; a later call with other code fails.
    */
   readonly wasm?: WasmSource;
 }
@@ -53,8 +53,8 @@ export interface ListenOptions {
   /** The address to listen on. By default 127.0.0.1, which other machines cannot reach. */
   readonly host?: string;
   /**
-   * The host and port that clients connect to, if they differ from the address of the listener. With several brokers, the
-   * port of the first one.
+   * The host and port that clients connect to, if they differ from the address of the listener. With several brokers,
+   * the port of the first one.
    */
   readonly advertisedHost?: string;
   readonly advertisedPort?: number;
@@ -139,7 +139,7 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-/** Node's class for bytes. Without it, a `Uint8Array` whose `toString()` returns its text. */
+/** Node's `Buffer`. Where that is missing, a `Uint8Array` whose `toString()` returns its text. */
 export type Buffer = typeof globalThis extends { Buffer: { isBuffer(value: any): value is infer T } } ? T : Uint8Array;
 
 /** WebAssembly code: bytes, a compiled module or a response of `fetch`. */

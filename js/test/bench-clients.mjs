@@ -9,7 +9,8 @@ process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
 
 const ROUNDS = Number(process.argv[2] ?? 7);
 /** V8 needs about one such round of sends to optimize the WebAssembly. */
-const [SENDS, BATCHES] = [20_000, 100];
+const SENDS = 20_000;
+const BATCHES = 100;
 const value = 'x'.repeat(100);
 const batch = Array.from({ length: 1_000 }, () => ({ value }));
 const RECORDS = BATCHES * batch.length;
@@ -44,7 +45,8 @@ async function produce(kafka, topic) {
 
 /** Returns the milliseconds of each send. One more send before them creates the topic. */
 async function send(kafka, record, count) {
-  const [producer, times] = [kafka.producer(), []];
+  const producer = kafka.producer();
+  const times = [];
   await producer.connect();
   while (times.length <= count) {
     const began = performance.now();
@@ -60,7 +62,8 @@ async function consume(kafka, topic) {
   const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 50 });
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
-  let [began, bytes] = [0, 0];
+  let began = 0;
+  let bytes = 0;
   consumer.on(consumer.events.GROUP_JOIN, () => (began = performance.now()));
   const rate = await new Promise((resolve) => {
     const eachBatch = async ({ batch }) => {

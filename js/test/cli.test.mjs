@@ -71,6 +71,8 @@ test('each failure prints one line and has its own exit code', async () => {
   const port = String(busy.address().port);
   const cases = [
     [['--prot', '1'], 2, /no option `--prot`/],
+    [['serve'], 2, /no option `serve`; `kafka-shore --help` lists/],
+    [['--memory-ceiling=1T'], 2, /a size is a number/],
     [['--port', 'http'], 2, /a port is a number/],
     [['--port'], 2, /--port needs a value/],
     [['--topic', 'orders'], 2, /name:partitions/],

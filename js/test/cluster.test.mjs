@@ -16,7 +16,7 @@ async function leader(client) {
   return metadata.topics[0].partitions[0].leader;
 }
 
-test('unmodified kafkajs goes on when brokers die', async (t) => {
+test('unmodified kafkajs keeps working when brokers die', async (t) => {
   const shore = await KafkaShore.create('memory://', { brokers: 3, config });
   t.after(() => shore.close());
   assert.equal(shore.brokers.length, 3);
@@ -35,7 +35,7 @@ test('unmodified kafkajs goes on when brokers die', async (t) => {
   assert.deepEqual(records.map(({ value }) => value.toString()), [0, 1, 2].flatMap((round) => [`order ${round}`, `order ${round} again`]));
 });
 
-test('faults of links reach unmodified kafkajs', async (t) => {
+test('link faults affect unmodified kafkajs', async (t) => {
   const shore = await KafkaShore.create('memory://');
   t.after(() => shore.close());
   const stored = async () => (await shore.records(TOPIC)).map(({ value }) => value).join(' ');

@@ -132,7 +132,7 @@ test('opening a directory of another process names that process', async () => {
   });
   child.kill('SIGKILL');
   await once(child, 'close');
-  // The lock file of the killed process is void.
+  // The lock file of the killed process is stale.
   await withShore(`file://${directory}`, async () => undefined);
 });
 

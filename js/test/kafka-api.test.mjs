@@ -1,5 +1,5 @@
-// Each case runs twice: with kafkajs against `shore serve`, and with the package's own clients in this process. Both must return
-// the same. Cases that differ on purpose state both results, and the README explains them.
+// Each case runs twice: with kafkajs against `shore serve`, and with the package's own clients in this process. Both
+// must return the same. Cases that differ on purpose state both results, and the README explains them.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

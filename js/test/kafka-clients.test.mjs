@@ -1,4 +1,5 @@
-// Tests of what kafkajs does not have: the package's own clients belong to a cluster in the same process, and use its clock.
+// Tests of what kafkajs does not have: the package's own clients belong to a cluster in the same process, and use its
+// clock.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -19,7 +20,7 @@ async function open(t, options) {
 }
 
 /** A consumer of the topic `orders`, and the values that it has read. */
-async function reader(kafka, options = {}) {
+async function startConsumer(kafka, options = {}) {
   const consumer = kafka.consumer({ groupId: 'readers', retry: { initialRetryTime: 20 }, ...options });
   const values = [];
   await consumer.connect();
@@ -35,7 +36,7 @@ async function shop(t, options) {
   const producer = kafka.producer();
   await producer.connect();
   await send(producer, 'before');
-  const { consumer, values } = await reader(kafka);
+  const { consumer, values } = await startConsumer(kafka);
   await until(() => values.length === 1);
   const close = () => Promise.all([consumer.disconnect(), producer.disconnect()]);
   return { shore, kafka, producer, consumer, values, close };
@@ -69,7 +70,8 @@ test('clients find the cluster of their process, whatever the address', async (t
 test('without a cluster, clients that connect together get one new cluster, and the program can end', () => {
   const printed = runAlone(`
     const kafka = new Kafka({ clientId: 'app', brokers: ['localhost:9092'] });
-    const [producer, admin] = [kafka.producer(), kafka.admin()];
+    const producer = kafka.producer();
+    const admin = kafka.admin();
     await Promise.all([producer.connect(), admin.connect()]);
     await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] });
     console.log(...(await admin.listTopics()));
@@ -78,7 +80,7 @@ test('without a cluster, clients that connect together get one new cluster, and 
   assert.equal(printed, 'orders');
 });
 
-test('time that the cluster skips does not cost a member its partitions', async (t) => {
+test('a member keeps its partitions during a fast-forward', async (t) => {
   const { shore, producer, consumer, values, close } = await shop(t);
   let joins = 0;
   consumer.on(consumer.events.GROUP_JOIN, () => (joins += 1));
@@ -109,7 +111,7 @@ test('a second commit does not disturb the first', { timeout: 10_000 }, async (t
   await producer.disconnect();
 });
 
-test('options without a meaning are refused with a way out, and unknown ones are logged', () => {
+test('unsupported options are rejected with an alternative, and unknown ones are logged', () => {
   for (const option of [{ ssl: true }, { sasl: { mechanism: 'plain' } }, { socketFactory() {} }]) {
     assert.throws(() => new Kafka(option), { name: 'KafkaJSNotImplemented', message: /kafkajs with shore.socketFactory/ });
   }
@@ -121,7 +123,8 @@ test('options without a meaning are refused with a way out, and unknown ones are
 test('absurd arguments are refused, and the cluster survives them', async (t) => {
   const { shore, kafka, producer, consumer, values } = await shop(t);
   shore.on('error', assert.fail);
-  const [admin, long] = [kafka.admin(), 'x'.repeat(40_000)];
+  const admin = kafka.admin();
+  const long = 'x'.repeat(40_000);
   const sending = (message, options) => () => producer.send({ topic: 'orders', messages: [{ value: 'a', ...message }], ...options });
   for (const call of [
     ...[-1, 0.5, NaN, 'length', 2 ** 32].map((partition) => sending({ partition })),
@@ -160,7 +163,7 @@ test('a member of ours and one of kafkajs share a group, whichever leads', async
   const both = [shore.kafka(quiet), kafkajsOf(shore)];
   for (const [first, second] of [both, [...both].reverse()]) {
     const options = { heartbeatInterval: 50, maxWaitTimeInMs: 50 };
-    const members = [await reader(first, options), await reader(second, options)];
+    const members = [await startConsumer(first, options), await startConsumer(second, options)];
     await producer.send({ topic: 'orders', messages: [0, 1].map((partition) => ({ partition, value: 'tea' })) });
     await until(() => members.every(({ values }) => values.length === 1));
     for (const { consumer } of members) await consumer.disconnect();
@@ -185,9 +188,11 @@ test('under random faults, each acknowledged record is stored once and handled',
     const below = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
     const shore = await open(t, { seed, brokers: 3, durability: 'written', config: { 'num.partitions': 3, 'offsets.topic.num.partitions': 3 } });
     const kafka = shore.kafka({ ...quiet, clientId: 'shop' });
-    const [producer, acknowledged, sends] = [kafka.producer({ idempotent: true }), [], []];
+    const producer = kafka.producer({ idempotent: true });
+    const acknowledged = [];
+    const sends = [];
     await producer.connect();
-    const members = await Promise.all([1, 2].map(() => reader(kafka, { heartbeatInterval: 200 })));
+    const members = await Promise.all([1, 2].map(() => startConsumer(kafka, { heartbeatInterval: 200 })));
     shore.act('set-latency latency=2ms jitter=5ms');
     for (let round = 0; round < 12; round += 1) {
       const node = 1 + below(3);
@@ -203,14 +208,15 @@ test('under random faults, each acknowledged record is stored once and handled',
       if (repair) shore.act(repair);
     }
     await Promise.all([...sends, shore.fastForward(180_000)]);
-    const [stored, handled] = [await valuesOf(shore), members.flatMap(({ values }) => values)];
+    const stored = await valuesOf(shore);
+    const handled = members.flatMap(({ values }) => values);
     const wrong = acknowledged.filter((value) => stored.filter((other) => other === value).length !== 1 || !handled.includes(value));
     assert.deepEqual([seed, wrong, acknowledged.length > 0], [seed, [], true]);
     await shore.close();
   }
 });
 
-test('a fault of a link reaches all clients with that id, also later ones', async (t) => {
+test('a link fault affects all clients with that id, also later ones', async (t) => {
   const { shore, kafka, producer } = await shop(t, { seed: 1 });
   const durations = [];
   producer.on(producer.events.REQUEST, ({ payload }) => durations.push(payload.duration));
@@ -242,11 +248,12 @@ test("the retries of a handler wait on the cluster's clock", async (t) => {
   assert.deepEqual(times.map((time) => Math.round((time - times[0]) / 60_000)), [0, 1, 4, 13]);
 });
 
-test('a paused cluster holds its clients, and moves step by step', async (t) => {
+test('a paused cluster pauses its clients, and can be single-stepped', async (t) => {
   const { shore, producer, values } = await shop(t, { seed: 1 });
   await assert.rejects(shore.step(), /call pause\(\) first/);
   shore.pause();
-  const [paused, steps] = [shore.now(), []];
+  const paused = shore.now();
+  const steps = [];
   let isSent = false;
   void send(producer, 'after').then(() => (isSent = true));
   assert.deepEqual([await valuesOf(shore), isSent, shore.now()], [['before'], false, paused]);
@@ -260,11 +267,12 @@ test('a paused cluster holds its clients, and moves step by step', async (t) => 
   await send(producer, 'resumed');
 });
 
-test('a seed repeats every event, however busy the process is', async (t) => {
+test('a seed reproduces every event, however busy the process is', async (t) => {
   const play = async (seed, dawdle = () => undefined) => {
     const shore = await open(t, { seed, brokers: 3, config: { 'num.partitions': 3 } });
     shore.act('set-latency latency=1ms jitter=3ms');
-    const [kafka, events] = [shore.kafka(quiet), []];
+    const kafka = shore.kafka(quiet);
+    const events = [];
     const [producer, ...consumers] = [kafka.producer(), ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 }))];
     for (const client of [producer, ...consumers]) for (const name of Object.values(client.events)) client.on(name, (event) => dawdle(events.push(event)));
     let calls = 0;
@@ -325,7 +333,7 @@ for (const brokers of [1, 3]) {
       const again = kafka.producer({ idempotent: true });
       await again.connect();
       await send(again, 'new');
-      const { values, consumer } = await reader(kafka);
+      const { values, consumer } = await startConsumer(kafka);
       await until(() => values.includes('new'));
       assert.deepEqual(values, ['unread', 'new']);
       await consumer.disconnect();
@@ -344,13 +352,16 @@ test('100,000 records pass a handler that throws now and then, and memory stays 
   const printed = runAlone(`
     const shore = await KafkaShore.create('memory://', { config: { 'num.partitions': 4 } });
     const kafka = shore.kafka({ logLevel: 0, retry: { initialRetryTime: 1 } });
-    const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'readers', maxBytesPerPartition: 50_000, maxWaitTimeInMs: 50 })];
+    const producer = kafka.producer();
+    const consumer = kafka.consumer({ groupId: 'readers', maxBytesPerPartition: 50_000, maxWaitTimeInMs: 50 });
     await producer.connect();
     const handled = new Uint8Array(100_000);
     for (let first = 0; first < handled.length; first += 1_000) {
       await producer.send({ topic: 'orders', messages: Array.from({ length: 1_000 }, (_, index) => ({ value: String(first + index).padEnd(100) })) });
     }
-    let [calls, count, restarts] = [0, 0, 0];
+    let calls = 0;
+    let count = 0;
+    let restarts = 0;
     const memory = [];
     consumer.on(consumer.events.CRASH, () => (restarts += 1));
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
@@ -407,7 +418,7 @@ test("a client with the id of the cluster's own admin client does not swallow ac
   await until(async () => (await admin.listTopics()).includes('orders'));
 });
 
-test('a loop of awaited sends lets the event loop come round', async (t) => {
+test('a loop of awaited sends does not starve the event loop', async (t) => {
   const { producer } = await shop(t);
   let hasComeRound = false;
   setImmediate(() => (hasComeRound = true));

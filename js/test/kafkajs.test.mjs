@@ -40,8 +40,8 @@ test('records keep their keys, values and headers with every codec', async () =>
         value: `${codec} `.repeat(20) + i,
         headers: { codec, number: Buffer.from([i]) },
       }));
-      const answers = await sender.send({ topic: 'codecs', messages, compression });
-      assert.ok(answers.every(({ errorCode }) => errorCode === 0), codec);
+      const results = await sender.send({ topic: 'codecs', messages, compression });
+      assert.ok(results.every(({ errorCode }) => errorCode === 0), codec);
       sent.push(...messages);
     }
   });

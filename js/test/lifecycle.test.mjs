@@ -1,4 +1,4 @@
-// The life of a cluster: sockets, reset, close, listen, crashes, and the end of the process.
+// The lifecycle of a cluster: sockets, reset, close, listen, crashes, and the end of the process.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -211,7 +211,7 @@ test('a crash ends one cluster, which restarts on its store', () =>
       await Promise.all([crashing.createTopic('kept'), other.createTopic('kept')]);
       const failed = new Promise((resolve) => crashing.on('error', resolve));
       const { socket, next } = dial(crashing);
-      // The core reads the clock in each turn. If that throws, the core is left as after a panic.
+      // The core reads the clock in each iteration. If that throws, the core is left as after a panic.
       const { now } = performance;
       performance.now = () => {
         performance.now = now;

@@ -22,8 +22,8 @@ export async function serve({ brokers = 1, config = {}, profile = 'sim' } = {}) 
     brokers: /^shore ready: (\S+)/.exec(await nextLine())[1].split(','),
     async act(action) {
       shore.stdin.write(`${action}\n`);
-      const answer = await nextLine();
-      if (!answer.startsWith('ok')) throw new Error(`${action}: ${answer}`);
+      const reply = await nextLine();
+      if (!reply.startsWith('ok')) throw new Error(`${action}: ${reply}`);
     },
     async close() {
       shore.kill('SIGKILL');

@@ -1,6 +1,8 @@
 // Runs the conformance suite for stores (crates/log/src/suite) on the file store of this package.
 
-/** Runs every transcript of `text` and returns their number. `open` opens a store by name; a new name is an empty store. */
+/**
+ * Runs every transcript of `text` and returns their number. `open` opens a store by name; a new name is an empty store.
+ */
 export async function runSuite(text, open) {
   const cases = parse(text);
   for (const [index, { name, steps }] of cases.entries()) {

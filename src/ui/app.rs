@@ -3,13 +3,13 @@
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
-use gloo_timers::callback::Timeout;
+use gloo::timers::callback::Timeout;
+use gloo::timers::future::TimeoutFuture;
 use shore_view::message::{FromWorker, Start, ToWorker};
-use shore_view::state::{Link, Msg, Tab};
+use shore_view::state::{Msg, Tab, WorkerState};
 use yew::prelude::*;
 use yew_router::prelude::*;
 
-use super::address::use_selection_in_address;
 use super::browser;
 use super::clicks::hold_during_clicks;
 use super::context::{PageState, Ui};
@@ -22,10 +22,11 @@ use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast};
 use super::panel::Panel;
-use super::site::Place;
+use super::site::Route;
 use super::stage::Stage;
 use super::time::TimeBar;
 use super::topics::topics;
+use super::url_query::use_selection_in_url;
 use super::worker_link::WorkerLink;
 
 /// The name of the cluster's database. All tabs of this site use the same one.
@@ -51,7 +52,7 @@ pub struct PageProps {
     pub shown: Shown,
 }
 
-/// A cluster, with everything that can be seen of it and done to it.
+/// The page of one cluster, with all its views and controls.
 #[component]
 pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(PageState::default);
@@ -67,7 +68,7 @@ pub fn Page(props: &PageProps) -> Html {
                 ui.message(Msg::Show(Tab::Code));
             }
             let link = ui.link.clone();
-            run(ui, motion, start.clone(), navigator);
+            start_worker(ui, motion, start.clone(), navigator);
             move || link.end()
         });
     }
@@ -82,20 +83,20 @@ pub fn Page(props: &PageProps) -> Html {
 
     {
         let ui = ui.clone();
-        // The panel belongs to what was visible before.
+        // The selection belongs to the previous view, so clear it.
         use_effect_with(props.shown.clone(), move |_| ui.message(Msg::Select(None)));
     }
 
-    use_selection_in_address(&ui, &state.0);
+    use_selection_in_url(&ui, &state.0);
 
     let app = &state.0;
     let lesson = match &props.start {
         Start::Lesson(name) => Some(name.clone()),
         _ => None,
     };
-    use_effect_with((app.internal_shown, app.link == Link::Running), {
+    use_effect_with((app.internal_shown, app.worker_state == WorkerState::Running), {
         let link = ui.link.clone();
-        // A new worker hides them.
+        // A new worker starts with internal topics hidden, so send the setting again.
         move |&(internal_shown, _)| link.send(&ToWorker::ShowInternal(internal_shown))
     });
     let screen = &app.screen;
@@ -108,21 +109,21 @@ pub fn Page(props: &PageProps) -> Html {
     html! {
         <ContextProvider<Ui> context={ui}>
             <div class={classes!(screen.clock.paused.then_some("paused"))}>
-                <Header clock={screen.clock} is_ready={screen.is_ready()} link={app.link.clone()} is_guest={props.start != Start::Stored}
+                <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored}
                     storage={lesson.is_none().then(|| screen.storage.clone())} />
-                <Banners running={app.link == Link::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
-                if matches!(app.link, Link::Starting | Link::Running) {
+                <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
+                if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
                     <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topic_shown.map(|_| "with-topics"))} tabindex="-1">
                         if let Some(name) = topic_shown {
                             <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, name) }</section>
                         } else {
                             <section key="cluster" class="stage-region" aria-label="Cluster">
                                 <Stage screen={screen.clone()} selection={app.selection.clone()} internal_shown={app.internal_shown}
-                                    motion={(*motion).clone()} running={app.link == Link::Running && screen.is_ready()} />
+                                    motion={(*motion).clone()} running={app.worker_state == WorkerState::Running && screen.is_ready()} />
                             </section>
                         }
-                        if app.link == Link::Running {
-                            <TimeBar clock={screen.clock} past={screen.past.clone()} />
+                        if app.worker_state == WorkerState::Running {
+                            <TimeBar clock={screen.clock} history={screen.history.clone()} />
                         } else {
                             <div class="time"></div>
                         }
@@ -136,7 +137,7 @@ pub fn Page(props: &PageProps) -> Html {
                         </Panel>
                     </main>
                 } else {
-                    <NotRunning link={app.link.clone()} />
+                    <NotRunning worker_state={app.worker_state.clone()} />
                 }
             </div>
             { dialogs(app) }
@@ -149,11 +150,12 @@ pub fn Page(props: &PageProps) -> Html {
 /// A frame that took longer than this is slow.
 const SLOW_FRAME_MILLIS: f64 = 25.0;
 
-/// The list of requests changes once in this many updates, in a frame of its own: drawing everything at once takes too long.
+/// The request list is refreshed once per this many updates, in a separate frame, because rendering everything at once
+/// takes too long.
 const UPDATES_PER_LIST: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
-fn run(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
+fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
     let (link, dispatch) = (ui.link.clone(), ui.dispatch.clone());
     let unlisted = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
@@ -174,8 +176,8 @@ fn run(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
                     unlisted.borrow_mut().clear();
                     true
                 }
-                Msg::FromWorker(FromWorker::Kept) => {
-                    navigator.push(&Place::Sandbox);
+                Msg::FromWorker(FromWorker::SavedToSandbox) => {
+                    navigator.push(&Route::Sandbox);
                     false
                 }
                 Msg::List(_) => true,
@@ -190,8 +192,12 @@ fn run(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
                     }
                     // After a slow frame, wait as long as it took. Otherwise clicks and animations would get no time.
                     let pause = if frame_millis > SLOW_FRAME_MILLIS { frame_millis as u32 } else { 0 };
-                    let ask = move || link.send(&ToWorker::Frame);
-                    if pause == 0 { ask() } else { drop(Timeout::new(pause, ask).forget()) }
+                    let request_frame = move || link.send(&ToWorker::Frame);
+                    if pause == 0 {
+                        request_frame();
+                    } else {
+                        Timeout::new(pause, request_frame).forget();
+                    }
                 });
             }
         }),
@@ -199,17 +205,17 @@ fn run(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
     report_space(Rc::downgrade(&ui.link));
 }
 
-const SPACE_INTERVAL_MILLIS: i32 = 5_000;
+const SPACE_INTERVAL_MILLIS: u32 = 5_000;
 
 /// Tells the worker how much space the site uses. Only the page can ask the browser whether the data is protected.
 fn report_space(link: Weak<WorkerLink>) {
     wasm_bindgen_futures::spawn_local(async move {
         while let Some(link) = link.upgrade() {
-            if let Some((used, quota, persisted)) = browser::space().await {
+            if let Some((used, quota, persisted)) = browser::storage_estimate().await {
                 link.send(&ToWorker::Space { used, quota, persisted });
             }
             drop(link);
-            browser::sleep(SPACE_INTERVAL_MILLIS).await;
+            TimeoutFuture::new(SPACE_INTERVAL_MILLIS).await;
         }
     });
 }

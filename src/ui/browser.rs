@@ -1,26 +1,24 @@
 //! Small helpers around browser APIs.
 
+use gloo::file::{Blob, ObjectUrl};
+use gloo::utils::{document, document_element, window};
 use js_sys::{Array, Function, Object, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
-use web_sys::{Blob, Element, HtmlAnchorElement, HtmlElement, Url, Window};
+use web_sys::{Element, HtmlAnchorElement, HtmlElement, Storage};
 use yew::NodeRef;
-
-pub fn window() -> Window {
-    web_sys::window().expect("the page runs in a window")
-}
 
 pub fn now_millis() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
 }
 
-pub fn prefers_less_motion() -> bool {
+pub fn prefers_reduced_motion() -> bool {
     window().match_media("(prefers-reduced-motion: reduce)").ok().flatten().is_some_and(|query| query.matches())
 }
 
-/// Animates an element from a CSS transform to its place, unless the visitor prefers less motion.
+/// Animates an element from a CSS transform to its normal position, unless the visitor prefers reduced motion.
 pub fn slide(element: &Element, from: &str, millis: f64) {
-    if prefers_less_motion() {
+    if prefers_reduced_motion() {
         return;
     }
     let frame = |transform: &str| {
@@ -43,40 +41,30 @@ pub fn focus(node: &NodeRef) {
     }
 }
 
-/// The focused element, and whether it shows its focus: then the visitor uses the keyboard.
+/// The focused element, and whether it matches `:focus-visible`, which means that the visitor uses the keyboard.
 pub fn focused() -> Option<(HtmlElement, bool)> {
-    let element = window().document()?.active_element()?.dyn_into::<HtmlElement>().ok()?;
-    let is_shown = element.matches(":focus-visible").unwrap_or(false);
-    Some((element, is_shown))
+    let element = document().active_element()?.dyn_into::<HtmlElement>().ok()?;
+    let is_focus_visible = element.matches(":focus-visible").unwrap_or(false);
+    Some((element, is_focus_visible))
 }
 
 /// Downloads bytes as a file.
 pub fn download(name: &str, bytes: &[u8]) {
-    let parts = Array::of1(&js_sys::Uint8Array::from(bytes));
-    let Ok(blob) = Blob::new_with_u8_array_sequence(&parts) else { return };
-    let Ok(url) = Url::create_object_url_with_blob(&blob) else { return };
-    let link = window().document().and_then(|document| document.create_element("a").ok());
-    if let Some(link) = link.and_then(|link| link.dyn_into::<HtmlAnchorElement>().ok()) {
-        link.set_href(&url);
-        link.set_download(name);
-        link.unchecked_ref::<HtmlElement>().click();
-    }
-    let _ = Url::revoke_object_url(&url);
-}
-
-/// The content of a file that the visitor has chosen. Empty if it cannot be read.
-pub async fn text(file: &Blob) -> String {
-    let text = JsFuture::from(file.text()).await;
-    text.ok().and_then(|text| text.as_string()).unwrap_or_default()
+    let url = ObjectUrl::from(Blob::new(bytes));
+    let Ok(link) = document().create_element("a") else { return };
+    let link: HtmlAnchorElement = link.unchecked_into();
+    link.set_href(&url);
+    link.set_download(name);
+    link.click();
 }
 
 /// Copies a text to the clipboard. Returns whether the browser allows it.
-pub async fn copy(text: &str) -> bool {
+pub async fn copy_to_clipboard(text: &str) -> bool {
     JsFuture::from(window().navigator().clipboard().write_text(text)).await.is_ok()
 }
 
 /// The bytes that this site uses, its quota, and whether the browser keeps the data when disk space is low.
-pub async fn space() -> Option<(u64, u64, bool)> {
+pub async fn storage_estimate() -> Option<(u64, u64, bool)> {
     let storage = window().navigator().storage();
     let estimate = JsFuture::from(storage.estimate().ok()?).await.ok()?;
     let number = |key: &str| Reflect::get(&estimate, &key.into()).ok().and_then(|value| value.as_f64()).unwrap_or(0.0);
@@ -86,25 +74,28 @@ pub async fn space() -> Option<(u64, u64, bool)> {
 
 /// Asks the browser to keep this site's data when disk space is low. Returns whether it will.
 pub async fn persist() -> bool {
-    let Ok(answer) = window().navigator().storage().persist() else { return false };
-    JsFuture::from(answer).await.is_ok_and(|granted| granted.is_truthy())
+    let Ok(promise) = window().navigator().storage().persist() else { return false };
+    JsFuture::from(promise).await.is_ok_and(|granted| granted.is_truthy())
+}
+
+/// Returns `None` if the browser blocks local storage. `gloo::storage` would throw in that case, and it stores JSON,
+/// while `www/theme.js` reads a plain string.
+pub fn local_storage() -> Option<Storage> {
+    window().local_storage().ok().flatten()
 }
 
 const THEME_KEY: &str = "kafka-shore theme";
 
 /// Remembers the theme, `light` or `dark`. Without a choice the page follows the system.
 pub fn set_theme(theme: &str) {
-    if let Some(root) = window().document().and_then(|document| document.document_element()) {
-        let _ = root.set_attribute("data-theme", theme);
-    }
-    if let Ok(Some(storage)) = window().local_storage() {
+    let _ = document_element().set_attribute("data-theme", theme);
+    if let Some(storage) = local_storage() {
         let _ = storage.set_item(THEME_KEY, theme);
     }
 }
 
 pub fn is_dark() -> bool {
-    let root = window().document().and_then(|document| document.document_element());
-    match root.and_then(|root| root.get_attribute("data-theme")).as_deref() {
+    match document_element().get_attribute("data-theme").as_deref() {
         Some("dark") => true,
         Some("light") => false,
         _ => window().match_media("(prefers-color-scheme: dark)").ok().flatten().is_some_and(|query| query.matches()),
@@ -120,11 +111,4 @@ pub fn after_drawing(then: impl FnOnce(f64) + 'static) {
 pub fn before_frame(then: impl FnOnce(f64) + 'static) {
     let then = Closure::once_into_js(then);
     let _ = window().request_animation_frame(then.unchecked_ref());
-}
-
-pub async fn sleep(millis: i32) {
-    let promise = js_sys::Promise::new(&mut |resolve, _| {
-        let _ = window().set_timeout_with_callback_and_timeout_and_arguments_0(&resolve, millis);
-    });
-    let _ = JsFuture::from(promise).await;
 }

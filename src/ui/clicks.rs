@@ -1,28 +1,29 @@
-//! Keeps the page still while a pointer button is down. The lists and partitions move many times a second, and a press
-//! that ends on another element than it began on is not a click.
+//! Defers page updates while a pointer button is down. Lists and partitions move many times a second, and the browser
+//! fires no click if a press ends on another element than it began on.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use gloo_events::EventListener;
-use gloo_timers::callback::Timeout;
+use gloo::events::EventListener;
+use gloo::timers::callback::Timeout;
+use gloo::utils::window;
 use shore_view::state::Msg;
 
 use super::browser;
 
-/// A longer press selects text or drags, and does not hold messages any more.
+/// A longer press is a text selection or a drag, so it no longer delays messages.
 const MAX_CLICK_MILLIS: f64 = 600.0;
 const RETRY_MILLIS: u32 = 15;
 
-/// Passes messages on in order, but none during a click. They come at the start of a frame, so that the page has the whole
-/// frame to draw what they change.
+/// Delivers messages in order, and delays them during a click. Delivery happens at the start of an animation frame,
+/// which leaves the whole frame for rendering.
 pub fn hold_during_clicks(deliver: impl Fn(Msg) + 'static) -> impl Fn(Msg) {
     let queue = Rc::new(Queue { deliver, pressed_since: Cell::new(None), messages: RefCell::default() });
     for (event, is_down) in [("pointerdown", true), ("pointerup", false), ("pointercancel", false)] {
         let queue = queue.clone();
         let on_event = move |_: &web_sys::Event| queue.pressed_since.set(is_down.then(browser::now_millis));
-        EventListener::new(&browser::window(), event, on_event).forget();
+        EventListener::new(&window(), event, on_event).forget();
     }
     move |message| {
         queue.messages.borrow_mut().push_back(message);

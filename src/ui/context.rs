@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Command, Question};
+use shore_view::message::{Command, Query};
 use shore_view::state::{App, Dialog, Msg, Selection};
 use yew::prelude::*;
 
 use super::worker_link::WorkerLink;
 
-/// The page's state, in the form that Yew wants.
+/// Wraps the page's state to implement Yew's `Reducible`.
 #[derive(Clone, Default, PartialEq)]
 pub struct PageState(pub App);
 
@@ -48,14 +48,14 @@ impl Ui {
     }
 
     pub fn open(&self, dialog: Dialog) {
-        let question = match &dialog {
-            Dialog::NewTopic => Some(Question::Configs { topic: None }),
-            Dialog::AlterConfigs { topic } => Some(Question::Configs { topic: Some(topic.clone()) }),
-            Dialog::Share => Some(Question::Script),
+        let query = match &dialog {
+            Dialog::NewTopic => Some(Query::Configs { topic: None }),
+            Dialog::AlterConfigs { topic } => Some(Query::Configs { topic: Some(topic.clone()) }),
+            Dialog::Share => Some(Query::Script),
             _ => None,
         };
-        if let Some(question) = question {
-            self.link.ask(question);
+        if let Some(query) = query {
+            self.link.query(query);
         }
         self.message(Msg::Open(Some(dialog)));
     }
@@ -67,18 +67,18 @@ impl Ui {
 
     /// Shows something in the panel.
     pub fn select(&self, selection: Selection) {
-        let question = match &selection {
+        let query = match &selection {
             Selection::Batch { topic, partition, offset } => {
-                Some(Question::Batch { topic: topic.clone(), partition: *partition, offset: *offset })
+                Some(Query::Batch { topic: topic.clone(), partition: *partition, offset: *offset })
             }
             Selection::Record { topic, partition, offset } => {
-                Some(Question::Record { topic: topic.clone(), partition: *partition, offset: *offset })
+                Some(Query::Record { topic: topic.clone(), partition: *partition, offset: *offset })
             }
             _ => None,
         };
         self.message(Msg::Select(Some(selection)));
-        if let Some(question) = question {
-            self.link.ask(question);
+        if let Some(query) = query {
+            self.link.query(query);
         }
     }
 
@@ -103,11 +103,11 @@ pub fn use_ui() -> Ui {
     use_context().expect("the page provides this context to all components")
 }
 
-/// Asks the worker a question, and again whenever `subject` changes.
+/// Sends a query to the worker, and repeats it whenever `subject` changes.
 #[hook]
-pub fn use_question<T: PartialEq + 'static>(question: Question, subject: T) {
+pub fn use_query<T: PartialEq + 'static>(query: Query, subject: T) {
     let ui = use_ui();
-    use_effect_with((question, subject), move |(question, _)| {
-        ui.link.ask(question.clone());
+    use_effect_with((query, subject), move |(query, _)| {
+        ui.link.query(query.clone());
     });
 }

@@ -1,4 +1,4 @@
-//! Menus for the disk and the links of a node. A fault stays until someone ends it.
+//! Menus that inject disk and link faults into a node. A fault lasts until the visitor clears it.
 
 use core::time::Duration;
 
@@ -89,20 +89,20 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
         (DiskState::Failing, "Failing: no reads, no writes", NodeAction::FailDisk),
     ];
     let group = format!("{}-disk-{}", if props.folded { "menu" } else { "panel" }, props.id);
-    let choice = |(state, words, action): (DiskState, &'static str, NodeAction)| {
+    let choice = |(state, label, action): (DiskState, &'static str, NodeAction)| {
         let (ui, action) = (ui.clone(), Action::Node(NodeId(props.id), action));
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
-        html! { <label><input type="radio" name={group.clone()} checked={props.faults.disk == state} {onchange} />{ words }</label> }
+        html! { <label><input type="radio" name={group.clone()} checked={props.faults.disk == state} {onchange} />{ label }</label> }
     };
     html! { { for choices.into_iter().map(choice) } }
 }
 
 fn links(ui: &Ui, props: &FaultProps) -> Html {
     let this = LinkEnd::Node(NodeId(props.id));
-    let switch = |words: String, is_on: bool, action: LinkAction| {
+    let switch = |label: String, is_on: bool, action: LinkAction| {
         let (ui, action) = (ui.clone(), Action::Link(action));
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
-        html! { <label><input type="checkbox" checked={is_on} {onchange} />{ words }</label> }
+        html! { <label><input type="checkbox" checked={is_on} {onchange} />{ label }</label> }
     };
     let link = |(other, name): &(i32, AttrValue)| {
         let is_cut = props.faults.cut_off.contains(other);

@@ -1,20 +1,20 @@
-//! The keys that work everywhere on the page.
+//! Global keyboard shortcuts.
 
-use gloo_events::{EventListener, EventListenerOptions};
+use gloo::events::{EventListener, EventListenerOptions};
+use gloo::utils::{document_element, window};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::Command;
 use shore_view::state::{Dialog, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
-use super::browser;
 use super::context::Ui;
 
-/// Calls back for the keys that the help lists, as long as the listener lives.
+/// Handles the shortcuts that the help lists, until the listener is dropped.
 pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
     // The space key would scroll.
     let may_prevent = EventListenerOptions::enable_prevent_default();
-    EventListener::new_with_options(&browser::window(), "keydown", may_prevent, move |event| {
+    EventListener::new_with_options(&window(), "keydown", may_prevent, move |event| {
         let Some(event) = event.dyn_ref::<KeyboardEvent>() else { return };
         if event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented() {
             return;
@@ -33,8 +33,8 @@ pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
             "," if !is_typing => ui.command(Command::StepBack),
             "." if !is_typing && paused => ui.command(Command::Step),
             "End" if !is_typing => ui.command(Command::GoToEnd),
-            "[" if !is_typing => click_one(|| find(&page()?, ".event.behind").pop()),
-            "]" if !is_typing => click_one(|| find(&page()?, ".event.ahead").into_iter().next()),
+            "[" if !is_typing => click_one(|| find(&document_element(), ".event.behind").pop()),
+            "]" if !is_typing => click_one(|| find(&document_element(), ".event.ahead").into_iter().next()),
             "u" | "U" if !is_typing => ui.open(Dialog::RunUntil),
             "?" if !is_typing => ui.open(Dialog::Help),
             "k" | "K" if !is_typing => {
@@ -52,33 +52,28 @@ pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
     })
 }
 
-/// The cells of the stage: the heads of the partitions, and below them the brokers with their replicas.
+/// The rows of the stage: the partition headers, and below them the brokers with their replicas.
 const ROW: &str = ".matrix > .heads, .matrix > .broker";
-const CELLS: &str =
-    ".quorum .button, .topic.counts h3 .button, .head .index, .who h3 .button, .replica:not(.none):not(.counts)";
+const CELLS: &str = ".quorum .button, .topic.counts h3 .button, .head .index, .broker-head h3 .button, .replica:not(.none):not(.counts)";
 
 /// Returns the cell beside, above or below the one with this element.
 fn next_cell(from: &Element, key: &str) -> Option<HtmlElement> {
     let row = from.closest(ROW).ok()??;
     let mut cells = find(&row, CELLS);
-    // Other controls of a broker count as its name.
-    let place = cells.iter().position(|cell| cell.contains(Some(from))).unwrap_or(0);
+    // A broker's other controls count as its first cell, which has its name.
+    let index = cells.iter().position(|cell| cell.contains(Some(from))).unwrap_or(0);
     let center = |element: &Element| {
         let area = element.get_bounding_client_rect();
         area.left() + area.width() / 2.0
     };
     let row = match key {
-        "ArrowLeft" => return place.checked_sub(1).map(|place| cells.swap_remove(place)),
-        "ArrowRight" => return cells.into_iter().nth(place + 1),
+        "ArrowLeft" => return index.checked_sub(1).map(|index| cells.swap_remove(index)),
+        "ArrowRight" => return cells.into_iter().nth(index + 1),
         "ArrowUp" => row.previous_element_sibling()?,
         _ => row.next_element_sibling()?,
     };
-    let from = center(cells.get(place)?);
+    let from = center(cells.get(index)?);
     find(&row, CELLS).into_iter().min_by_key(|cell| (center(cell) - from).abs() as i64)
-}
-
-fn page() -> Option<Element> {
-    browser::window().document()?.document_element()
 }
 
 fn click_one(find: impl FnOnce() -> Option<HtmlElement>) {

@@ -1,6 +1,5 @@
 //! The page, drawn with Yew. `shore_view` decides what the page shows; the components here turn it into HTML.
 
-mod address;
 mod app;
 mod browser;
 mod clicks;
@@ -21,12 +20,12 @@ mod site;
 mod stage;
 mod time;
 mod topics;
+mod url_query;
 mod worker_link;
 
 /// Replaces the static content of index.html with the page.
 pub fn mount() {
-    let document = web_sys::window().and_then(|window| window.document()).expect("the page runs in a window");
-    let root = document.get_element_by_id("app").expect("index.html has an element #app");
+    let root = gloo::utils::document().get_element_by_id("app").expect("index.html has an element #app");
     root.set_inner_html("");
     yew::Renderer::<site::Site>::with_root(root).render();
 }

@@ -2,18 +2,18 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Refusal, Start};
-use shore_view::state::Link;
+use gloo::utils::window;
+use shore_view::message::{Start, StartError};
+use shore_view::state::WorkerState;
 use shore_view::text;
 use yew::prelude::*;
 
-use super::browser;
 use super::context::use_ui;
 use super::notices::save_or_reset;
 
 #[derive(PartialEq, Properties)]
 pub struct NotRunningProps {
-    pub link: Link,
+    pub worker_state: WorkerState,
 }
 
 #[component]
@@ -23,44 +23,46 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
         let ui = ui.clone();
         Callback::from(move |_| ui.link.restart(start.clone()))
     };
-    let reload = Callback::from(|_| drop(browser::window().location().reload()));
+    let reload = Callback::from(|_| {
+        let _ = window().location().reload();
+    });
     let reload = html! { <button class="button primary" onclick={reload}>{ "Reload" }</button> };
     let try_again = html! { <button class="button primary" onclick={restart(Start::Stored)}>{ "Try again" }</button> };
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
     let save_or_reset = save_or_reset(&ui);
     let reason = |why: &Rc<str>| Some(format!("Reason: {why}"));
-    let (title, advice, details, actions) = match &props.link {
-        Link::Refused(Refusal::Held { since_millis }) => (
+    let (title, advice, details, actions) = match &props.worker_state {
+        WorkerState::Refused(StartError::Held { since_millis }) => (
             "The cluster is open in another tab",
             "Only one tab or window at a time can run it. Close the other one, then try again.",
             since_millis.map(|millis| format!("Open there since {}", text::timestamp(millis))),
             try_again,
         ),
-        Link::Refused(Refusal::Newer { why }) => (
+        WorkerState::Refused(StartError::Newer { why }) => (
             "This cluster needs a newer version of the page",
             "Reload to get it. If that does not help, save a copy and reset the cluster.",
             reason(why),
             html! { <>{ reload }{ in_memory }{ save_or_reset }</> },
         ),
-        Link::Refused(Refusal::Failed { why }) => (
+        WorkerState::Refused(StartError::Failed { why }) => (
             "The cluster could not start",
             "The stored data is unchanged. You can save a copy of it, start a temporary cluster in memory, or reset.",
             reason(why),
             html! { <>{ try_again }{ in_memory }{ save_or_reset }</> },
         ),
-        Link::KeepsCrashing => (
+        WorkerState::KeepsCrashing => (
             "The cluster keeps crashing",
             "The page has stopped restarting it. The stored data is unchanged: save a copy, or reset to start over.",
             None,
             html! { <>{ try_again }{ save_or_reset }</> },
         ),
-        Link::Outdated => (
+        WorkerState::Outdated => (
             "This page has been updated",
             "The browser still runs an old part of it. Reload to update. The stored data is unchanged.",
             None,
             reload,
         ),
-        Link::Starting | Link::Running | Link::NotLoaded => (
+        WorkerState::Starting | WorkerState::Running | WorkerState::NotLoaded => (
             "The cluster program could not be loaded",
             "Check your connection, then try again. The stored data is unchanged.",
             None,

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use gloo_timers::callback::Timeout;
+use gloo::timers::callback::Timeout;
 use shore_view::event::EventEntry;
 use shore_view::message::Command;
 use shore_view::model::Storage;
@@ -65,7 +65,7 @@ pub fn Banners(props: &BannersProps) -> Html {
     }
 }
 
-/// The ways out when a cluster cannot go on with its stored data.
+/// Buttons to export or reset a cluster that cannot continue with its stored data.
 pub fn save_or_reset(ui: &Ui) -> Html {
     html! {
         <>

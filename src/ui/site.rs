@@ -1,18 +1,18 @@
-//! The places of the site. Each has an address, so the back button and bookmarks work.
+//! The routes of the site. Each has a URL, so the back button and bookmarks work.
 
 use std::rc::Rc;
 
+use gloo::utils::window;
 use shore_view::message::Start;
 use yew::prelude::*;
 use yew_router::prelude::*;
 
 use super::app::{Page, Shown};
-use super::browser;
 use super::learn::Chapters;
 
 #[derive(Clone, Debug, PartialEq, Routable)]
-pub enum Place {
-    /// The cluster of this browser.
+pub enum Route {
+    /// The cluster that is stored in this browser.
     #[at("/")]
     #[not_found]
     Sandbox,
@@ -28,7 +28,7 @@ pub enum Place {
     Topics,
     #[at("/topics/:topic")]
     Topic { topic: String },
-    /// A cluster that came with a link. The script is in URL-safe base64.
+    /// A cluster from a shared link. The script is in URL-safe base64.
     #[at("/shared/:brokers/:script")]
     Shared { brokers: i32, script: String },
     #[at("/shared/:brokers/:script/topics")]
@@ -37,8 +37,8 @@ pub enum Place {
     SharedTopic { brokers: i32, script: String, topic: String },
 }
 
-impl Place {
-    /// The place that shows the brokers of the same cluster.
+impl Route {
+    /// The route that shows the brokers of the same cluster.
     pub fn cluster(self) -> Self {
         match self {
             Self::Topics | Self::Topic { .. } => Self::Sandbox,
@@ -79,41 +79,40 @@ impl Place {
         }
     }
 
-    /// The address of a place that starts this script.
+    /// The URL that starts a cluster with this script.
     pub fn shared(brokers: i32, script: &str) -> String {
         let bytes: String = script.bytes().map(char::from).collect();
-        let text = browser::window().btoa(&bytes).unwrap_or_default();
+        let text = window().btoa(&bytes).unwrap_or_default();
         let text = text.replace('+', "-").replace('/', "_").replace('=', "");
-        let page = browser::window().location().href().unwrap_or_default();
-        let place = Self::Shared { brokers, script: text }.to_path();
-        format!("{}#{place}", page.split('#').next().unwrap_or_default())
+        let page = window().location().href().unwrap_or_default();
+        let route = Self::Shared { brokers, script: text }.to_path();
+        format!("{}#{route}", page.split('#').next().unwrap_or_default())
     }
 }
 
-/// The script of a link. A damaged one is empty, and the worker says so.
+/// Decodes the script of a shared link. Returns an empty script if it is malformed, which the worker then reports.
 fn read_script(text: &str) -> Rc<str> {
-    let text = browser::window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
+    let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
     String::from_utf8(text.chars().map(|byte| byte as u8).collect()).unwrap_or_default().into()
 }
 
-/// The place that the visitor sees.
 #[hook]
-pub fn use_place() -> Place {
-    use_route().unwrap_or(Place::Sandbox)
+pub fn use_current_route() -> Route {
+    use_route().unwrap_or(Route::Sandbox)
 }
 
 #[component]
 pub fn Site() -> Html {
-    // Only one cluster runs at a time. A lesson starts with a new one, and the sandbox goes on with what it has stored.
-    let render = |place: Place| {
-        let shown = place.shown();
-        let (key, start) = match place.cluster() {
-            Place::Sandbox => ("sandbox".to_owned(), Start::Stored),
-            Place::Shared { brokers, script } => {
+    // Only one cluster runs at a time. A lesson starts a new one, and the sandbox resumes from its stored data.
+    let render = |route: Route| {
+        let shown = route.shown();
+        let (key, start) = match route.cluster() {
+            Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
+            Route::Shared { brokers, script } => {
                 let start = Start::Shared { brokers, script: read_script(&script) };
                 (script, start)
             }
-            Place::Lesson { name } if shore_lesson::find(&name).is_some() => {
+            Route::Lesson { name } if shore_lesson::find(&name).is_some() => {
                 let start = Start::Lesson(name.as_str().into());
                 (name, start)
             }
@@ -122,5 +121,5 @@ pub fn Site() -> Html {
         // The cluster continues to run while the key stays the same.
         html! { <Page {key} {start} {shown} /> }
     };
-    html! { <HashRouter><Switch<Place> {render} /></HashRouter> }
+    html! { <HashRouter><Switch<Route> {render} /></HashRouter> }
 }

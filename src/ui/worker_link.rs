@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Reflect, Uint8Array};
-use shore_view::message::{Command, FromWorker, Question, Start, ToWorker, decode, encode};
-use shore_view::state::{Link, Msg};
+use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
+use shore_view::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, MessageEvent, Worker};
 
@@ -61,21 +61,21 @@ impl WorkerLink {
 
     /// Replaces the worker with a new one.
     pub fn restart(&self, start: Start) {
-        self.deliver(Msg::Link(Link::Starting));
+        self.deliver(Msg::WorkerState(WorkerState::Starting));
         self.spawn(start);
     }
 
-    /// Sends a command. Returns the id that its answer will have.
+    /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
         let id = self.take_id();
         self.send(&ToWorker::Do { id, command });
         id
     }
 
-    /// Asks a question. Returns the id that its answer will have.
-    pub fn ask(&self, question: Question) -> u32 {
+    /// Sends a query. Returns the id that its response will have.
+    pub fn query(&self, query: Query) -> u32 {
         let id = self.take_id();
-        self.send(&ToWorker::Ask { id, question });
+        self.send(&ToWorker::Query { id, query });
         id
     }
 
@@ -91,10 +91,10 @@ impl WorkerLink {
         self.stop();
         let (worker, missed) = match take_first_worker() {
             Some(first) => first,
-            // The files have the same names in every build. The query keeps a cache from mixing two builds.
+            // The files have the same names in every build. The query string keeps a cache from mixing two builds.
             None => match Worker::new(&format!("./worker_loader.js?{BUILD}")) {
                 Ok(worker) => (worker, Array::new()),
-                Err(_) => return self.deliver(Msg::Link(Link::NotLoaded)),
+                Err(_) => return self.deliver(Msg::WorkerState(WorkerState::NotLoaded)),
             },
         };
         let link = self.myself.clone();
@@ -146,13 +146,13 @@ impl WorkerLink {
                 };
                 self.send(&ToWorker::Start { store: self.store.clone(), start: start.clone() });
                 if start == Start::WithoutCluster {
-                    self.deliver(Msg::Link(Link::KeepsCrashing));
+                    self.deliver(Msg::WorkerState(WorkerState::KeepsCrashing));
                 }
             }
-            // The worker is of another build, perhaps with other messages.
+            // The worker is from another build, whose message format may differ.
             Some(FromWorker::Ready { .. }) | None => {
                 self.stop();
-                self.deliver(Msg::Link(Link::Outdated));
+                self.deliver(Msg::WorkerState(WorkerState::Outdated));
             }
             Some(FromWorker::Opened) => {
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
@@ -160,8 +160,8 @@ impl WorkerLink {
             }
             Some(FromWorker::Crashed { trace }) => self.handle_crash(trace),
             Some(FromWorker::Exported { name, bytes }) => browser::download(&name, &bytes),
-            Some(FromWorker::Gone) => {
-                self.deliver(Msg::FromWorker(FromWorker::Gone));
+            Some(FromWorker::StoreDeleted) => {
+                self.deliver(Msg::FromWorker(FromWorker::StoreDeleted));
                 let start = self.worker.borrow().as_ref().map(|running| running.start.clone());
                 self.restart(start.filter(|start| *start != Start::WithoutCluster).unwrap_or(Start::Stored));
             }
@@ -179,7 +179,7 @@ impl WorkerLink {
             self.handle_crash(why.into());
         } else if !ready {
             self.stop();
-            self.deliver(Msg::Link(Link::NotLoaded));
+            self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
         }
     }
 
@@ -195,14 +195,14 @@ impl WorkerLink {
         match start {
             Start::WithoutCluster => {
                 self.stop();
-                self.deliver(Msg::Link(Link::NotLoaded));
+                self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
             }
             _ if self.restarts.get() > MAX_RESTARTS => self.spawn(Start::WithoutCluster),
             _ => self.spawn(start),
         }
     }
 
-    /// Passes a message on behind those of the worker.
+    /// Queues a message for the page, after those that the worker has already sent.
     pub fn deliver(&self, message: Msg) {
         (self.on_message.borrow())(message);
     }

@@ -1,4 +1,4 @@
-//! Lessons, in the form in which the page gets them.
+//! Converts lessons into messages for the page.
 
 use std::rc::Rc;
 
@@ -14,10 +14,10 @@ pub fn text(lesson: &Lesson) -> message::Lesson {
     let texts = |texts: &[String]| texts.iter().map(|text| text.as_str().into()).collect::<Vec<Rc<str>>>();
     let step = |step: &shore_lesson::Step| message::LessonStep {
         text: texts(&step.text),
-        guess: step.guess.as_ref().map(|guess| message::Guess {
-            question: guess.question.as_str().into(),
-            answers: texts(&guess.answers),
-            right: guess.right,
+        prediction: step.prediction.as_ref().map(|prediction| message::Prediction {
+            question: prediction.question.as_str().into(),
+            answers: texts(&prediction.answers),
+            right: prediction.right,
         }),
     };
     message::Lesson {

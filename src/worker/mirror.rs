@@ -25,7 +25,7 @@ struct Content {
     clients: String,
 }
 
-/// What the store does not have yet.
+/// The changes that have not been written to the store yet.
 pub struct Changes {
     ops: Vec<StoreOp>,
     content: Content,
@@ -41,7 +41,7 @@ impl Mirror {
         let loads = nodes
             .iter()
             .map(|(_, files)| StoreCall::Load { token: Token(0), reads: files.iter().map(whole).collect() });
-        let loaded = store.carry_out(loads.collect()).await;
+        let loaded = store.execute(loads.collect()).await;
         for ((node, files), reply) in nodes.into_iter().zip(loaded) {
             let StoreReply::Loaded { result, .. } = reply else { continue };
             let mut disk = MemoryStore::new();
@@ -69,7 +69,7 @@ impl Mirror {
         self.stored.clients.lines().filter_map(|line| line.parse().ok()).collect()
     }
 
-    /// What has to be written before anyone may see this world. `None` if that is nothing.
+    /// The changes that must be written before anyone may see this world. `None` if there are none.
     pub fn changes(&self, world: &World) -> Option<Changes> {
         let mut ops = Vec::new();
         let mut disks = BTreeMap::new();
@@ -83,7 +83,7 @@ impl Mirror {
         (has_new_clients || !changes.ops.is_empty()).then_some(changes)
     }
 
-    pub fn note_written(&mut self, changes: Changes) {
+    pub fn mark_written(&mut self, changes: Changes) {
         self.stored = changes.content;
     }
 }
@@ -97,7 +97,7 @@ impl Changes {
             return Ok(());
         }
         let call = StoreCall::Store { token: Token(0), ops: std::mem::take(&mut self.ops) };
-        match store.carry_out(vec![call]).await.pop() {
+        match store.execute(vec![call]).await.pop() {
             Some(StoreReply::Stored { result, .. }) => result,
             _ => Ok(()),
         }

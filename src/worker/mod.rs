@@ -5,14 +5,14 @@ mod export;
 mod lesson;
 mod mirror;
 mod port;
-mod questions;
+mod queries;
 mod screen;
 mod start;
 
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use shore_view::message::{Command, Details, FromWorker, Refusal, Start, ToWorker};
+use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
 use shore_web::store::IndexedStore;
 use wasm_bindgen_futures::spawn_local;
 
@@ -73,20 +73,20 @@ impl Worker {
                     async move { export::export(&name, cluster.map(|cluster| cluster.store()).as_deref()).await },
                 );
             }
-            (ToWorker::Do { id, command: Command::Keep }, Some(cluster)) => {
+            (ToWorker::Do { id, command: Command::SaveToSandbox }, Some(cluster)) => {
                 let name = self.store.borrow().clone();
                 spawn_local(async move {
                     port::post(&match start::replace(&name, &cluster.world()).await {
-                        Ok(()) => FromWorker::Kept,
+                        Ok(()) => FromWorker::SavedToSandbox,
                         Err(why) => FromWorker::Done { id, result: Err(why.into()) },
                     });
                 });
             }
             (ToWorker::Do { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
             (ToWorker::Do { id, command }, Some(cluster)) => cluster.command(id, command),
-            (ToWorker::Ask { id, question }, Some(cluster)) => cluster.ask(id, &question),
-            (ToWorker::Ask { id, .. }, None) => {
-                let details = Details::Gone { why: "No cluster is running.".into() };
+            (ToWorker::Query { id, query }, Some(cluster)) => cluster.handle_query(id, &query),
+            (ToWorker::Query { id, .. }, None) => {
+                let details = Details::Unavailable { why: "No cluster is running.".into() };
                 port::post(&FromWorker::Details { id, details });
             }
             (ToWorker::Frame, Some(cluster)) => cluster.frame(),
@@ -108,7 +108,7 @@ impl Worker {
                 }
                 self.run(started);
             }
-            Err(refusal) => port::post(&FromWorker::Refused(refusal)),
+            Err(error) => port::post(&FromWorker::Refused(error)),
         }
     }
 
@@ -117,9 +117,9 @@ impl Worker {
             Ok(cluster) => {
                 port::post(&FromWorker::Opened);
                 *self.cluster.borrow_mut() = Some(cluster.clone());
-                cluster.turn();
+                cluster.run_iteration();
             }
-            Err(why) => port::post(&FromWorker::Refused(Refusal::Failed { why: why.into() })),
+            Err(why) => port::post(&FromWorker::Refused(StartError::Failed { why: why.into() })),
         }
     }
 
@@ -134,7 +134,7 @@ impl Worker {
         let name = self.store.borrow().clone();
         let deleted = if is_in_memory { Ok(()) } else { IndexedStore::delete(&name).await };
         port::post(&match deleted {
-            Ok(()) => FromWorker::Gone,
+            Ok(()) => FromWorker::StoreDeleted,
             Err(error) => FromWorker::Done { id, result: Err(format!("cannot delete the store: {error}").into()) },
         });
     }

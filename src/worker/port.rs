@@ -1,10 +1,9 @@
 //! Messages between the worker and the page, and timers.
 
-use js_sys::{Array, ArrayBuffer, Promise, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Uint8Array};
 use shore_base::Duration;
 use shore_view::message::{FromWorker, ToWorker, decode, encode};
 use wasm_bindgen::prelude::*;
-use wasm_bindgen_futures::JsFuture;
 use web_sys::{DedicatedWorkerGlobalScope, MessageEvent, MessagePort};
 
 pub fn scope() -> DedicatedWorkerGlobalScope {
@@ -38,9 +37,4 @@ pub fn after(delay: Duration, then: impl FnOnce() + 'static) {
     let then = Closure::once_into_js(then);
     let millis = delay.as_micros().div_ceil(1_000) as i32;
     let _ = scope().set_timeout_with_callback_and_timeout_and_arguments_0(then.unchecked_ref(), millis);
-}
-
-pub async fn sleep(time: Duration) {
-    let promise = Promise::new(&mut |resolve, _| after(time, move || drop(resolve.call0(&JsValue::NULL))));
-    let _ = JsFuture::from(promise).await;
 }

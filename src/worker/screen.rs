@@ -5,10 +5,10 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_sim::Speed;
 use shore_sim::World;
+use shore_view::history::History;
 use shore_view::message::FromWorker;
 use shore_view::model::{Screen, Storage};
 use shore_view::observer::{Observer, SentLog};
-use shore_view::past::Past;
 use shore_web::browser::now_micros;
 
 use super::port;
@@ -20,11 +20,11 @@ pub struct ScreenUpdates {
     /// The page is ready to draw and has received no update since.
     pub is_wanted: bool,
     /// A timer for the next update is set.
-    pub is_planned: bool,
+    pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
     pub internal_shown: bool,
     pub storage: Storage,
-    /// What the page shows.
+    /// The screen that was last sent to the page.
     sent: Screen,
     log: SentLog,
     has_jumped: bool,
@@ -35,7 +35,7 @@ impl ScreenUpdates {
     pub fn new(storage: Storage) -> Self {
         Self {
             is_wanted: false,
-            is_planned: false,
+            is_scheduled: false,
             internal_shown: false,
             storage,
             sent: Screen::default(),
@@ -45,9 +45,10 @@ impl ScreenUpdates {
         }
     }
 
-    /// The next update shows another moment, not the one after the last.
+    /// Marks the next update as a jump to another point in time.
     pub fn jump(&mut self) {
-        (self.has_jumped, self.log) = (true, SentLog::default());
+        self.has_jumped = true;
+        self.log = SentLog::default();
         self.sent_at_micros = 0;
     }
 
@@ -57,10 +58,12 @@ impl ScreenUpdates {
         self.is_wanted.then(|| MIN_INTERVAL.saturating_sub(since))
     }
 
-    pub fn send(&mut self, world: &World, observer: &Observer, past: Rc<Past>, speed: Speed, is_paused: bool) {
-        let (_, mut next) = observer.look(world, self.internal_shown);
-        (next.clock.paused, next.clock.percent) = (is_paused, speed.0);
-        (next.storage, next.past) = (Rc::new(self.storage.clone()), past);
+    pub fn send(&mut self, world: &World, observer: &Observer, history: Rc<History>, speed: Speed, is_paused: bool) {
+        let (_, mut next) = observer.capture(world, self.internal_shown);
+        next.clock.paused = is_paused;
+        next.clock.percent = speed.0;
+        next.storage = Rc::new(self.storage.clone());
+        next.history = history;
         let mut delta = self.sent.delta_to(&next);
         delta.has_jumped = std::mem::take(&mut self.has_jumped);
         delta.exchanges = self.log.take_exchanges(observer);

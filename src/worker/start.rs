@@ -2,28 +2,28 @@
 
 use std::rc::Rc;
 
-use shore_base::{Instant, NodeId, Wall};
-use shore_broker::{Durability, NodeAddress, NodeConfig, default_configs, node_directory};
+use shore_base::{Instant, Wall};
+use shore_broker::NodeConfig;
 use shore_lesson::{Lesson, Play, Progress};
 use shore_log::memory::MemoryStore;
+use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::timeline::{CHECK_INTERVAL, Watcher};
 use shore_sim::{Disk, DiskFault, DiskModel, Event, ScriptLine, World, parse_script};
 use shore_view::demo;
-use shore_view::message::Refusal;
+use shore_view::message::StartError;
 use shore_view::observer::Observer;
 use shore_web::browser::entropy;
-use shore_web::host::Layout;
+use shore_web::host::stored_layout;
 use shore_web::store::{CLUSTER_ID, OpenError, Store};
 
 use super::mirror::Mirror;
 use super::port;
 
-/// The brokers of a new cluster: enough to lose one.
+/// The number of brokers in a new cluster: enough to tolerate the loss of one.
 const BROKERS: i32 = 3;
-const FIRST_PORT: u16 = 9092;
 /// A node's disk is full above this.
 const DISK_BYTES: u64 = 160 << 20;
-/// How much of its log a node keeps in memory beside its disk, which is in memory too.
+/// The size of a node's log cache. Its modelled disk is in memory too.
 const CACHE_BYTES: u64 = 8 << 20;
 /// A tab has no memory for more.
 const MAX_BROKERS: i32 = 9;
@@ -32,7 +32,7 @@ const MAX_BROKERS: i32 = 9;
 pub struct Opened {
     pub mirror: Mirror,
     pub layout: Layout,
-    /// What happens first in a new cluster.
+    /// The script that sets up a new cluster.
     pub script: Vec<ScriptLine>,
     /// The reason if the cluster is only in memory.
     pub memory_only: Option<Rc<str>>,
@@ -45,18 +45,18 @@ pub struct Started {
     pub progress: Option<Progress>,
 }
 
-pub async fn open(name: &str) -> Result<Opened, Refusal> {
-    let failed = |why: String| Refusal::Failed { why: why.into() };
-    match Store::open_indexed(name, &page_address()).await {
+pub async fn open(name: &str) -> Result<Opened, StartError> {
+    let failed = |why: String| StartError::Failed { why: why.into() };
+    match Store::open_indexed(name, &page_url()).await {
         Ok(store) => {
-            let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { Layout::of(&store, None).await };
+            let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { stored_layout(&store, None).await };
             let layout = layout.map_err(failed)?;
             let mirror = Mirror::read(Rc::new(store), layout.nodes()).await;
             let mirror = mirror.map_err(|error| failed(error.to_string()))?;
             Ok(Opened { mirror, layout, script: demo::script(), memory_only: None })
         }
-        Err(OpenError::Held(holder)) => Err(Refusal::Held { since_millis: holder.since_millis }),
-        Err(error @ OpenError::Newer { .. }) => Err(Refusal::Newer { why: error.to_string().into() }),
+        Err(OpenError::Held(holder)) => Err(StartError::Held { since_millis: holder.since_millis }),
+        Err(error @ OpenError::Newer { .. }) => Err(StartError::Newer { why: error.to_string().into() }),
         Err(OpenError::Missing(reason)) => {
             Ok(in_memory(&format!("This browser keeps no data for this page: {reason}.")).await)
         }
@@ -64,14 +64,14 @@ pub async fn open(name: &str) -> Result<Opened, Refusal> {
     }
 }
 
-/// Opens a new cluster that ends with this tab, for the reason `why`.
+/// Opens a cluster that is only kept in memory. `why` is the reason shown to the visitor.
 pub async fn in_memory(why: &str) -> Opened {
     let mirror = Mirror::read(Rc::new(Store::in_memory()), std::iter::empty()).await;
     let mirror = mirror.expect("an empty store can be read");
     Opened { mirror, layout: Layout::new(BROKERS), script: demo::script(), memory_only: Some(why.into()) }
 }
 
-/// Opens the cluster of a link, which ends with this tab.
+/// Opens the cluster of a shared link, in memory.
 pub async fn shared(brokers: i32, script: &str) -> Result<Opened, String> {
     let script = parse_script(script).map_err(|error| format!("The link is damaged. In its script, {error}."))?;
     let why = "This cluster came with a link. The cluster of this browser stays as it is.";
@@ -80,9 +80,9 @@ pub async fn shared(brokers: i32, script: &str) -> Result<Opened, String> {
 
 /// Replaces the cluster in a store by this one.
 pub async fn replace(name: &str, world: &World) -> Result<(), String> {
-    let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|refusal| match refusal {
-        Refusal::Held { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
-        Refusal::Newer { why } | Refusal::Failed { why } => why.to_string(),
+    let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|error| match error {
+        StartError::Held { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
+        StartError::Newer { why } | StartError::Failed { why } => why.to_string(),
     })?;
     if let Some(why) = memory_only {
         return Err(why.to_string());
@@ -109,35 +109,35 @@ pub fn start(Opened { mirror, layout, script, .. }: &Opened, is_full: bool) -> R
     let mut world = World::new(entropy());
     world.subscribe();
     world.set_wall(time_of_day());
-    for config in configs(*layout, mirror.store()) {
+    for config in configs(layout, mirror.store()) {
         let disk = disk(is_full, mirror.disk(config.node_id));
         world.boot(config, disk);
     }
     let mut observer = Observer::default();
     if mirror.store().bytes() == 0 && !is_full {
-        world.start(script, follow(&mut observer))?;
+        world.start(script, observe(&mut observer))?;
     } else {
         world.start(&[], |_, _| {})?;
-        observer = Observer::of_cluster(&world);
+        observer = Observer::for_existing_cluster(&world);
     }
     for client in mirror.clients() {
         if let Err(reason) = world.act(client) {
-            web_sys::console::warn_1(&reason.into());
+            gloo::console::warn!(reason);
         }
     }
     world.set_wall(time_of_day());
     Ok(Started { world, observer, progress: None })
 }
 
-/// Starts the cluster of a lesson, and lets everything happen that comes before its first step.
+/// Starts the cluster of a lesson, and runs its start script.
 pub fn start_lesson(lesson: &Lesson) -> Result<Started, String> {
     let mut observer = Observer::default();
-    let Play { world, progress } = Play::start(lesson, entropy(), time_of_day(), follow(&mut observer))?;
+    let Play { world, progress } = Play::start(lesson, entropy(), time_of_day(), observe(&mut observer))?;
     Ok(Started { world, observer, progress: Some(progress) })
 }
 
-/// Shows a starting world to an observer. Looking at everything takes long, so that happens only now and then.
-fn follow(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
+/// Passes the events of a starting world to an observer. A full check is slow, so it runs only at intervals.
+fn observe(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
     let mut next_check = Instant::ZERO;
     move |world, events| {
         observer.note(world, events);
@@ -149,24 +149,9 @@ fn follow(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
 }
 
 /// The nodes of a cluster whose disks and clients are within the world.
-pub fn configs(layout: Layout, store: &Store) -> Vec<NodeConfig> {
-    const NODE: NodeId = NodeId(1);
-    let address =
-        |id: i32| NodeAddress { id: NodeId(id), host: "localhost".to_owned(), port: FIRST_PORT + (id - 1) as u16 };
-    let addresses: Vec<NodeAddress> = (1..=layout.brokers).map(address).collect();
-    let node = NodeConfig {
-        node_id: NODE,
-        cluster_id: store.cluster_id(),
-        directory: node_directory(NODE),
-        advertised_host: "localhost".into(),
-        advertised_port: FIRST_PORT,
-        static_configs: default_configs(addresses.len()),
-        durability: Durability::Written,
-        cache_bytes: CACHE_BYTES,
-        memory_ceiling_bytes: None,
-        seed: entropy(),
-    };
-    node.cluster(&addresses, &NodeAddress::of_controllers(layout.controllers))
+pub fn configs(layout: &Layout, store: &Store) -> Vec<NodeConfig> {
+    let base = base_config(store.cluster_id(), layout.brokers as usize, entropy());
+    layout.node_configs(&NodeConfig { cache_bytes: CACHE_BYTES, ..base }, on_localhost)
 }
 
 pub fn disk(is_full: bool, files: MemoryStore) -> Disk {
@@ -178,8 +163,8 @@ pub fn time_of_day() -> Wall {
     Wall::from_millis(js_sys::Date::now() as i64)
 }
 
-/// A worker only knows the address of its own file, which is in the directory of the page.
-fn page_address() -> String {
-    let address = port::scope().location().href();
-    address[..address.rfind('/').map_or(0, |slash| slash + 1)].to_owned()
+/// The URL of the page's directory. A worker only knows the URL of its own script, which is in that directory.
+fn page_url() -> String {
+    let url = port::scope().location().href();
+    url[..url.rfind('/').map_or(0, |slash| slash + 1)].to_owned()
 }

@@ -2,7 +2,7 @@
 
 const pause = seconds => new Promise(resolve => setTimeout(resolve, seconds * 1000))
 
-/** Kills the brokers one after the other until `isOver` returns true. Each returns after a while. */
+/** Kills the brokers one after the other until `isOver` returns true. Each is restarted after a while. */
 export async function killBrokers(cluster, isOver) {
   for (let id = 1; !isOver(); id = (id % 3) + 1) {
     await pause(3)
@@ -12,16 +12,19 @@ export async function killBrokers(cluster, isOver) {
   }
 }
 
-/** Checks the output of a client: the values that were acknowledged, and the value that it found at each `PARTITION-OFFSET`. */
+/**
+ * Checks the output of a client: the values that were acknowledged, and the value that it found at each
+ * `PARTITION-OFFSET`.
+ */
 export function checkFailover(output) {
   const { acknowledged, found } = JSON.parse(output)
-  const places = new Map()
-  for (const [place, value] of Object.entries(found)) {
-    if (places.has(value)) throw new Error(`record ${value} is at ${places.get(value)} and at ${place}`)
-    places.set(value, place)
+  const positions = new Map()
+  for (const [position, value] of Object.entries(found)) {
+    if (positions.has(value)) throw new Error(`record ${value} is at ${positions.get(value)} and at ${position}`)
+    positions.set(value, position)
   }
-  const lost = acknowledged.filter(value => !places.has(value))
+  const lost = acknowledged.filter(value => !positions.has(value))
   if (lost.length > 0) throw new Error(`these records were acknowledged and are lost: ${lost.join(' ')}`)
   if (acknowledged.length < 500) throw new Error(`only ${acknowledged.length} records were acknowledged`)
-  return `${acknowledged.length} records acknowledged, none lost, none doubled`
+  return `${acknowledged.length} records acknowledged, none lost, none duplicated`
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Writes tests/configs/configs.txt: the errors of Apache Kafka for static broker configs. Most values are tested alone (at
-// the limits, beyond them, of the wrong type); together.txt has combinations (see Configs.java):
+// Writes tests/configs/configs.txt: the errors of Apache Kafka for static broker configs. Most values are tested alone
+// (at the limits, beyond them, of the wrong type); together.txt has combinations (see Configs.java):
 //
 //     node tests/configs/configs.mjs
 //

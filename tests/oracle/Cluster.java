@@ -9,8 +9,8 @@ import org.apache.kafka.common.*;
 import org.apache.kafka.common.serialization.*;
 
 /**
- * Writes to partitions with one replica on each of two brokers while one of them is killed and returns, and checks that no
- * acknowledged record is lost or doubled. Arguments: ADDRESSES TOPIC BROKER OTHER SECONDS
+ * Writes to partitions with one replica on each of two brokers while one of them is killed and restarted, and checks
+ * that no acknowledged record is lost or duplicated. Arguments: ADDRESSES TOPIC BROKER OTHER SECONDS
  */
 public class Cluster {
     public static void main(String[] args) throws Exception {
@@ -40,9 +40,9 @@ public class Cluster {
             admin.electLeaders(ElectionType.PREFERRED, null).partitions().get();
             Map<String, Integer> found = read(common, topic);
             acknowledged.removeAll(found.keySet());
-            long doubled = found.values().stream().filter(count -> count > 1).count();
-            System.out.printf("%d sent, %d failed, %d lost, %d doubled%n", sent, failed.get(), acknowledged.size(), doubled);
-            System.exit(failed.get() + acknowledged.size() + doubled == 0 ? 0 : 1);
+            long duplicated = found.values().stream().filter(count -> count > 1).count();
+            System.out.printf("%d sent, %d failed, %d lost, %d duplicated%n", sent, failed.get(), acknowledged.size(), duplicated);
+            System.exit(failed.get() + acknowledged.size() + duplicated == 0 ? 0 : 1);
         }
     }
 

@@ -6,8 +6,8 @@ import kafka.tools.StorageTool;
 import org.apache.kafka.common.utils.Time;
 
 /**
- * `Controllers CLUSTER FILE...` formats the directories of all nodes with these `server.properties`, and runs those that are
- * controllers. They share one JVM, which takes less time to start than a JVM for each.
+ * `Controllers CLUSTER FILE...` formats the directories of all nodes with these `server.properties`, and runs those
+ * that are controllers. They share one JVM, which takes less time to start than a JVM for each.
  */
 public class Controllers {
     public static void main(String[] args) throws Exception {

@@ -78,7 +78,10 @@ function asBytes(given) {
   return Buffer.isBuffer(given) ? given : Buffer.from(String(given))
 }
 
-/** Encodes a message set of format 0 or 1. With a codec, one message wraps the others; `stamped` marks it as LogAppendTime. */
+/**
+ * Encodes a message set of format 0 or 1. With a codec, one message wraps the others; `stamped` marks it as
+ * LogAppendTime.
+ */
 export function messages(given) {
   const magic = given.magic ?? 1
   const records = given.records ?? []

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { missingPrograms } from '../programs.mjs'
-import { everyNodeLives } from './settle.mjs'
+import { waitForAllBrokers } from './settle.mjs'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 export const TARGET = process.env.CARGO_TARGET_DIR ?? join(HERE, '../../target')
@@ -63,12 +63,15 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
 /** @returns {Promise<Broker>} */
 export async function startShore(configs = COMMON, more = []) {
   const port = await freePort()
-  // The recorded answers of Apache Kafka have this host.
+  // The recorded responses of Apache Kafka have this host.
   const options = ['--port', port, '--advertise', `127.0.0.1:${port}`, ...more]
-  return serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [...options, ...Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`])])
+  return serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [
+    ...options,
+    ...Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`]),
+  ])
 }
 
-/** Starts a broker that joins the cluster of a controller, or starts an earlier one again. */
+/** Starts a broker that joins the cluster of a controller, or restarts an earlier one. */
 export async function joinWithShore(id, controller, { port, data } = {}) {
   const options = ['--broker', `${id}:${port ?? (await freePort())}`, '--join', `127.0.0.1:${controller}`]
   return serve(id, data ?? mkdtempSync(join(tmpdir(), 'shore-oracle-')), options)
@@ -79,12 +82,26 @@ export async function startCluster(configs = {}) {
   const ports = await Promise.all(NODES.map(freePort))
   const brokers = ports.flatMap((port, at) => ['--broker', `${at + 1}:${port}`])
   const all = Object.entries({ ...SESSIONS, ...configs }).flatMap(([key, value]) => ['--config', `${key}=${value}`])
-  const started = await serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), ['--listen', '127.0.0.1', ...brokers, '--controller-port', 0, ...all, '--actions', '-'])
+  const started = await serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [
+    '--listen',
+    '127.0.0.1',
+    ...brokers,
+    '--controller-port',
+    0,
+    ...all,
+    '--actions',
+    '-',
+  ])
   const nodes = ports.map((port, at) => ({ id: at + 1, address: `127.0.0.1:${port}` }))
-  return cluster(started, nodes, ({ id }) => started.act(`kill-node node=${id}`), ({ id }) => started.act(`start-node node=${id}`))
+  return cluster(
+    started,
+    nodes,
+    ({ id }) => started.act(`kill-node node=${id}`),
+    ({ id }) => started.act(`start-node node=${id}`),
+  )
 }
 
-/** `id` is that of the first broker. @returns {Promise<Broker>} */
+/** `id` is the id of the first broker. @returns {Promise<Broker>} */
 async function serve(id, data, options) {
   const child = spawn(SHORE, ['serve', '--data', data, ...options], { stdio: ['pipe', 'pipe', 'pipe'] })
   let log = ''
@@ -95,16 +112,22 @@ async function serve(id, data, options) {
       const controllers = line?.[4]?.split(',').map(address => Number(address.split(':').at(-1)))
       if (line) resolve({ address: line[1], cluster: line[2], controller: controllers?.[0], controllers })
     })
-    child.on('error', error => reject(new Error(`${SHORE} does not start (${error.message}); run cargo build --profile sim -p shore`)))
+    child.on('error', error =>
+      reject(new Error(`${SHORE} does not start (${error.message}); run cargo build --profile sim -p shore`)),
+    )
     child.on('exit', code => reject(new Error(`shore exited with ${code} before it was ready: ${log}`)))
   })
-  /** Carries out an action such as `kill-node node=2`. Needs the option `--actions -`. */
+  /** Applies an action such as `kill-node node=2`. Needs the option `--actions -`. */
   const act = async action => {
-    const answer = new Promise(resolve => child.stdout.once('data', chunk => resolve(String(chunk).trim())))
+    const outcome = new Promise(resolve => child.stdout.once('data', chunk => resolve(String(chunk).trim())))
     child.stdin.write(`${action}\n`)
-    if (await answer !== 'ok') throw new Error(`${action}: ${await answer}`)
+    if ((await outcome) !== 'ok') throw new Error(`${action}: ${await outcome}`)
   }
-  return { ...broker('shore', ready.address, 0, child, data, () => log, { ...ready, logs: join(data, `n${id}/d0`) }), controllers: ready.controllers, act }
+  return {
+    ...broker('shore', ready.address, 0, child, data, () => log, { ...ready, logs: join(data, `n${id}/d0`) }),
+    controllers: ready.controllers,
+    act,
+  }
 }
 
 /** @returns {Promise<Broker>} */
@@ -124,8 +147,16 @@ export async function startKafkaCluster(version, configs = {}) {
   const ports = await Promise.all(CONTROLLERS.map(freePort))
   const voters = ports.map((port, at) => `${CONTROLLERS[at]}@127.0.0.1:${port}`).join(',')
   const shared = { ...CLUSTER_CONFIGS, 'controller.quorum.voters': voters, ...configs }
-  const controllers = await Promise.all(ports.map((controller, at) => prepareKafka({ 'node.id': CONTROLLERS[at], 'process.roles': 'controller', ...shared }, { controller })))
-  const brokers = await Promise.all(NODES.map(async id => prepareKafka({ 'node.id': id, 'process.roles': 'broker', ...shared }, { port: await freePort() })))
+  const controllers = await Promise.all(
+    ports.map((controller, at) =>
+      prepareKafka({ 'node.id': CONTROLLERS[at], 'process.roles': 'controller', ...shared }, { controller }),
+    ),
+  )
+  const brokers = await Promise.all(
+    NODES.map(async id =>
+      prepareKafka({ 'node.id': id, 'process.roles': 'broker', ...shared }, { port: await freePort() }),
+    ),
+  )
   const all = [...controllers, ...brokers]
   const program = [join(HERE, 'Controllers.java'), CLUSTER_ID, ...all.map(node => node.file)]
   const voting = launchKafka(version, controllers[0], program)
@@ -152,20 +183,26 @@ export async function startKafkaCluster(version, configs = {}) {
 
 async function cluster(broker, nodes, kill, start) {
   const all = { ...broker, nodes }
-  await everyNodeLives(all)
+  await waitForAllBrokers(all)
   const change = (action, isDown) => async id => {
     const node = nodes[id - 1]
     node.isDown = isDown
     await action(node)
-    await everyNodeLives(all)
+    await waitForAllBrokers(all)
   }
-  const settle = () => everyNodeLives(all)
+  const settle = () => waitForAllBrokers(all)
   return Object.assign(all, { settle, killNode: change(kill, true), startNode: change(start, false) })
 }
 
-/** Starts an Apache Kafka broker that joins the cluster of a controller of `shore serve`, or starts an earlier one again. */
+/**
+ * Starts an Apache Kafka broker that joins the cluster of a controller of `shore serve`, or restarts an earlier one.
+ */
 export async function joinWithKafka(version, id, { cluster, controller }, earlier) {
-  const properties = { 'node.id': id, 'process.roles': 'broker', 'controller.quorum.voters': `1@127.0.0.1:${controller}` }
+  const properties = {
+    'node.id': id,
+    'process.roles': 'broker',
+    'controller.quorum.voters': `1@127.0.0.1:${controller}`,
+  }
   return runKafka(version, properties, { cluster, ...earlier })
 }
 
@@ -173,7 +210,11 @@ export async function runKafka(version, properties, { cluster = CLUSTER_ID, cont
   const node = prepareKafka(properties, { controller, port: port ?? (await freePort()), data })
   if (!data) {
     const out = openSync(join(node.data, 'out'), 'a')
-    execFileSync('java', [...javaOptions(version), 'kafka.tools.StorageTool', 'format', '-t', cluster, '-c', node.file], { stdio: ['ignore', out, out] })
+    execFileSync(
+      'java',
+      [...javaOptions(version), 'kafka.tools.StorageTool', 'format', '-t', cluster, '-c', node.file],
+      { stdio: ['ignore', out, out] },
+    )
   }
   const started = launchKafka(version, node)
   await listening(node.port)
@@ -193,18 +234,37 @@ function prepareKafka(properties, { controller, port, data = mkdtempSync(join(tm
     ...properties,
   }
   const file = join(data, 'server.properties')
-  writeFileSync(file, Object.entries(all).map(([key, value]) => `${key}=${value}\n`).join(''))
+  writeFileSync(
+    file,
+    Object.entries(all)
+      .map(([key, value]) => `${key}=${value}\n`)
+      .join(''),
+  )
   return { file, port, controller, data }
 }
 
 function launchKafka(version, { file, port, controller, data }, program = ['kafka.Kafka', file]) {
   const out = openSync(join(data, 'out'), 'a')
   const child = spawn('java', [...javaOptions(version), ...program], { stdio: ['ignore', out, out] })
-  return broker(`Apache Kafka ${version}`, `127.0.0.1:${port}`, 50, child, data, () => readFileSync(join(data, 'out'), 'utf8'), { controller, logs: join(data, 'logs') })
+  return broker(
+    `Apache Kafka ${version}`,
+    `127.0.0.1:${port}`,
+    50,
+    child,
+    data,
+    () => readFileSync(join(data, 'out'), 'utf8'),
+    { controller, logs: join(data, 'logs') },
+  )
 }
 
-/** Kafka runs for a short time only, so thorough compilation does not pay. */
-const javaOptions = version => ['-Xmx1g', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', `${kafkaJars(version)}/*`]
+/** Kafka runs only briefly, so the optimizing JIT compiler is not worth its cost. */
+const javaOptions = version => [
+  '-Xmx1g',
+  '-XX:TieredStopAtLevel=1',
+  '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
+  '-cp',
+  `${kafkaJars(version)}/*`,
+]
 
 /** Returns why Apache Kafka cannot be started on this machine, or '' if it can. */
 export function kafkaMissing() {
@@ -217,7 +277,15 @@ export function kafkaJars(version) {
   const lib = join(TARGET, 'oracle', `lib-${version}`)
   if (existsSync(join(lib, `kafka-tools-${version}.jar`))) return lib
   console.log(`downloading Apache Kafka ${version} from Maven Central (once)`)
-  execFileSync('mvn', ['-q', '-B', '-f', join(HERE, 'pom.xml'), 'dependency:copy-dependencies', `-Dkafka.version=${version}`, `-DoutputDirectory=${lib}`])
+  execFileSync('mvn', [
+    '-q',
+    '-B',
+    '-f',
+    join(HERE, 'pom.xml'),
+    'dependency:copy-dependencies',
+    `-Dkafka.version=${version}`,
+    `-DoutputDirectory=${lib}`,
+  ])
   return lib
 }
 
@@ -228,16 +296,25 @@ export function runWithKafka(version, file, args) {
 }
 
 function broker(name, address, lag, child, data, log, { cluster, controller, logs }) {
-  let over = false
+  let hasExited = false
   const kill = () => child.kill('SIGKILL')
   process.once('exit', kill)
-  const ended = new Promise(resolve => child.once('exit', code => {
-    over = true
-    process.off('exit', kill)
-    resolve(code)
-  }))
+  const ended = new Promise(resolve =>
+    child.once('exit', code => {
+      hasExited = true
+      process.off('exit', kill)
+      resolve(code)
+    }),
+  )
   return {
-    name, address, lag, log, data, logs, cluster, controller,
+    name,
+    address,
+    lag,
+    log,
+    data,
+    logs,
+    cluster,
+    controller,
     port: Number(address.split(':').at(-1)),
     /** Kills the process. Its files stay. */
     kill() {
@@ -246,7 +323,7 @@ function broker(name, address, lag, child, data, log, { cluster, controller, log
     },
     /** Stops the broker and returns its exit code. Its files stay. */
     end() {
-      if (over) throw new Error(`${name} exited too early: ${log()}`)
+      if (hasExited) throw new Error(`${name} exited too early: ${log()}`)
       child.kill('SIGTERM')
       return ended
     },
@@ -259,7 +336,7 @@ function broker(name, address, lag, child, data, log, { cluster, controller, log
   }
 }
 
-/** A port that the system never gives to a connection: a broker that is killed finds its port free again. */
+/** Returns a free port below the ephemeral range, so that no outgoing connection takes it while its broker is down. */
 export function freePort() {
   return new Promise(resolve => {
     const port = 20_000 + Math.floor(Math.random() * 12_000)
@@ -270,13 +347,14 @@ export function freePort() {
 }
 
 async function listening(port) {
-  const open = () => new Promise(resolve => {
-    const socket = connect(port, '127.0.0.1')
-    socket.on('connect', () => resolve(true))
-    socket.on('error', () => resolve(false))
-    socket.on('close', () => resolve(false))
-    socket.on('connect', () => socket.destroy())
-  })
+  const open = () =>
+    new Promise(resolve => {
+      const socket = connect(port, '127.0.0.1')
+      socket.on('connect', () => resolve(true))
+      socket.on('error', () => resolve(false))
+      socket.on('close', () => resolve(false))
+      socket.on('connect', () => socket.destroy())
+    })
   for (const start = Date.now(); Date.now() - start < START_MS;) {
     if (await open()) return
     await new Promise(resolve => setTimeout(resolve, 100))

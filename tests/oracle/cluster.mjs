@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// Clusters of two brokers, one of them Apache Kafka's and one ours. Each of them is once the controller, which the other
-// joins. Both lead and follow partitions. The one that has joined is killed while a producer writes, and returns. No
-// acknowledged record may be lost or doubled, and the logs must be equal byte for byte.
+// Clusters of two brokers, one of them Apache Kafka's and one ours. In one cluster Apache Kafka is the controller and
+// our broker joins; in the other, the roles are swapped. Both brokers lead and follow partitions. The broker that
+// joined is killed and restarted while a producer writes. No acknowledged record may be lost or duplicated, and the
+// logs must be equal byte for byte.
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +17,10 @@ const TOPIC = 'shared'
 const CONFIGS = { 'min.insync.replicas': 1 }
 const pause = seconds => new Promise(resolve => setTimeout(resolve, seconds * 1000))
 
-/** Runs a cluster. `start` starts the broker that joins, and starts it again with the port and the data of the earlier one. */
+/**
+ * Runs a cluster. `start` starts the broker that joins, and starts it again with the port and the data of the earlier
+ * one.
+ */
 async function check(controller, start) {
   let joined = await start()
   console.log(`\n${joined.name} has joined the cluster of ${controller.name}`)
@@ -31,7 +35,7 @@ async function check(controller, start) {
     console.log(`${joined.name} was killed`)
     await pause(4)
     joined = await start(joined)
-    console.log(`${joined.name} has returned`)
+    console.log(`${joined.name} has restarted`)
     if (await ended) process.exitCode = 1
     await pause(1)
     for (const partition of [0, 1]) {

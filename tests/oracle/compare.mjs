@@ -1,4 +1,4 @@
-// Compares two lists of answers field by field, and marks the differences that FIDELITY.md explains.
+// Compares two lists of responses field by field, and marks the differences that FIDELITY.md explains.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { EXPLAINED } from './explained.mjs'
@@ -10,20 +10,24 @@ import { line } from './notation.mjs'
 export function compare(kafka, ours) {
   const all = []
   for (let at = 0; at < Math.max(kafka.length, ours.length); at += 1) {
-    const [theirs, mine] = [kafka[at], ours[at]]
-    if (theirs?.label !== mine?.label) return [...all, { at, label: theirs?.label ?? mine.label, path: '', kafka: theirs?.label, ours: mine?.label }]
+    const theirs = kafka[at]
+    const mine = ours[at]
+    if (theirs?.label !== mine?.label)
+      return [...all, { at, label: theirs?.label ?? mine.label, path: '', kafka: theirs?.label, ours: mine?.label }]
     const found = []
-    differences(theirs.answer, mine.answer, '', found)
-    for (const { path, ...values } of found) all.push(explain({ at, label: theirs.label, path, ...values, answers: [theirs.answer, mine.answer] }))
+    differences(theirs.response, mine.response, '', found)
+    for (const { path, ...values } of found)
+      all.push(explain({ at, label: theirs.label, path, ...values, responses: [theirs.response, mine.response] }))
   }
   return all
 }
 
 function differences(kafka, ours, path, found) {
-  // A field that is absent has its default value, which may be an empty text: that is not null.
+  // A field that is absent has its default value, which may be an empty string: that is not null.
   if ((kafka === undefined) === (ours === undefined) && line(kafka) === line(ours)) return
-  const plain = value => value === null || typeof value !== 'object' || Buffer.isBuffer(value)
-  if (plain(kafka) || plain(ours) || Array.isArray(kafka) !== Array.isArray(ours)) return void found.push({ path, kafka, ours })
+  const isScalar = value => value === null || typeof value !== 'object' || Buffer.isBuffer(value)
+  if (isScalar(kafka) || isScalar(ours) || Array.isArray(kafka) !== Array.isArray(ours))
+    return void found.push({ path, kafka, ours })
   if (Array.isArray(kafka) && kafka.length !== ours.length) return void found.push({ path, kafka, ours })
   for (const key of new Set([...Object.keys(kafka), ...Object.keys(ours)])) {
     differences(kafka[key], ours[key], path === '' ? key : `${path}.${key}`, found)
@@ -31,16 +35,24 @@ function differences(kafka, ours, path, found) {
 }
 
 function explain(difference) {
-  const by = EXPLAINED.find(({ request, path, when }) =>
-    request.test(difference.label) && path.test(difference.path) && (!when || when(difference.kafka, difference.ours)))
+  const by = EXPLAINED.find(
+    ({ request, path, when }) =>
+      request.test(difference.label) &&
+      path.test(difference.path) &&
+      (!when || when(difference.kafka, difference.ours)),
+  )
   return by ? { ...difference, explained: by.name } : difference
 }
 
 /** Every explanation must be in FIDELITY.md. */
 export function checkExplanations() {
-  const text = readFileSync(fileURLToPath(new URL('../../docs/FIDELITY.md', import.meta.url)), 'utf8').replace(/\s+/g, ' ')
+  const text = readFileSync(fileURLToPath(new URL('../../docs/FIDELITY.md', import.meta.url)), 'utf8').replace(
+    /\s+/g,
+    ' ',
+  )
   for (const { name, fidelity } of EXPLAINED) {
-    if (!text.includes(fidelity)) throw new Error(`explained.mjs, ${name}: docs/FIDELITY.md does not contain "${fidelity}"`)
+    if (!text.includes(fidelity))
+      throw new Error(`explained.mjs, ${name}: docs/FIDELITY.md does not contain "${fidelity}"`)
   }
 }
 

@@ -1,5 +1,5 @@
-// The codecs of record batches, without libraries. Encoders write valid but uncompressed blocks. Decoders read the output
-// of any broker, except zstd.
+// The codecs of record batches, without libraries. Encoders write valid but uncompressed blocks. Decoders read the
+// output of any broker, except zstd.
 import { gunzipSync, gzipSync } from 'node:zlib'
 
 /** By their number in a batch's attributes. */

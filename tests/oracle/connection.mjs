@@ -1,7 +1,7 @@
-// A connection to a broker. A request ends with a response frame, with a closed connection, or with nothing.
+// A connection to a broker. A request ends with a response frame, a closed connection, or a timeout (NOTHING).
 import { connect } from 'node:net'
 
-/** After this time, a request counts as not answered. */
+/** After this time, a request counts as having no response. */
 const TIMEOUT_MS = 20_000
 export const CLOSED = Symbol('closed')
 export const NOTHING = Symbol('nothing')
@@ -47,9 +47,9 @@ export class Connection {
     if (this.frames.length > 0) return this.frames.shift()
     if (this.closed) return CLOSED
     let timer
-    const late = new Promise(resolve => (timer = setTimeout(() => resolve(NOTHING), timeout)))
+    const timedOut = new Promise(resolve => (timer = setTimeout(() => resolve(NOTHING), timeout)))
     const frame = new Promise(resolve => this.waiting.push(resolve))
-    const first = await Promise.race([frame, late])
+    const first = await Promise.race([frame, timedOut])
     clearTimeout(timer)
     return first
   }

@@ -3,16 +3,20 @@
 /**
  * @param {Record<number, [number, number]>} versions  the first and last advertised version of each API key
  * @param {Record<string, {key: number}>} apis
- * @param {Iterable<{label: string, answer: unknown}[] | Error>} played  the answers to each transcript
- * @returns {string[]} the APIs and versions without an answer in any transcript
+ * @param {Iterable<{label: string, response: unknown}[] | Error>} played  the responses to each transcript
+ * @returns {string[]} the APIs and versions without a response in any transcript
  */
 export function uncovered(versions, apis, played) {
-  const answered = new Set()
-  for (const answers of played) {
-    if (answers instanceof Error) continue
-    for (const { label, answer } of answers) if (typeof answer === 'object') answered.add(label.split(' ', 2).join(' '))
+  const covered = new Set()
+  for (const responses of played) {
+    if (responses instanceof Error) continue
+    for (const { label, response } of responses)
+      if (typeof response === 'object') covered.add(label.split(' ', 2).join(' '))
   }
   const nameOf = key => Object.values(apis).find(api => api.key === key)?.name ?? `API ${key}`
   return Object.entries(versions).flatMap(([key, [min, max]]) =>
-    Array.from({ length: max - min + 1 }, (_, index) => `${nameOf(Number(key))} ${min + index}`).filter(one => !answered.has(one)))
+    Array.from({ length: max - min + 1 }, (_, index) => `${nameOf(Number(key))} ${min + index}`).filter(
+      one => !covered.has(one),
+    ),
+  )
 }

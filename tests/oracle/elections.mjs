@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Records what three controllers of Apache Kafka say to each other while one of them stops and another is killed. The tests
+// Records the requests between three Apache Kafka controllers while one of them stops and another is killed. The tests
 // of crates/broker replay the recording against our quorum.
 import { rmSync } from 'node:fs'
 import { freePort, kafkaMissing, runKafka } from './brokers.mjs'
@@ -7,7 +7,7 @@ import { directoryOf, Recording } from './recording.mjs'
 import { REFERENCE } from './transcript.mjs'
 
 const APIS = ['Fetch', 'Vote', 'BeginQuorumEpoch', 'EndQuorumEpoch']
-/** The shorter its timeouts, the sooner a controller asks for votes. */
+/** The shorter its timeouts, the sooner a controller starts an election. */
 const TIMEOUTS = { 1: 1000, 2: 2500, 3: 4000 }
 const pause = seconds => new Promise(resolve => setTimeout(resolve, seconds * 1000))
 
@@ -15,12 +15,12 @@ const missing = kafkaMissing()
 if (missing) throw new Error(missing)
 const recording = new Recording((client, api) => APIS.includes(api) && client.match(/^raft-client-(\d)/)?.[1])
 const ports = {}
-const relays = {}
+const proxies = {}
 for (const id of [1, 2, 3]) {
   ports[id] = await freePort()
-  relays[id] = await recording.relay(id, ports[id])
+  proxies[id] = await recording.proxy(id, ports[id])
 }
-const address = id => `127.0.0.1:${relays[id]}`
+const address = id => `127.0.0.1:${proxies[id]}`
 const voters = [1, 2, 3].map(id => `${id}@${address(id)}`).join()
 const run = (id, earlier) => runKafka(REFERENCE, {
   'node.id': id,

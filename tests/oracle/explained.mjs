@@ -1,4 +1,4 @@
-// Intended differences from Apache Kafka. `fidelity` is a part of the sentence in docs/FIDELITY.md that explains one.
+// Intended differences from Apache Kafka. `fidelity` quotes the sentence in docs/FIDELITY.md that explains it.
 
 import { line } from './notation.mjs'
 
@@ -13,7 +13,7 @@ export const EXPLAINED = [
   },
   {
     name: 'request versions that Apache Kafka 4 dropped are advertised',
-    fidelity: 'The request versions that Apache Kafka 4 dropped are advertised and answered',
+    fidelity: 'The request versions that Apache Kafka 4 dropped are advertised and handled',
     request: /^ApiVersions/,
     path: /^apiKeys\.\d+\.minVersion$/,
     when: (kafka, ours) => (ours ?? 0) < kafka,
@@ -26,7 +26,7 @@ export const EXPLAINED = [
     when: (kafka, ours) => ours === kafka.replace(/registered\.$/, 'registered or some brokers have all their log directories cordoned.'),
   },
   {
-    name: 'zstd for readers of message sets',
+    name: 'zstd for consumers of message sets',
     fidelity: 'A batch that cannot be converted from zstd gives an empty message set',
     request: /^Fetch [0-3]/,
     path: /\.records$/,
@@ -55,7 +55,7 @@ export const EXPLAINED = [
   },
   {
     name: 'a repeated partition in a Fetch request',
-    fidelity: 'In a Fetch request, it is also answered twice',
+    fidelity: 'A partition that is repeated in a Fetch request is also returned twice',
     request: /^Fetch/,
     path: /^responses\.\d+\.partitions$/,
     when: (kafka, ours) => kafka?.length < ours?.length,

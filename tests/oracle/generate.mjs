@@ -1,7 +1,7 @@
 // Generates transcripts from a seed. The requests are valid by their schema, with plausible or hostile values.
 //
-// The values of a field depend on its name (POOLS) or on its type. A transcript first creates topics, a producer id and a
-// member of a group, and then sends random requests.
+// The values of a field depend on its name (POOLS) or on its type. A transcript first creates topics, a producer id and
+// a member of a group, and then sends random requests.
 import { line } from './notation.mjs'
 import { loadApis } from './schema.mjs'
 import { REFERENCE } from './transcript.mjs'
@@ -12,8 +12,8 @@ const DROPPED_COUNT = 10
 const REQUESTS = 50
 const LAST_WITH_ALL = '3.9.1'
 
-/** The APIs and their frequencies. ApiVersions is left out because its answer never changes. Requests that would affect
- * other transcripts use validateOnly. */
+/** The APIs and their frequencies. ApiVersions is left out because its response never changes. Requests that would
+ * affect other transcripts use validateOnly. */
 const WEIGHTS = {
   Produce: 12, Fetch: 10, ListOffsets: 6, Metadata: 5, OffsetCommit: 5, OffsetFetch: 5, FindCoordinator: 2, JoinGroup: 2,
   Heartbeat: 3, LeaveGroup: 1, SyncGroup: 2, DescribeGroups: 3, ListGroups: 1, CreateTopics: 3, DeleteTopics: 1,
@@ -58,7 +58,7 @@ const EPOCHS = [0, 0, 0, 0, 1, 2, -1]
 /** Assigns the same values to the fields of several structs. */
 const of = (structs, pools) => Object.fromEntries(structs.flatMap(struct => Object.entries(pools).map(([name, pool]) => [`${struct}.${name}`, pool])))
 
-/** The values of a field by its name. A list of two with `raw` contains notation instead of values. */
+/** The values of a field by its name. A pair with `raw` contains notation instead of values. */
 const POOLS = {
   'CreateTopics.topics.name': ['~v', '~w', '~x', '~t', '', 'no name'],
   'CreateTopics.topics.numPartitions': [1, 2, -1, 0, -2],
@@ -137,8 +137,8 @@ const POOLS = {
   'JoinGroup.protocols.name': ['range', 'x'], metadata: ['m'],
 }
 
-/** Lists without repeated items: repetitions are an explained difference, or are answered in the order of a hash map. Items
- * with the same first field count as repeated. */
+/** Lists without repeated items: repetitions are an explained difference, or are returned in the order of a hash map.
+ * Items with the same first field count as repeated. */
 const ONCE =
   /^(Produce|Fetch|ListOffsets|OffsetCommit|TxnOffsetCommit|AddPartitionsToTxn|WriteTxnMarkers|DeleteRecords|CreatePartitions|OffsetDelete|ElectLeaders|AlterPartitionReassignments|AlterReplicaLogDirs)\.|^JoinGroup\.protocols|^DeleteGroups|^DescribeTransactions/
 
@@ -172,7 +172,8 @@ function currentVersions(random) {
 
 /** Uses only versions that Apache Kafka 4 dropped. */
 function droppedVersions(random) {
-  const [then, now] = [loadApis(LAST_WITH_ALL), loadApis(REFERENCE)]
+  const then = loadApis(LAST_WITH_ALL)
+  const now = loadApis(REFERENCE)
   const lost = Object.keys(WEIGHTS).filter(name => then[name]?.min < now[name].min && now[name].min > 0 && name !== 'WriteTxnMarkers')
   const names = [...lost, 'Produce', 'Produce', 'Fetch', 'Fetch', 'ListOffsets']
   random.isOnce = true

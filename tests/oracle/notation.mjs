@@ -1,9 +1,9 @@
-// The notation of transcripts and answers: JSON in which simple words need no quotes.
+// The notation of transcripts and responses: JSON in which simple words need no quotes.
 //
 //   {name: orders, partitions: [0, 1], key: "two words", metadata: 0x00ff}
 //
-// 0x… are bytes. Transcripts also have references to earlier answers ($made.topics.0.topicId, $p.producerEpoch+1) and
-// function calls (batch{records: [{value: a}]}, repeat("x", 300)).
+// 0x… are bytes. Transcripts also have references to earlier responses ($made.topics.0.topicId, $p.producerEpoch+1)
+// and function calls (batch{records: [{value: a}]}, repeat("x", 300)).
 
 const WORD = /[A-Za-z_~%][\w.~%#-]*/y
 const NUMBER = /-?\d+(\.\d+)?/y
@@ -108,7 +108,7 @@ export function number(text) {
 
 function reference([text, name, path, plus]) {
   return new Later(scope => {
-    let value = scope.answers[name]
+    let value = scope.responses[name]
     for (const key of path.split('.').slice(1)) value = value?.[key]
     if (value === undefined) throw new Error(`${text} does not exist`)
     return plus ? Number(value) + Number(plus) : value

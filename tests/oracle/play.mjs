@@ -1,23 +1,23 @@
-// Sends the requests of a transcript to a broker and returns the normalized answers.
+// Sends the requests of a transcript to a broker and returns the normalized responses.
 import { batch, messages } from './batch.mjs'
 import { CLOSED, Connection, NOTHING } from './connection.mjs'
 import { errorName } from './errors.mjs'
-import { Normal } from './normal.mjs'
+import { Normalizer } from './normalize.mjs'
 import { resolve } from './notation.mjs'
 import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs'
-import { settle, transient } from './settle.mjs'
+import { settle, shouldRetry } from './settle.mjs'
 
 /** The principal of a client without authentication, as brokers encode it. */
 const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0')
 
-/** @returns {Promise<{label: string, answer: unknown}[]>} one for each step with an answer */
+/** @returns {Promise<{label: string, response: unknown}[]>} one for each step with a response */
 export async function play(transcript, broker, apis) {
   const player = new Player(transcript, broker, apis)
   try {
     for (const step of transcript.steps) await player[step.kind](step)
-    return player.answers
+    return player.responses
   } catch (error) {
-    error.message = `${transcript.name}.txt against ${broker.name}, after ${player.answers.length} answers: ${error.message}`
+    error.message = `${transcript.name}.txt against ${broker.name}, after ${player.responses.length} responses: ${error.message}`
     throw error
   } finally {
     for (const connection of Object.values(player.connections)) connection.end()
@@ -30,18 +30,25 @@ class Player {
     this.apis = apis
     this.connections = {}
     this.pending = {}
-    this.answers = []
+    this.responses = []
     this.prefix = `${transcript.name}.`
-    this.normal = new Normal(this.prefix, broker, transcript.referee)
-    this.scope = { answers: {}, calls: CALLS, name: text => (text.startsWith('~') ? this.prefix + text.slice(1) : text) }
+    this.normalizer = new Normalizer(this.prefix, broker, transcript.kafkaVersion)
+    this.scope = {
+      responses: {},
+      calls: CALLS,
+      name: text => (text.startsWith('~') ? this.prefix + text.slice(1) : text),
+    }
   }
 
   /** Returns the connection with this name to a node, by default the first one. */
   connection({ conn, node = 1 }) {
     const name = `${conn} ${node}`
-    const there = this.connections[name]
-    if (there && !there.closed) return there
-    const address = node === 'controller' ? `127.0.0.1:${this.broker.controller}` : (this.broker.nodes?.[node - 1] ?? this.broker).address
+    const existing = this.connections[name]
+    if (existing && !existing.closed) return existing
+    const address =
+      node === 'controller'
+        ? `127.0.0.1:${this.broker.controller}`
+        : (this.broker.nodes?.[node - 1] ?? this.broker).address
     return (this.connections[name] = new Connection(address))
   }
 
@@ -49,32 +56,36 @@ class Player {
     const api = this.apis[step.api]
     if (!api) throw new Error(`unknown API ${step.api}`)
     const body = resolve(step.body, this.scope)
-    this.normal.sent(api, body)
-    const ask = async () => {
+    this.normalizer.noteRequest(api, body)
+    const send = async () => {
       const connection = this.connection(step)
       const correlation = (connection.correlation += 1)
       const client = step.client === undefined ? 'oracle' : step.client
-      const request = encodeRequest(api, step.version, correlation, client, body, step.loose)
+      const request = encodeRequest(api, step.version, correlation, client, body, step.skipsMissingFields)
       connection.send(step.isForwarded ? this.wrap(request, correlation) : request)
       if (step.api === 'Produce' && body.acks === 0) return undefined
       const frame = await connection.next()
-      // Later requests on this connection would not be answered either.
+      // Later requests on this connection would get no response either.
       if (frame === NOTHING) connection.end()
       if (typeof frame === 'symbol') return frame
       return decodeResponse(api, step.version, correlation, step.isForwarded ? this.unwrap(frame, correlation) : frame)
     }
-    if (step.later) return void (this.pending[step.as] = { step, body, answer: ask() })
-    let answer = await ask()
-    for (let tries = 0; tries < 250 && transient(step, answer); tries += 1) {
+    if (step.later) return void (this.pending[step.as] = { step, body, response: send() })
+    let response = await send()
+    for (let tries = 0; tries < 250 && shouldRetry(step, response); tries += 1) {
       await new Promise(resolve => setTimeout(resolve, 20))
-      answer = await ask()
+      response = await send()
     }
-    if (answer !== undefined) await this.keep(step, body, answer)
+    if (response !== undefined) await this.record(step, body, response)
   }
 
   /** Puts a request into an envelope, like a broker that forwards it. */
   wrap(request, correlation) {
-    const envelope = { requestData: request.subarray(4), requestPrincipal: ANONYMOUS, clientHostAddress: Buffer.from([127, 0, 0, 1]) }
+    const envelope = {
+      requestData: request.subarray(4),
+      requestPrincipal: ANONYMOUS,
+      clientHostAddress: Buffer.from([127, 0, 0, 1]),
+    }
     return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope)
   }
 
@@ -84,27 +95,34 @@ class Player {
     return responseData
   }
 
-  async answer({ name }) {
-    const { step, body, answer } = this.pending[name] ?? {}
-    if (!step) throw new Error(`no request ${name} is waiting for its answer`)
+  async awaitResponse({ name }) {
+    const { step, body, response } = this.pending[name] ?? {}
+    if (!step) throw new Error(`no request ${name} is waiting for its response`)
     delete this.pending[name]
-    await this.keep(step, body, await answer)
+    await this.record(step, body, await response)
   }
 
-  async keep(step, body, answer) {
+  async record(step, body, response) {
     const label = step.as ? `${step.label} as ${step.as}` : step.label
-    if (answer === CLOSED || answer === NOTHING) return void this.answers.push({ label, answer: answer.description })
-    if (step.as) this.scope.answers[step.as] = answer
-    if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, answer)
-    this.answers.push({ label, answer: this.normal.answer(this.apis[step.api], step.version, body, answer) })
+    if (response === CLOSED || response === NOTHING)
+      return void this.responses.push({ label, response: response.description })
+    if (step.as) this.scope.responses[step.as] = response
+    if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, response)
+    this.responses.push({
+      label,
+      response: this.normalizer.normalize(this.apis[step.api], step.version, body, response),
+    })
   }
 
   async raw(step) {
     const { frame, bytes } = resolve(step.body, this.scope)
     const connection = this.connection(step)
     connection.send(bytes ?? framed(frame))
-    const answer = await connection.next()
-    this.answers.push({ label: 'raw', answer: typeof answer === 'symbol' ? answer.description : { bytes: Buffer.from(answer) } })
+    const response = await connection.next()
+    this.responses.push({
+      label: 'raw',
+      response: typeof response === 'symbol' ? response.description : { bytes: Buffer.from(response) },
+    })
   }
 
   async close({ conn }) {
@@ -145,9 +163,14 @@ const CALLS = {
   bytes: text => Buffer.from(String(text)),
   concat: (...parts) => Buffer.concat(parts),
   /** The features with which a broker registers. `changes` gives a feature another range, or null to leave it out. */
-  features: (changes = {}) => Object.entries({ ...FEATURES, ...changes })
-    .filter(([, range]) => range)
-    .map(([name, [minSupportedVersion, maxSupportedVersion]]) => ({ name, minSupportedVersion, maxSupportedVersion })),
+  features: (changes = {}) =>
+    Object.entries({ ...FEATURES, ...changes })
+      .filter(([, range]) => range)
+      .map(([name, [minSupportedVersion, maxSupportedVersion]]) => ({
+        name,
+        minSupportedVersion,
+        maxSupportedVersion,
+      })),
   /** Encodes the metadata of a consumer in a group. */
   subscription: ({ version = 1, topics, userData = null, owned = [] }) => {
     const out = new Writer()

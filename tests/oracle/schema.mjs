@@ -1,8 +1,8 @@
-// Encodes requests and decodes responses with Kafka's own message schemas. It shares no code with kafka-shore, so it also
-// checks the encoding of kafka-shore.
+// Encodes requests and decodes responses with Kafka's own message schemas. It shares no code with kafka-shore, so it
+// also checks the encoding of kafka-shore.
 //
-// The schemas come from Apache Kafka's kafka-clients jar (common/message/*.json). `node schema.mjs JAR VERSION` writes them
-// to schemas/VERSION.json without their descriptions, one message per line.
+// The schemas come from Apache Kafka's kafka-clients jar (common/message/*.json). `node schema.mjs JAR VERSION` writes
+// them to schemas/VERSION.json without their descriptions, one message per line.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -12,7 +12,10 @@ export const ZERO_UUID = '0'.repeat(32)
 
 // ---- The schemas ----
 
-/** Returns the APIs of a version of Kafka by name: {name, key, request, response, min, max}. Unstable versions are left out. */
+/**
+ * Returns the APIs of a version of Kafka by name: {name, key, request, response, min, max}. Unstable versions are left
+ * out.
+ */
 export function loadApis(version) {
   return (loaded[version] ??= readApis(version))
 }
@@ -114,11 +117,11 @@ export class Writer {
   }
 }
 
-function writeStruct(out, fields, value, version, flexible, path, loose) {
+function writeStruct(out, fields, value, version, flexible, path, skipsMissingFields) {
   for (const key of Object.keys(value)) {
     const known = fields.find(field => field.name === key)
     if (!known) throw new Error(`${path} has no field ${key}; it has ${fields.map(field => field.name).join(', ')}`)
-    if (!loose && !within(known.versions, version)) throw new Error(`${path}.${key} is not in version ${version}`)
+    if (!skipsMissingFields && !within(known.versions, version)) throw new Error(`${path}.${key} is not in version ${version}`)
   }
   const tagged = []
   for (const field of fields) {
@@ -126,13 +129,13 @@ function writeStruct(out, fields, value, version, flexible, path, loose) {
     const given = value[field.name] === undefined ? defaultOf(field, version) : value[field.name]
     if (within(field.tagged, version)) {
       if (value[field.name] !== undefined) tagged.push([field, given])
-    } else writeField(out, field, given, version, flexible, `${path}.${field.name}`, loose)
+    } else writeField(out, field, given, version, flexible, `${path}.${field.name}`, skipsMissingFields)
   }
   if (!flexible) return
   out.unsigned(tagged.length)
   for (const [field, given] of tagged.sort((a, b) => a[0].tag - b[0].tag)) {
     const content = new Writer()
-    writeField(content, field, given, version, flexible, `${path}.${field.name}`, loose)
+    writeField(content, field, given, version, flexible, `${path}.${field.name}`, skipsMissingFields)
     const bytes = content.done()
     out.unsigned(field.tag)
     out.unsigned(bytes.length)
@@ -140,20 +143,20 @@ function writeStruct(out, fields, value, version, flexible, path, loose) {
   }
 }
 
-function writeField(out, field, value, version, flexible, path, loose) {
-  if (!field.array) return writeItem(out, field, value, version, flexible, path, loose)
+function writeField(out, field, value, version, flexible, path, skipsMissingFields) {
+  if (!field.array) return writeItem(out, field, value, version, flexible, path, skipsMissingFields)
   if (value !== null && !Array.isArray(value)) throw new Error(`${path} is a list`)
   out.length(value === null ? -1 : value.length, flexible, 4)
-  for (const item of value ?? []) writeItem(out, field, item, version, flexible, path, loose)
+  for (const item of value ?? []) writeItem(out, field, item, version, flexible, path, skipsMissingFields)
 }
 
-function writeItem(out, field, value, version, flexible, path, loose) {
+function writeItem(out, field, value, version, flexible, path, skipsMissingFields) {
   if (field.fields) {
     if (!field.array && field.nullable[0] <= field.nullable[1]) {
       out.integer(value === null || value === undefined ? -1 : 1, 1)
       if (value === null || value === undefined) return
     }
-    return writeStruct(out, field.fields, value ?? {}, version, flexible, path, loose)
+    return writeStruct(out, field.fields, value ?? {}, version, flexible, path, skipsMissingFields)
   }
   const bytes = INTEGERS[field.item]
   try {
@@ -184,8 +187,8 @@ function writeItem(out, field, value, version, flexible, path, loose) {
   }
 }
 
-/** Encodes a request frame with its length. `loose` leaves out fields that the version does not have. */
-export function encodeRequest(api, version, correlation, clientId, body, loose = false) {
+/** Encodes a request frame with its length. `skipsMissingFields` leaves out fields that the version does not have. */
+export function encodeRequest(api, version, correlation, clientId, body, skipsMissingFields = false) {
   const flexible = within(api.request.flexible, version)
   const out = new Writer()
   out.integer(api.key, 2)
@@ -194,7 +197,7 @@ export function encodeRequest(api, version, correlation, clientId, body, loose =
   out.length(clientId === null ? -1 : Buffer.byteLength(clientId), false, 2)
   out.raw(clientId ?? '')
   if (flexible) out.unsigned(0)
-  writeStruct(out, api.request.fields, body, version, flexible, api.name, loose)
+  writeStruct(out, api.request.fields, body, version, flexible, api.name, skipsMissingFields)
   return framed(out.done())
 }
 
@@ -293,12 +296,15 @@ function readItem(input, field, version, flexible) {
   }
 }
 
-/** Decodes a response without its length. ApiVersions has no tags in its header, and answers unknown versions in version 0. */
+/**
+ * Decodes a response without its length. ApiVersions has no tags in its header, and responds to unknown versions in
+ * version 0.
+ */
 export function decodeResponse(api, version, correlation, frame) {
   const flexible = within(api.response.flexible, version)
   const input = new Reader(frame)
-  const answered = input.integer(4)
-  if (answered !== correlation) throw new Error(`a response to request ${answered} instead of ${correlation}`)
+  const received = input.integer(4)
+  if (received !== correlation) throw new Error(`a response to request ${received} instead of ${correlation}`)
   if (api.name === 'ApiVersions' && input.bytes.readInt16BE(4) === 35) return readWhole(input, api, 0, false)
   if (flexible && api.name !== 'ApiVersions' && input.unsigned() !== 0) throw new Error('tags in the header of a response')
   return readWhole(input, api, version, flexible)

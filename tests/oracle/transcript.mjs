@@ -4,23 +4,23 @@ import { errorCode } from './errors.mjs'
 
 /**
  * @typedef {object} Step
- * @property {'request'|'answer'|'close'|'wait'|'kill'|'start'|'raw'} kind
- * @property {string} label  the name of the step in the file of answers
+ * @property {'request'|'awaitResponse'|'close'|'wait'|'kill'|'start'|'raw'} kind
+ * @property {string} label  the name of the step in the file of responses
  */
 
 /** The version of Apache Kafka for transcripts without `referee`. */
 export const REFERENCE = '4.3.1'
 
-/** @returns {{name: string, text: string, alone: boolean, isCluster: boolean, referee: string, steps: Step[]}} */
+/** @returns {{name: string, text: string, alone: boolean, isCluster: boolean, kafkaVersion: string, steps: Step[]}} */
 export function parseTranscript(name, text) {
-  const transcript = { name, text, alone: false, isCluster: false, referee: REFERENCE, steps: [] }
-  for (const { head, body, at, loose } of stanzas(repeat(text))) {
+  const transcript = { name, text, alone: false, isCluster: false, kafkaVersion: REFERENCE, steps: [] }
+  for (const { head, body, at, skipsMissingFields } of stanzas(repeat(text))) {
     try {
       const [first, ...words] = head.split(/\s+/)
       if (first === 'alone') transcript.alone = true
       else if (first === 'cluster') transcript.isCluster = true
-      else if (first === 'referee') transcript.referee = words[0]
-      else transcript.steps.push(...steps(first, words, body, loose))
+      else if (first === 'referee') transcript.kafkaVersion = words[0]
+      else transcript.steps.push(...steps(first, words, body, skipsMissingFields))
     } catch (error) {
       throw new Error(`${name}.txt, line ${at} (${head}): ${error.message}`)
     }
@@ -49,25 +49,25 @@ function repeat(text) {
 
 function stanzas(lines) {
   const all = []
-  for (const [line, at, loose] of lines) {
+  for (const [line, at, skipsMissingFields] of lines) {
     if (/^\s*(#|$)/.test(line)) continue
     if (/^\s/.test(line)) {
       if (all.length === 0) throw new Error(`line ${at} does not belong to a request`)
       all.at(-1).body += `${line}\n`
-    } else all.push({ head: line.trim(), body: '', at, loose })
+    } else all.push({ head: line.trim(), body: '', at, skipsMissingFields })
   }
   return all
 }
 
 const DIRECTIVES = {
-  answer: name => ({ name }),
+  answer: name => ({ kind: 'awaitResponse', name }),
   close: conn => ({ conn }),
   wait: ms => ({ ms: Number(ms) }),
   kill: node => ({ node: Number(node) }),
   start: node => ({ node: Number(node) }),
 }
 
-function steps(first, words, body, loose) {
+function steps(first, words, body, skipsMissingFields) {
   if (first in DIRECTIVES) return [{ kind: first, label: [first, ...words].join(' '), ...DIRECTIVES[first](words[0]) }]
   const options = readOptions(first === 'raw' ? words : words.slice(1))
   if (first === 'raw') return [{ kind: 'raw', label: 'raw', ...options, body: parseFields(body) }]
@@ -76,7 +76,15 @@ function steps(first, words, body, loose) {
   return Array.from({ length: to - from + 1 }, (_, index) => {
     const version = from + index
     const fields = parseFields(body.replaceAll('%v', version))
-    return { kind: 'request', label: `${first} ${version}`, api: first, version, loose: loose || to > from, ...options, body: fields }
+    return {
+      kind: 'request',
+      label: `${first} ${version}`,
+      api: first,
+      version,
+      skipsMissingFields: skipsMissingFields || to > from,
+      ...options,
+      body: fields,
+    }
   })
 }
 
@@ -91,10 +99,11 @@ function readOptions(words) {
     else if (word === 'forwarded') Object.assign(options, { node: 'controller', isForwarded: true })
     else if (word === 'as') options.as = rest.shift()
     else if (word === 'later') options.later = true
-    else if (word === 'client') options.client = rest[0] === 'null' ? rest.shift() && null : rest.shift().replace(/^"(.*)"$/, '$1')
+    else if (word === 'client')
+      options.client = rest[0] === 'null' ? rest.shift() && null : rest.shift().replace(/^"(.*)"$/, '$1')
     else if (word === 'again') options.again = rest.splice(0).map(errorCode)
     else throw new Error(`unknown option ${word}`)
   }
-  if (options.later && !options.as) throw new Error('`later` needs a name for the answer (as NAME)')
+  if (options.later && !options.as) throw new Error('`later` needs a name for the response (as NAME)')
   return options
 }

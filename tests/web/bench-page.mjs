@@ -10,7 +10,7 @@ import { serve } from './server.mjs';
 
 /** Frames in a round. */
 const FRAMES = 100;
-/** Moments of the past that are visited in a round. */
+/** The number of seeks into the history in a round. */
 const VISITS = 20;
 const HOUR = 3600;
 
@@ -86,12 +86,12 @@ async function memory(browser) {
   return Math.max(...sizes);
 }
 
-/** Runs in the page. Clicks on the time bar, and returns the milliseconds until the cluster shows that moment. */
+/** Runs in the page. Clicks on the time bar, and returns the milliseconds until the seek completes. */
 function goTo(part) {
   const time = document.querySelector('.clock time');
   const bar = document.querySelector('.scrubber');
   const { left, width, top, height } = bar.getBoundingClientRect();
-  const place = { clientX: left + part * width, clientY: top + height / 2, bubbles: true, pointerId: 1, isPrimary: true };
+  const pointer = { clientX: left + part * width, clientY: top + height / 2, bubbles: true, pointerId: 1, isPrimary: true };
   return new Promise((done) => {
     const start = performance.now();
     const observer = new MutationObserver(() => {
@@ -99,8 +99,8 @@ function goTo(part) {
       requestAnimationFrame(() => done(performance.now() - start));
     });
     observer.observe(time, { characterData: true, childList: true, subtree: true });
-    bar.dispatchEvent(new PointerEvent('pointerdown', place));
-    bar.dispatchEvent(new PointerEvent('pointerup', place));
+    bar.dispatchEvent(new PointerEvent('pointerdown', pointer));
+    bar.dispatchEvent(new PointerEvent('pointerup', pointer));
   });
 }
 

@@ -31,7 +31,8 @@ try {
   for (const { label, size, count } of SIZES) {
     const { bytes, node, raw } = await page.evaluate(runWorker, { size, count, rounds });
     const rate = (times) => (bytes * count) / median(times) / 1e3;
-    const [ours, reference] = [rate(node), rate(raw)];
+    const ours = rate(node);
+    const reference = rate(raw);
     console.log(
       `| a tab appends batches of ${label}: a node to plain IndexedDB | ` +
         `${ours.toFixed(1)} MB/s | ${reference.toFixed(1)} MB/s | ${(ours / reference).toFixed(2)}x | ${GOAL} |`,

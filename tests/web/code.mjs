@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import axe from 'axe-core';
-import { faintTexts, findings } from './access.mjs';
+import { faintTexts, findings } from './accessibility.mjs';
 import {
   addTopic, broker, clock, focusedName, group, growing, highWatermarks, open, panel, pause, resume, rows, topic, until,
 } from './page.mjs';
@@ -33,8 +33,8 @@ const COUNTER = `${KAFKA}
     await new Promise((done) => setTimeout(done, 200));
   }`;
 
-async function openCode({ browser, url, watch }, place = '') {
-  const page = watch(await open(browser, url + place));
+async function openCode({ browser, url, watch }, route = '') {
+  const page = watch(await open(browser, url + route));
   await broker(page, 1).waitFor();
   await page.getByRole('tab', { name: 'Code' }).click();
   await editor(page).waitFor();
@@ -86,7 +86,7 @@ export const code = {
       await admin.connect();
       console.log({ unchecked, isSame: require('kafkajs').Kafka === Kafka }, (await admin.listTopics()).includes('orders'));
       await admin.disconnect();`);
-    // The keys of the page are letters here.
+    // In the editor, the page's shortcut keys type ordinary characters.
     await page.keyboard.type(' // u?,');
     await page.keyboard.press('Control+Enter');
     await printed(page, 'Finished');
@@ -183,7 +183,7 @@ export const code = {
     }
     await resume(page);
 
-    // Run replaces the last run, and Stop ends only the shown program.
+    // Run restarts the program, and Stop ends only the shown program.
     await runWith(page, 'my-app3', 'others');
     await members(page, 'others').waitFor();
     await until(async () => (await members(page, 'my-app3').count()) === 1);
@@ -234,7 +234,7 @@ export const code = {
     await printed(page, 'Stopped: the cluster went on in run 2');
     await card(page, 'Producer mine').waitFor({ state: 'detached' });
 
-    // The first run has the frames of the program, and needs no code to play them.
+    // The first branch has recorded the program's frames, so it can replay them without the code.
     assert.equal(page.frames().length, 1);
     await bar.getByLabel('Run', { exact: true }).selectOption({ index: 0 });
     assert.ok((await acknowledged(page, 'mine')) < count);
@@ -267,7 +267,7 @@ export const code = {
     trap.on('connection', () => (connections += 1)).listen(0, '127.0.0.1').unref();
     await once(trap, 'listening');
     const address = `http://127.0.0.1:${trap.address().port}/`;
-    // Each refusal is an error in the browser's console.
+    // The browser logs each blocked request as a console error.
     const page = await openCode({ browser, url, watch: (page) => page }, QUIET);
     const attempts = {
       fetch: "fetch(address, { mode: 'no-cors' })",
@@ -316,7 +316,7 @@ export const code = {
     });
     assert.equal(workers, 0);
 
-    // The trap does notice a visitor.
+    // Check that the trap server does detect a connection.
     await direct.goto(address);
     assert.ok(connections > 0);
     trap.close();
@@ -336,7 +336,7 @@ export const code = {
     assert.deepEqual((await entries(page)).slice(-3), ['249', 'Too much output: 750 left out', 'Finished']);
     for (const [source, reason] of [
       ["while (true) postMessage({ kind: 'info', text: 'flood' })", 'too many messages'],
-      ['while (true) postMessage(new Uint8Array(4))', 'malformed message'],
+      ['while (true) postMessage(new Uint8Array(1))', 'malformed message'],
       ['postMessage(null)', 'malformed message'],
       ['postMessage(new Uint8Array(100).fill(255)); while (true) {}', 'malformed message'],
       ['postMessage(new Uint8Array(65 << 20)); while (true) {}', 'has sent 64 MiB'],
@@ -399,7 +399,7 @@ export const code = {
     assert.match(await output(page).innerText(), /^\[\].*Stately.*morning air/s);
     await panel(page).getByText('Hide the brokers, and Kafka is still').waitFor();
 
-    // The reader has committed, so it gets only a new record.
+    // The consumer has committed its offset, so it gets only a new record.
     await run(page, `
       const kafka = new (require('@upstash/kafka').Kafka)({});
       await kafka.producer().produceMany([{ topic: 'ulysses', value: { yes: 1 }, partition: 0, headers: [{ key: 'by', value: 'Molly' }] }]);

@@ -10,7 +10,7 @@ const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.met
 
 export const npmPackage = {
   'the npm package and the page open the same cluster': async ({ browser, url, watch }) => {
-    // Only this journey needs the packages of js/.
+    // Only this test needs the packages of js/.
     const { bundleForPage } = await import('../../js/packaging/bundle.mjs');
     const directory = mkdtempSync(join(tmpdir(), 'shore-package-'));
     const program = join(directory, 'program.js');

@@ -1,4 +1,4 @@
-// What the journeys do on the page and read from it.
+// Helpers with which the end-to-end tests drive and read the page.
 import assert from 'node:assert/strict';
 
 /** Opens the page in a new tab. */

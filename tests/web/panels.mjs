@@ -43,7 +43,8 @@ export const panels = {
     await rows(page).nth(8).waitFor();
     for (let click = 0; click < 5; click += 1) {
       const box = await page.getByRole('tabpanel').boundingBox();
-      const [x, y] = [box.x + 200, box.y + 150];
+      const x = box.x + 200;
+      const y = box.y + 150;
       await page.mouse.move(x, y);
       await page.mouse.down();
       const time = await page.evaluate(([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent, [x, y]);

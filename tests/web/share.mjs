@@ -1,4 +1,4 @@
-// Journeys with links to a cluster.
+// End-to-end tests of shared links to a cluster.
 import assert from 'node:assert/strict';
 import { addTopic, broker, caughtUp, dialog, fill, growing, highWatermarks, open, refused, topic } from './page.mjs';
 
@@ -22,8 +22,8 @@ export const share = {
     await growing(page);
 
     // A damaged link says what is wrong, and leads to the visitor's cluster.
-    const [, place] = link.split('#');
-    const damaged = watch(await open(browser, link.replace(place, place.slice(0, 40))));
+    const [, route] = link.split('#');
+    const damaged = watch(await open(browser, link.replace(route, route.slice(0, 40))));
     await damaged.getByText(/The link is damaged/).waitFor();
     assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 

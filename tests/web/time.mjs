@@ -1,4 +1,4 @@
-// Journeys through the past of a cluster, along the time bar.
+// End-to-end tests of the time bar: rewinding, replaying and forking.
 import assert from 'node:assert/strict';
 import { broker, caughtUp, clock, closed, fill, growing, highWatermarks, open, pause, refused, resume, rows, topic, until } from './page.mjs';
 
@@ -8,7 +8,7 @@ const toEnd = (page) => bar(page).getByTitle('Go to the end (End)');
 const total = (numbers) => numbers.reduce((sum, number) => sum + number, 0);
 
 export const time = {
-  'the past can be visited and played again': async ({ browser, url, watch }) => {
+  'the history can be rewound and replayed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await caughtUp(page);
     await until(async () => total(await highWatermarks(page)) > 12);
@@ -19,7 +19,7 @@ export const time = {
     await growing(page, await highWatermarks(page));
     const last = total(await highWatermarks(page));
 
-    // The events of the bar lead back: at the kill, the log knows nothing later.
+    // Clicking an event on the bar rewinds to it. At the kill, the event list has no later entries.
     await bar(page).getByRole('button', { name: 'Broker 2 killed' }).click();
     await page.getByRole('status').getByText('Paused').waitFor();
     await toEnd(page).waitFor();
@@ -33,7 +33,7 @@ export const time = {
     await broker(page, 2).getByRole('button', { name: 'Start' }).waitFor();
     assert.deepEqual(await highWatermarks(page), there);
 
-    // Playing repeats what has happened, and then goes on.
+    // Playing replays the history, and then continues live.
     await resume(page);
     await toEnd(page).waitFor({ state: 'detached' });
     await until(async () => total(await highWatermarks(page)) > last);
@@ -74,7 +74,7 @@ export const time = {
     await topic(page, 'second-thoughts').waitFor();
     await broker(page, 1).getByRole('button', { name: 'Kill' }).waitFor();
 
-    // The run that was left is still there.
+    // The parent branch still exists.
     await bar(page).getByLabel('Run', { exact: true }).selectOption('Run 1');
     await toEnd(page).click();
     await topic(page, 'second-thoughts').waitFor({ state: 'detached' });

@@ -1,10 +1,10 @@
-// The place for topics: the list, and the records of a topic.
+// End-to-end tests of the Topics page: the list, and the records of a topic.
 import assert from 'node:assert/strict';
 import {
   addTopic, broker, clock, closed, dialog, fill, focusedName, growing, highWatermarks, open, panel, pause, setSpeed, tabTo, until,
 } from './page.mjs';
 
-const place = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
+const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
 const records = (page) => page.getByRole('region', { name: 'Records', exact: true });
 const record = (page, offset) => records(page).getByRole('button', { name: new RegExp(`^Record ${offset} of`) });
 const row = (page, text) => records(page).getByRole('row').filter({ hasText: text });
@@ -14,7 +14,7 @@ const goTo = async (page, where) => {
 };
 
 async function openTopic(page, name) {
-  await place(page, 'Topics').click();
+  await navLink(page, 'Topics').click();
   await page.getByRole('link', { name, exact: true }).click();
   await records(page).waitFor();
 }
@@ -31,7 +31,7 @@ export const topics = {
     const page = watch(await open(browser, url));
     await growing(page);
     const before = await clock(page);
-    await place(page, 'Topics').click();
+    await navLink(page, 'Topics').click();
     await page.getByRole('row', { name: /^orders 3 \d+ .* 7 days or 4\.2 MB billing$/ }).waitFor();
     assert.equal(await page.getByRole('link', { name: '__consumer_offsets' }).count(), 0);
     await page.getByLabel('Internal topics').check();
@@ -45,9 +45,9 @@ export const topics = {
     await record(page, 0).first().waitFor({ timeout: 60_000 });
     assert.match(page.url(), /#\/topics\/orders$/);
 
-    // The address also contains the selection and the shown partition.
+    // The URL also contains the selection and the shown partition.
     await page.getByLabel('Partition', { exact: true }).selectOption('1');
-    // The rows of the other partitions stay until the worker has answered.
+    // The rows of the other partitions stay until the worker has responded.
     const chosen = records(page).getByRole('button', { name: 'Record 1 of partition 1' });
     await chosen.click();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor();
@@ -57,7 +57,7 @@ export const topics = {
     await page.goBack();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor({ state: 'detached' });
     await chosen.waitFor();
-    await place(page, 'Sandbox').click();
+    await navLink(page, 'Sandbox').click();
     await growing(page);
     await page.goto(`${url}#/topics/nothing`);
     await page.getByText('This topic does not exist').waitFor();
@@ -148,7 +148,7 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     assert.equal(await focusedName(page), 'Record 1 of partition 0');
   },
 
-  'records of killed brokers and of the past can be read': async ({ browser, url, watch }) => {
+  'records of killed brokers and of the history can be read': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await growing(page);
     await growing(page, await highWatermarks(page));

@@ -49,7 +49,9 @@ public final class MessageSets {
         Files.write(Path.of(arguments[0]), sets.lines);
     }
 
-    /** Writes a message set of a client, and the batch that is stored for it at offset 100 in a topic that keeps codecs. */
+    /**
+     * Writes a message set of a client, and the batch that is stored for it at offset 100 in a topic that keeps codecs.
+     */
     private void up(CompressionType codec, byte magic) {
         TimestampType type = magic == 0 ? TimestampType.NO_TIMESTAMP_TYPE : TimestampType.CREATE_TIME;
         MemoryRecords set = build(magic, codec, type, 0, false, builder -> {
@@ -91,8 +93,8 @@ public final class MessageSets {
         for (MemoryRecords part : List.of(first, marker, second, third)) all.put(part.buffer().duplicate());
         all.flip();
         MemoryRecords log = MemoryRecords.readableRecords(all);
-        MemoryRecords answer = log.downConvert(magic, 501, Time.SYSTEM).records();
-        lines.add("down " + codec.name + " " + magic + " " + hex(log) + " " + hex(answer));
+        MemoryRecords converted = log.downConvert(magic, 501, Time.SYSTEM).records();
+        lines.add("down " + codec.name + " " + magic + " " + hex(log) + " " + hex(converted));
     }
 
     private static MemoryRecords build(

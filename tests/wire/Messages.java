@@ -23,9 +23,9 @@ import org.apache.kafka.common.protocol.types.Type;
 /**
  * Encodes every message in every version with Apache Kafka's own classes. `tests/wire/messages.mjs` runs it.
  *
- * Each message has up to three contents: `default` (no field set), `filled` (every field set, arrays of structures with one
- * element and arrays of values with two), and `nulls` (filled, but null in every nullable field). The value of a field
- * depends on its name, so that mixing up two fields is detected.
+ * Each message has up to three contents: `default` (no field set), `filled` (every field set, arrays of structures with
+ * one element and arrays of values with two), and `nulls` (filled, but null in every nullable field). The value of a
+ * field depends on its name, so that mixing up two fields is detected.
  */
 public final class Messages {
     enum Content { DEFAULT, FILLED, NULLS }

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Sends the requests in tests/wire/dropped.txt to a new Apache Kafka 3.9.1 and writes its responses into the same file. The
-// requests have versions that Apache Kafka 4 dropped.
+// Sends the requests in tests/wire/dropped.txt to a new Apache Kafka 3.9.1 and writes its responses into the same file.
+// The requests have versions that Apache Kafka 4 dropped.
 //
 //     node tests/wire/dropped.mjs HOST:PORT
 //
@@ -18,12 +18,12 @@ function ask(key, version, body) {
   frame.writeInt32BE(frame.length - 4)
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port: Number(port) }, () => socket.write(frame))
-    let answer = Buffer.alloc(0)
+    let received = Buffer.alloc(0)
     socket.on('data', bytes => {
-      answer = Buffer.concat([answer, bytes])
-      if (answer.length < 4 || answer.length < 4 + answer.readInt32BE()) return
+      received = Buffer.concat([received, bytes])
+      if (received.length < 4 || received.length < 4 + received.readInt32BE()) return
       socket.destroy()
-      resolve(answer.subarray(8).toString('hex'))
+      resolve(received.subarray(8).toString('hex'))
     })
     socket.on('error', reject)
     socket.on('end', () => reject(new Error('the connection was closed')))

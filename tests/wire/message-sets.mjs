@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Writes tests/wire/message-sets.txt: how Apache Kafka 3.9.1, the last version with message formats 0 and 1, converts the
-// message sets of old clients, and batches for old clients (see MessageSets.java):
+// Writes tests/wire/message-sets.txt: how Apache Kafka 3.9.1, the last version with message formats 0 and 1, converts
+// the message sets of old clients, and batches for old clients (see MessageSets.java):
 //
 //     node tests/wire/message-sets.mjs
 //

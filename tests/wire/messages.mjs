@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Writes tests/wire/messages and tests/wire/records: every message of every API and every record of the internal logs, in
-// every version, encoded by Apache Kafka's own classes (see Messages.java):
+// Writes tests/wire/messages and tests/wire/records: every message of every API and every record of the internal logs,
+// in every version, encoded by Apache Kafka's own classes (see Messages.java):
 //
 //     node tests/wire/messages.mjs
 //
@@ -50,5 +50,5 @@ const RECORDS = {
 
 const write = (version, records) => runWithKafka(version, join(HERE, 'Messages.java'), [HERE, ...records])
 for (const folder of ['messages', 'records']) rmSync(join(HERE, folder), { recursive: true, force: true })
-write('4.3.1', Object.entries(RECORDS).flatMap(([home, names]) => names.map(name => `${home}.${name}`)))
+write('4.3.1', Object.entries(RECORDS).flatMap(([javaPackage, names]) => names.map(name => `${javaPackage}.${name}`)))
 write('3.9.1', [])

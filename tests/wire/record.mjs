@@ -3,8 +3,8 @@
 //
 //     node tests/wire/record.mjs LISTEN-PORT BROKER-HOST:PORT NAME CAPTION
 //
-// Runs as a proxy between them (the broker must advertise LISTEN-PORT). Stores the longest small frame of each API, version,
-// direction and codec in tests/wire/NAME.hex. Stop it with Ctrl-C.
+// Runs as a proxy between them (the broker must advertise LISTEN-PORT). Stores the longest small frame of each API,
+// version, direction and codec in tests/wire/NAME.hex. Stop it with Ctrl-C.
 import { createServer, connect } from 'node:net'
 import { writeFileSync } from 'node:fs'
 
@@ -51,7 +51,9 @@ createServer(client => {
   const broker = connect(Number(port), host)
   const pending = new Map()
   const requests = splitter(frame => {
-    const [key, version, correlation] = [frame.readInt16BE(0), frame.readInt16BE(2), frame.readInt32BE(4)]
+    const key = frame.readInt16BE(0)
+    const version = frame.readInt16BE(2)
+    const correlation = frame.readInt32BE(4)
     pending.set(correlation, [key, version])
     keep(key, version, 'request', frame)
   })

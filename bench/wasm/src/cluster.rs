@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
-use shore_base::{NodeId, Uuid};
-use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_configs};
+use shore_base::Uuid;
+use shore_broker::CONTROLLERS;
+use shore_sim::layout::{Layout, base_config, on_own_host};
 use shore_sim::snapshot::{ActorSnapshot, ActorState};
 use shore_sim::{Action, ConsumerSpec, Disk, DiskModel, ProducerSpec, Rate, World};
 
@@ -17,7 +18,7 @@ const START: Duration = Duration::from_secs(20);
 
 /// What a simulated cluster costs, in milliseconds of CPU time.
 pub struct Cost {
-    /// One second of the cluster's time.
+    /// One second of virtual time.
     pub second: f64,
     /// One message, wake-up or completed store call.
     pub event: f64,
@@ -31,8 +32,8 @@ pub fn events(brokers: usize, _: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
     ]
 }
 
-/// Runs a cluster whose topic has a partition for each broker. With a rate, a producer writes this many records per second,
-/// and a consumer reads them.
+/// Runs a cluster whose topic has a partition for each broker. With a rate, a producer writes this many records per
+/// second, and a consumer reads them.
 pub fn run(brokers: usize, rate: u64) -> Cost {
     let mut world = start(brokers);
     let create = format!("create-topic name={TOPIC} partitions={brokers}");
@@ -58,21 +59,8 @@ pub fn run(brokers: usize, rate: u64) -> Cost {
 
 fn start(brokers: usize) -> World {
     let mut world = World::new(1);
-    let base = NodeConfig {
-        node_id: NodeId(1),
-        cluster_id: Uuid([1; 16]),
-        directory: "n1/d0".into(),
-        advertised_host: String::new(),
-        advertised_port: 9092,
-        static_configs: default_configs(brokers),
-        durability: Durability::Written,
-        cache_bytes: u64::MAX,
-        memory_ceiling_bytes: None,
-        seed: 1,
-    };
-    let address = |id| NodeAddress { id: NodeId(id), host: format!("n{id}"), port: 9092 };
-    let addresses: Vec<NodeAddress> = (1..=brokers as i32).map(address).collect();
-    for config in base.cluster(&addresses, &NodeAddress::of_controllers(&CONTROLLERS)) {
+    let layout = Layout { brokers: brokers as i32, controllers: CONTROLLERS.to_vec() };
+    for config in layout.node_configs(&base_config(Uuid([1; 16]), brokers, 1), on_own_host) {
         world.boot(config, Disk::Model(DiskModel::default()));
     }
     world.advance(world.now() + START);
@@ -89,8 +77,8 @@ fn acknowledged(world: &World) -> u64 {
     world.snapshot().actors.iter().map(of_actor).sum()
 }
 
-/// The CPU time of this thread. These figures have no reference that takes turns, so the time of other programs must not
-/// count.
+/// The CPU time of this thread. These figures have no reference that runs under the same load, so the time of other
+/// processes must not count.
 fn cpu_millis() -> f64 {
     let times = std::fs::read_to_string("/proc/thread-self/schedstat").expect("Linux counts the CPU time of threads");
     let nanos: f64 = times.split(' ').next().and_then(|nanos| nanos.parse().ok()).expect("a number");

@@ -1,5 +1,6 @@
-//! Measures how the cost of a record, a request or a group member grows with their number. On a log-log scale, the costs
-//! lie near a line. Its slope is the exponent: 0 if the cost does not grow, 1 if it is proportional to the number.
+//! Measures how the cost of a record, a request or a group member grows with their number. On a log-log scale, the
+//! costs lie near a line. Its slope is the exponent: 0 if the cost does not grow, 1 if it is proportional to the
+//! number.
 
 use std::collections::VecDeque;
 
@@ -11,7 +12,7 @@ use shore_wire::frame::{decode_response, encode_request};
 use shore_wire::messages::*;
 
 use crate::cluster;
-use crate::node::{Node, at_once, base_offset};
+use crate::node::{Node, base_offset, run_ready};
 use crate::wire::{TOPIC, batch, produce, produce_to};
 
 const FETCH_VERSION: i16 = 12;
@@ -23,23 +24,23 @@ const HEARTBEAT_VERSION: i16 = 3;
 const COMMIT_VERSION: i16 = 7;
 const GROUP: &str = "readers";
 
-/// One kind of cost, measured for different numbers of something.
+/// One kind of cost, measured at several sizes.
 pub struct Growth {
     pub name: &'static str,
-    /// What there are different numbers of.
+    /// The quantity that is varied, with its range, such as "3 to 30 brokers".
     pub of: &'static str,
     /// The number, and the cost in milliseconds.
     pub costs: Vec<(f64, f64)>,
 }
 
 impl Growth {
-    /// The slope of the best line on a log-log scale.
+    /// The slope of the least-squares line on a log-log scale.
     pub fn exponent(&self) -> f64 {
         let points: Vec<(f64, f64)> = self.costs.iter().map(|(count, cost)| (count.ln(), cost.ln())).collect();
         let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
         let (x, y) = (mean(|point| point.0), mean(|point| point.1));
-        let together: f64 = points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum();
-        together / points.iter().map(|point| (point.0 - x).powi(2)).sum::<f64>()
+        let covariance: f64 = points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum();
+        covariance / points.iter().map(|point| (point.0 - x).powi(2)).sum::<f64>()
     }
 
     /// The cost at the largest number, divided by the cost at the smallest.
@@ -50,7 +51,7 @@ impl Growth {
 
 /// Runs one round of all measurements. `now` is a clock in milliseconds.
 pub fn round(now: &dyn Fn() -> f64) -> Vec<Growth> {
-    let mut grown = Vec::new();
+    let mut results = Vec::new();
     for (of, counts, costs) in [
         ("10^3 to 10^7 records of a partition", &[1_000, 10_000, 100_000, 1_000_000, 10_000_000][..], records as Costs),
         ("10 to 10,000 partitions", &[10, 100, 1_000, 10_000], partitions),
@@ -66,9 +67,9 @@ pub fn round(now: &dyn Fn() -> f64) -> Vec<Growth> {
                 kinds[index].costs.push((count as f64, cost));
             }
         }
-        grown.append(&mut kinds);
+        results.append(&mut kinds);
     }
-    grown
+    results
 }
 
 /// Measures costs for one number. Returns their names and milliseconds.
@@ -79,12 +80,12 @@ const FETCHED_BATCHES: usize = 20;
 const FETCHED_PARTITIONS: usize = 10;
 const FROM_MEMORY: &str = "a record read from memory";
 const FROM_STORE: &str = "a record read from the store";
-/// For comparison: how much more the machine needs to copy bytes that are not in its caches.
+/// A baseline: how much slower a plain memory copy gets once the bytes no longer fit into the CPU caches.
 pub const COPIED: &str = "a copied record";
 
 /// Measures one partition with `count` records.
 fn records(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
-    at_once(async {
+    run_ready(async {
         let batch = batch(10 << 10, Codec::None);
         let frame = produce(&batch);
         let batches = count / records_in(&batch) + 1;
@@ -95,7 +96,7 @@ fn records(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
             let mut node = Node::with_partitions(MemoryStore::new(), 1, u64::MAX).await;
             let start = now();
             for _ in 0..batches {
-                base_offset(&node.ask(frame.clone()).await);
+                base_offset(&node.call(frame.clone()).await);
             }
             appending += now() - start;
             let bytes = FETCHED_BATCHES * batch.len();
@@ -110,10 +111,10 @@ fn records(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
 }
 
 /// Copies all bytes in pieces of the size of a fetch.
-fn copy_all(bytes: &[u8], at_once: usize, now: &dyn Fn() -> f64) -> f64 {
-    let mut copy = Vec::with_capacity(at_once);
+fn copy_all(bytes: &[u8], chunk_bytes: usize, now: &dyn Fn() -> f64) -> f64 {
+    let mut copy = Vec::with_capacity(chunk_bytes);
     let start = now();
-    for part in bytes.chunks(at_once) {
+    for part in bytes.chunks(chunk_bytes) {
         copy.clear();
         copy.extend_from_slice(part);
         std::hint::black_box(&copy);
@@ -124,19 +125,19 @@ fn copy_all(bytes: &[u8], at_once: usize, now: &dyn Fn() -> f64) -> f64 {
 /// Measures `count` partitions, which share the same number of batches.
 fn partitions(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
     const BATCHES: usize = 20_000;
-    at_once(async {
+    run_ready(async {
         let batch = batch(10 << 10, Codec::None);
         let frames: Vec<Bytes> = (0..count).map(|partition| produce_to(partition as i32, &batch)).collect();
         let mut node = Node::with_partitions(MemoryStore::new(), count as i32, u64::MAX).await;
         let start = now();
         for frame in frames.iter().cycle().take(BATCHES) {
-            base_offset(&node.ask(frame.clone()).await);
+            base_offset(&node.call(frame.clone()).await);
         }
         let appending = now() - start;
         let end = (BATCHES / count * records_in(&batch)) as i64;
         let bytes = FETCHED_BATCHES / FETCHED_PARTITIONS * batch.len();
         let reading = read_all(&mut node, count, end, bytes, now).await;
-        let waiting = read_nothing(&mut node, count, end, now).await;
+        let waiting = fetch_idle_partitions(&mut node, count, end, now).await;
         let loading = read_all(&mut node.restarted().await, count, end, bytes, now).await;
         let all = (BATCHES * records_in(&batch)) as f64;
         let costs = [("an appended record", appending), (FROM_MEMORY, reading), (FROM_STORE, loading)];
@@ -148,23 +149,24 @@ fn partitions(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
 /// Measures a group with `count` members, each with its own connection.
 fn members(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
     const REQUESTS: usize = 20_000;
-    at_once(async {
+    run_ready(async {
         let rounds = (5_000 / count).clamp(1, 50);
-        let (mut forming, mut beating, mut committing) = (0.0, 0.0, 0.0);
+        let (mut forming, mut heartbeating, mut committing) = (0.0, 0.0, 0.0);
         for _ in 0..rounds {
             let mut node = Node::boot(MemoryStore::new()).await;
             find_coordinator(&mut node).await;
             let conns: Vec<ConnId> = (0..count).map(|_| node.connect()).collect();
             let start = now();
-            let (generation, members) = form(&mut node, &conns).await;
+            let (generation, members) = form_group(&mut node, &conns).await;
             forming += now() - start;
-            let beats: Vec<_> = members.iter().map(|(conn, member)| (*conn, heartbeat(generation, member))).collect();
+            let heartbeats: Vec<_> =
+                members.iter().map(|(conn, member)| (*conn, heartbeat(generation, member))).collect();
             let commits: Vec<_> = members.iter().map(|(conn, member)| (*conn, commit(generation, member))).collect();
-            for (total, requests) in [(&mut beating, beats), (&mut committing, commits)] {
+            for (total, requests) in [(&mut heartbeating, heartbeats), (&mut committing, commits)] {
                 let start = now();
                 for (conn, request) in requests.iter().cycle().take(REQUESTS / rounds) {
                     node.send(*conn, request.clone()).await;
-                    node.answer().await;
+                    node.next_response().await;
                 }
                 *total += now() - start;
             }
@@ -172,7 +174,7 @@ fn members(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
         let (members, requests) = ((rounds * count) as f64, (REQUESTS / rounds * rounds) as f64);
         vec![
             ("a member that joins a group", forming / members),
-            ("a heartbeat", beating / requests),
+            ("a heartbeat", heartbeating / requests),
             ("a commit", committing / requests),
         ]
     })
@@ -183,7 +185,7 @@ fn records_in(batch: &Bytes) -> usize {
 }
 
 /// Reads `count` records from every partition. Returns the milliseconds that the node took, without the work of the
-/// reader.
+/// consumer.
 async fn read_all(
     node: &mut Node<MemoryStore>,
     partitions: usize,
@@ -196,10 +198,10 @@ async fn read_all(
     while !offsets.is_empty() {
         let mut request = FetchRequest::default();
         request.session_epoch = -1;
-        let asked: Vec<(i32, i64)> = offsets.drain(..offsets.len().min(FETCHED_PARTITIONS)).collect();
-        let (answer, took) = fetch(node, request, &asked, partition_bytes, now).await;
+        let positions: Vec<(i32, i64)> = offsets.drain(..offsets.len().min(FETCHED_PARTITIONS)).collect();
+        let (response, took) = fetch(node, request, &positions, partition_bytes, now).await;
         millis += took;
-        for (partition, (_, from)) in answer.responses[0].partitions.iter().zip(asked) {
+        for (partition, (_, from)) in response.responses[0].partitions.iter().zip(positions) {
             let mut offset = from;
             for batch in shore_wire::batch::batches(partition.records.as_deref().unwrap_or_default()) {
                 let Ok(batch) = batch else { break };
@@ -215,51 +217,58 @@ async fn read_all(
 }
 
 /// Fetches in a session without new records. Returns the milliseconds per partition.
-async fn read_nothing(node: &mut Node<MemoryStore>, partitions: usize, end: i64, now: &dyn Fn() -> f64) -> f64 {
+async fn fetch_idle_partitions(
+    node: &mut Node<MemoryStore>,
+    partitions: usize,
+    end: i64,
+    now: &dyn Fn() -> f64,
+) -> f64 {
     const PARTITIONS: usize = 100_000;
-    let asked: Vec<(i32, i64)> = (0..partitions as i32).map(|partition| (partition, end)).collect();
+    let positions: Vec<(i32, i64)> = (0..partitions as i32).map(|partition| (partition, end)).collect();
     let mut open = FetchRequest::default();
     open.session_epoch = 0;
-    let (opened, _) = fetch(node, open, &asked, 1, now).await;
+    let (opened, _) = fetch(node, open, &positions, 1, now).await;
     let rounds = PARTITIONS / partitions;
     let mut millis = 0.0;
     for epoch in 1..=rounds {
         let mut request = FetchRequest::default();
-        (request.session_id, request.session_epoch) = (opened.session_id, epoch as i32);
-        let (answer, took) = fetch(node, request, &[], 1, now).await;
-        assert!(answer.responses.is_empty(), "nothing is new");
+        request.session_id = opened.session_id;
+        request.session_epoch = epoch as i32;
+        let (response, took) = fetch(node, request, &[], 1, now).await;
+        assert!(response.responses.is_empty(), "nothing is new");
         millis += took;
     }
     millis / (rounds * partitions) as f64
 }
 
-/// Fetches partitions from offsets on. Returns the response and its time in milliseconds.
+/// Fetches each partition from its offset. Returns the response and its time in milliseconds.
 async fn fetch(
     node: &mut Node<MemoryStore>,
     mut request: FetchRequest,
-    asked: &[(i32, i64)],
+    positions: &[(i32, i64)],
     partition_bytes: usize,
     now: &dyn Fn() -> f64,
 ) -> (FetchResponse, f64) {
     let mut topic = fetch_request::FetchTopic::default();
     topic.topic = StrBytes::from(TOPIC);
-    for &(partition, offset) in asked {
+    for &(partition, offset) in positions {
         let mut wanted = fetch_request::FetchPartition::default();
-        (wanted.partition, wanted.fetch_offset) = (partition, offset);
+        wanted.partition = partition;
+        wanted.fetch_offset = offset;
         wanted.current_leader_epoch = -1;
         wanted.last_fetched_epoch = -1;
         wanted.partition_max_bytes = partition_bytes as i32;
         topic.partitions.push(wanted);
     }
     request.max_bytes = 50 << 20;
-    if !asked.is_empty() {
+    if !positions.is_empty() {
         request.topics.push(topic);
     }
     let frame = encode_request(1, Some("bench"), FETCH_VERSION, &request).expect("our own request").body();
     let start = now();
-    let answer = node.ask(frame).await;
+    let response = node.call(frame).await;
     let millis = now() - start;
-    let (_, response) = decode_response::<FetchResponse>(answer.body(), FETCH_VERSION).expect("a Fetch answer");
+    let (_, response) = decode_response::<FetchResponse>(response.body(), FETCH_VERSION).expect("a Fetch response");
     assert_eq!(response.error_code, 0, "the fetch failed");
     for partition in response.responses.iter().flat_map(|topic| &topic.partitions) {
         assert_eq!(partition.error_code, 0, "a partition failed");
@@ -273,8 +282,8 @@ async fn find_coordinator(node: &mut Node<MemoryStore>) {
     request.key = StrBytes::from(GROUP);
     let request = encode_request(1, Some("bench"), FIND_VERSION, &request).expect("our own request").body();
     loop {
-        let answer = node.ask(request.clone()).await;
-        let (_, found) = decode_response::<FindCoordinatorResponse>(answer.body(), FIND_VERSION).expect("an answer");
+        let response = node.call(request.clone()).await;
+        let (_, found) = decode_response::<FindCoordinatorResponse>(response.body(), FIND_VERSION).expect("a response");
         if found.error_code == 0 {
             return;
         }
@@ -282,7 +291,7 @@ async fn find_coordinator(node: &mut Node<MemoryStore>) {
 }
 
 /// Forms a group. Returns its generation and the member id of each connection.
-async fn form(node: &mut Node<MemoryStore>, conns: &[ConnId]) -> (i32, Vec<(ConnId, StrBytes)>) {
+async fn form_group(node: &mut Node<MemoryStore>, conns: &[ConnId]) -> (i32, Vec<(ConnId, StrBytes)>) {
     let mut protocol = join_group_request::JoinGroupRequestProtocol::default();
     protocol.name = StrBytes::from("range");
     protocol.metadata = Bytes::from_static(&[0; 20]);
@@ -300,8 +309,9 @@ async fn form(node: &mut Node<MemoryStore>, conns: &[ConnId]) -> (i32, Vec<(Conn
     let mut generation = 0;
     let mut assignments = Vec::new();
     for _ in conns {
-        let (conn, frame) = node.answer().await;
-        let (_, joined) = decode_response::<JoinGroupResponse>(frame.body(), JOIN_VERSION).expect("a JoinGroup answer");
+        let (conn, frame) = node.next_response().await;
+        let (_, joined) =
+            decode_response::<JoinGroupResponse>(frame.body(), JOIN_VERSION).expect("a JoinGroup response");
         assert_eq!(joined.error_code, 0, "the member was rejected");
         generation = joined.generation_id;
         for member in joined.members {
@@ -324,8 +334,9 @@ async fn form(node: &mut Node<MemoryStore>, conns: &[ConnId]) -> (i32, Vec<(Conn
         node.send(*conn, sync).await;
     }
     for _ in conns {
-        let frame = node.answer().await.1;
-        let (_, synced) = decode_response::<SyncGroupResponse>(frame.body(), SYNC_VERSION).expect("a SyncGroup answer");
+        let frame = node.next_response().await.1;
+        let (_, synced) =
+            decode_response::<SyncGroupResponse>(frame.body(), SYNC_VERSION).expect("a SyncGroup response");
         assert_eq!((synced.error_code, synced.assignment.len()), (0, 20));
     }
     (generation, members.into_iter().map(|(conn, member, _)| (conn, member)).collect())

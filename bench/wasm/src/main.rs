@@ -1,7 +1,7 @@
 //! Prints rows for the table of `cargo xtask bench`: each case as WebAssembly in Node, natively, and their ratio.
 //!
-//! `bench-wasm [--rounds N] [wire|wasm|growth]...` needs the WebAssembly in `target/node`. Both sides take turns; each
-//! round of the WebAssembly runs in a new process. `growth` is only measured natively.
+//! `bench-wasm [--rounds N] [wire|wasm|growth]...` needs the WebAssembly in `target/node`. The two sides alternate;
+//! each round of the WebAssembly runs in a new process. `growth` is only measured natively.
 
 use std::process::Command;
 use std::time::Instant;
@@ -32,7 +32,7 @@ fn main() {
         match bench.as_str() {
             "growth" => {
                 simulate(rounds);
-                grow(rounds);
+                measure_growth(rounds);
             }
             bench => compare(bench, rounds),
         }
@@ -51,7 +51,7 @@ fn simulate(rounds: usize) {
 }
 
 /// Prints a row for each cost, from the round with the median exponent.
-fn grow(rounds: usize) {
+fn measure_growth(rounds: usize) {
     let start = Instant::now();
     let mut kinds: Vec<Vec<Growth>> = Vec::new();
     for number in 1..=rounds {

@@ -36,16 +36,16 @@ const CREATE_PARTITIONS_VERSION: i16 = 3;
 const MAX_NEW_PARTITIONS: i32 = 5_000;
 const NODE: NodeId = NodeId(1);
 /// The virtual time between two requests.
-const TURN: Duration = Duration::from_micros(100);
+const REQUEST_INTERVAL: Duration = Duration::from_micros(100);
 
-/// Carries out the node's store calls in order.
+/// Executes the node's store calls in order.
 pub trait Store {
-    fn carry_out(&mut self, calls: Vec<StoreCall>) -> impl Future<Output = Vec<StoreReply>>;
+    fn execute(&mut self, calls: Vec<StoreCall>) -> impl Future<Output = Vec<StoreReply>>;
 }
 
 impl Store for MemoryStore {
-    async fn carry_out(&mut self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
-        calls.into_iter().map(|call| MemoryStore::carry_out(self, call)).collect()
+    async fn execute(&mut self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
+        calls.into_iter().map(|call| MemoryStore::execute(self, call)).collect()
     }
 }
 
@@ -55,9 +55,9 @@ pub fn round(now: &dyn Fn() -> f64) -> Vec<Measured> {
         let batch = batch(size, Codec::None);
         let count = BYTES_PER_NODE / batch.len();
         for _ in 0..WARMUP_NODES {
-            at_once(fill(&batch, count, now));
+            run_ready(fill(&batch, count, now));
         }
-        let millis = at_once(fill(&batch, count, now));
+        let millis = run_ready(fill(&batch, count, now));
         Measured {
             name: format!("a node appends batches of {label}"),
             megabytes_per_second: (count * batch.len()) as f64 / millis / 1e3,
@@ -71,16 +71,16 @@ async fn fill(batch: &Bytes, count: usize, now: &dyn Fn() -> f64) -> f64 {
     let mut node = Node::boot(MemoryStore::new()).await;
     let frame = produce(batch);
     let start = now();
-    let mut answer = node.ask(frame.clone()).await;
+    let mut response = node.call(frame.clone()).await;
     let records = {
-        assert_eq!(base_offset(&answer), 0);
+        assert_eq!(base_offset(&response), 0);
         i64::from(i32::from_be_bytes(batch[57..61].try_into().expect("a batch has a header")))
     };
     for _ in 1..count {
-        answer = node.ask(frame.clone()).await;
+        response = node.call(frame.clone()).await;
     }
     let millis = now() - start;
-    assert_eq!(base_offset(&answer), (count as i64 - 1) * records, "every batch is appended once");
+    assert_eq!(base_offset(&response), (count as i64 - 1) * records, "every batch is appended once");
     millis
 }
 
@@ -90,7 +90,7 @@ pub struct Node<S> {
     conn: ConnId,
     store: S,
     calls: Vec<StoreCall>,
-    answers: VecDeque<(ConnId, Frame)>,
+    responses: VecDeque<(ConnId, Frame)>,
     is_ready: bool,
 }
 
@@ -128,9 +128,9 @@ impl<S: Store> Node<S> {
         let mut world = World::new(1);
         world.boot(config, Disk::External);
         let mut node =
-            Self { world, conn: ConnId(0), store, calls: Vec::new(), answers: VecDeque::new(), is_ready: false };
+            Self { world, conn: ConnId(0), store, calls: Vec::new(), responses: VecDeque::new(), is_ready: false };
         while !node.is_ready {
-            node.turn().await;
+            node.advance_to_next_timer().await;
         }
         node.conn = node.connect();
         node
@@ -141,25 +141,25 @@ impl<S: Store> Node<S> {
     }
 
     /// Sends a request and returns its response.
-    pub async fn ask(&mut self, frame: Bytes) -> Frame {
+    pub async fn call(&mut self, frame: Bytes) -> Frame {
         self.send(self.conn, frame).await;
-        self.answer().await.1
+        self.next_response().await.1
     }
 
     /// Sends a request and lets the node work until it waits.
     pub async fn send(&mut self, conn: ConnId, frame: Bytes) {
-        self.world.advance(self.world.now() + TURN);
+        self.world.advance(self.world.now() + REQUEST_INTERVAL);
         self.world.receive(conn, frame);
         self.drain().await;
     }
 
     /// Waits for the next response on any connection.
-    pub async fn answer(&mut self) -> (ConnId, Frame) {
+    pub async fn next_response(&mut self) -> (ConnId, Frame) {
         loop {
-            if let Some(answer) = self.answers.pop_front() {
-                return answer;
+            if let Some(response) = self.responses.pop_front() {
+                return response;
             }
-            self.turn().await;
+            self.advance_to_next_timer().await;
         }
     }
 
@@ -172,9 +172,9 @@ impl<S: Store> Node<S> {
         request.timeout_ms = 30_000;
         request.topics.push(topic);
         let request = encode_request(0, Some("bench"), CREATE_TOPICS_VERSION, &request).expect("our own request");
-        let answer = self.ask(request.body()).await;
-        let (_, response) = decode_response::<CreateTopicsResponse>(answer.body(), CREATE_TOPICS_VERSION)
-            .expect("an answer of the version asked for");
+        let response = self.call(request.body()).await;
+        let (_, response) = decode_response::<CreateTopicsResponse>(response.body(), CREATE_TOPICS_VERSION)
+            .expect("a response in the requested version");
         assert_eq!(response.topics[0].error_code, 0);
         if partitions > MAX_NEW_PARTITIONS {
             self.create_partitions(partitions).await;
@@ -190,14 +190,13 @@ impl<S: Store> Node<S> {
         request.timeout_ms = 30_000;
         request.topics.push(topic);
         let request = encode_request(0, Some("bench"), CREATE_PARTITIONS_VERSION, &request).expect("our own request");
-        let answer = self.ask(request.body()).await;
-        let (_, response) = decode_response::<CreatePartitionsResponse>(answer.body(), CREATE_PARTITIONS_VERSION)
-            .expect("an answer of the version asked for");
+        let response = self.call(request.body()).await;
+        let (_, response) = decode_response::<CreatePartitionsResponse>(response.body(), CREATE_PARTITIONS_VERSION)
+            .expect("a response in the requested version");
         assert_eq!(response.results[0].error_code, 0);
     }
 
-    /// Lets time pass until the next timer.
-    async fn turn(&mut self) {
+    async fn advance_to_next_timer(&mut self) {
         self.drain().await;
         let (due, _) = self.world.next_due().expect("a running node has timers");
         self.world.advance(due);
@@ -210,13 +209,13 @@ impl<S: Store> Node<S> {
             while let Some(output) = self.world.poll() {
                 match output {
                     WorldOutput::Store { call, .. } => self.calls.push(call),
-                    WorldOutput::Respond { conn, frame } => self.answers.push_back((conn, frame)),
+                    WorldOutput::Respond { conn, frame } => self.responses.push_back((conn, frame)),
                     WorldOutput::Ready { .. } => self.is_ready = true,
                     WorldOutput::Close { reason, .. } => panic!("the node closed the connection: {reason}"),
                     WorldOutput::Log { line, .. } => panic!("unexpected log line: {line}"),
                     WorldOutput::BootFailed { reason, .. } => panic!("the node does not start: {reason}"),
                     WorldOutput::Stopped { .. } | WorldOutput::ShutDown => panic!("the node stopped"),
-                    WorldOutput::Dial { .. } | WorldOutput::Ask { .. } | WorldOutput::HangUp { .. } => {
+                    WorldOutput::Dial { .. } | WorldOutput::SendRequest { .. } | WorldOutput::HangUp { .. } => {
                         panic!("there are no other nodes")
                     }
                     WorldOutput::Program { .. } | WorldOutput::Timer(_) => panic!("there are no clients"),
@@ -225,7 +224,7 @@ impl<S: Store> Node<S> {
             if self.calls.is_empty() {
                 return;
             }
-            for reply in self.store.carry_out(std::mem::take(&mut self.calls)).await {
+            for reply in self.store.execute(std::mem::take(&mut self.calls)).await {
                 self.world.store_reply(NODE, reply);
             }
         }
@@ -233,17 +232,18 @@ impl<S: Store> Node<S> {
 }
 
 /// Returns the base offset of an acknowledged batch.
-pub fn base_offset(answer: &Frame) -> i64 {
-    let (_, response) = decode_response::<ProduceResponse>(answer.body(), PRODUCE_VERSION).expect("a Produce answer");
+pub fn base_offset(response: &Frame) -> i64 {
+    let (_, response) =
+        decode_response::<ProduceResponse>(response.body(), PRODUCE_VERSION).expect("a Produce response");
     let partition = &response.responses[0].partition_responses[0];
     assert_eq!(partition.error_code, 0, "the batch was rejected");
     partition.base_offset
 }
 
 /// Runs a future that never waits.
-pub fn at_once<T>(work: impl Future<Output = T>) -> T {
+pub fn run_ready<T>(work: impl Future<Output = T>) -> T {
     match pin!(work).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(done) => done,
-        Poll::Pending => unreachable!("a store in memory answers at once"),
+        Poll::Pending => unreachable!("a store in memory never waits"),
     }
 }

@@ -35,8 +35,8 @@ pub fn request(records: Vec<u8>) -> Vec<u8> {
 }
 
 impl Store for IndexedStore {
-    async fn carry_out(&mut self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
-        IndexedStore::carry_out(self, calls).await
+    async fn execute(&mut self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
+        IndexedStore::execute(self, calls).await
     }
 }
 
@@ -53,6 +53,6 @@ impl Tab {
 
     /// Sends a Produce request. Returns the base offset of its batch once it is acknowledged.
     pub async fn append(&mut self, request: Vec<u8>) -> f64 {
-        base_offset(&self.0.ask(request.into()).await) as f64
+        base_offset(&self.0.call(request.into()).await) as f64
     }
 }

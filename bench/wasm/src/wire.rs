@@ -31,13 +31,15 @@ pub fn round(now: &dyn Fn() -> f64) -> Vec<Measured> {
     }
     for (label, size) in [("16 KiB", 1 << 14), ("1 MiB", 1 << 20)] {
         let batch = batch(size, Codec::None);
-        case(format!("batch checked and walked, {label} of 100 B records"), batch.len(), &mut || walk(&batch));
+        case(format!("batch validated and iterated, {label} of 100 B records"), batch.len(), &mut || {
+            iterate_records(&batch)
+        });
         case(format!("batch built, {label} of 100 B records"), batch.len(), &mut || {
             self::batch(size, Codec::None).len()
         });
         let produce = produce(&batch);
-        case(format!("Produce request read, one batch of {label}"), produce.len(), &mut || read_produce(&produce));
-        case(format!("Fetch response written, one slice of {label}"), batch.len(), &mut || write_fetch(&batch));
+        case(format!("Produce request decoded, one batch of {label}"), produce.len(), &mut || read_produce(&produce));
+        case(format!("Fetch response encoded, one slice of {label}"), batch.len(), &mut || write_fetch(&batch));
     }
     for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let size = 1 << 20;
@@ -47,8 +49,8 @@ pub fn round(now: &dyn Fn() -> f64) -> Vec<Measured> {
         case(format!("{name} compresses 1 MiB"), plain.len(), &mut || {
             codec.compress(&plain, None).map_or(0, |c| c.len())
         });
-        case(format!("{name} inflates 1 MiB"), plain.len(), &mut || {
-            codec.decompress(&compressed, 2 * size).map_or(0, |inflated| inflated.len())
+        case(format!("{name} decompresses 1 MiB"), plain.len(), &mut || {
+            codec.decompress(&compressed, 2 * size).map_or(0, |decompressed| decompressed.len())
         });
     }
     measured
@@ -84,7 +86,7 @@ pub fn batch(size: usize, codec: Codec) -> Bytes {
     batch.finish()
 }
 
-fn walk(bytes: &[u8]) -> usize {
+fn iterate_records(bytes: &[u8]) -> usize {
     let batch = BatchView::parse(bytes).expect("our own batch");
     assert!(batch.crc_matches());
     let records = batch.records(usize::MAX).expect("our own records");
@@ -103,13 +105,14 @@ pub fn produce_to(partition_index: i32, batch: &Bytes) -> Bytes {
     topic.name = StrBytes::from(TOPIC);
     topic.partition_data.push(partition);
     let mut request = ProduceRequest::default();
-    (request.acks, request.timeout_ms) = (-1, 30_000);
+    request.acks = -1;
+    request.timeout_ms = 30_000;
     request.topic_data.push(topic);
     encode_request(1, Some("bench"), PRODUCE_VERSION, &request).expect("our own request").body()
 }
 
 fn read_produce(frame: &Bytes) -> usize {
-    let (head, body) = decode_request_head(frame).expect("our own head");
+    let (head, body) = decode_request_head(frame).expect("our own header");
     let request: ProduceRequest = decode_request(body, head.api_version).expect("our own request");
     request.topic_data[0].partition_data[0].records.as_ref().map_or(0, Bytes::len)
 }

@@ -1,6 +1,6 @@
-// The frame around a program. The program can change everything in its worker, but nothing here. So this script checks each
-// message, and ends a worker that breaks the rules before it can flood the page or the cluster.
-import { Allowance, ENDS, ENTRIES_PER_SECOND, ENTRIES_PER_TICK, MAX_TEXT_LENGTH, OUTPUTS, isEnd, type Entry, type Start } from './messages.js';
+// The sandbox iframe. The program controls its worker, but not this frame. So this script validates each
+// message, and terminates a worker that breaks the rules before it can flood the page or the cluster.
+import { ENDS, ENTRIES_PER_SECOND, ENTRIES_PER_TICK, MAX_TEXT_LENGTH, OUTPUTS, RateLimiter, isEnd, type Entry, type Start } from './messages.js';
 
 // Without the attribute `sandbox`, a program would have the origin of the page, and with it the stored cluster.
 if (self.origin === 'null') {
@@ -14,10 +14,10 @@ if (self.origin === 'null') {
 
 function run(start: Start, page: MessagePort, cluster: MessagePort): void {
   const worker = new Worker(URL.createObjectURL(new Blob([start.runtime], { type: 'text/javascript' })));
-  // More than the runtime allows itself, because messages can be delayed and then come all at once.
-  const entries = new Allowance(3 * ENTRIES_PER_SECOND);
-  let entriesOfTick = 0;
-  let mayAnswer = true;
+  // Higher than the runtime's own limit, because delayed messages can arrive in a burst.
+  const entries = new RateLimiter(3 * ENTRIES_PER_SECOND);
+  let entriesThisTick = 0;
+  let mayReply = true;
   let last: Entry | undefined;
 
   // The page removes the frame at the last entry, so that entry waits until the cluster has confirmed the end.
@@ -30,15 +30,15 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
   const stop = (why: string) => end({ kind: 'stopped', text: `Stopped: ${why}` });
 
   worker.onmessage = ({ data }) => {
-    if (data instanceof Uint8Array && mayAnswer) {
-      mayAnswer = false;
-      entriesOfTick = 0;
+    if (data instanceof Uint8Array && mayReply) {
+      mayReply = false;
+      entriesThisTick = 0;
       return cluster.postMessage(data.slice());
     }
     const entry = readEntry(data);
     if (!entry) stop('the program sent a malformed message');
     else if (isEnd(entry)) end(entry);
-    else if (entries.take() && entriesOfTick++ <= ENTRIES_PER_TICK) page.postMessage(entry);
+    else if (entries.take() && entriesThisTick++ <= ENTRIES_PER_TICK) page.postMessage(entry);
     else stop('the program sent too many messages');
   };
   worker.onerror = (event) => {
@@ -50,7 +50,7 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
       stop(data);
       page.postMessage(last);
     } else {
-      mayAnswer = true;
+      mayReply = true;
       worker.postMessage(data, [data.buffer]);
     }
   };

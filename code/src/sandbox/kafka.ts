@@ -1,7 +1,7 @@
-// The module behind 'kafkajs' and 'kafka-shore': the npm package, with clients that tell the page a little more.
+// The module behind 'kafkajs' and 'kafka-shore': the npm package, with clients that also report to the page.
 import * as api from '../../../js/src/entry/api.js';
 import type { ClusterHost } from '../../../js/src/host.js';
-import { callsOfErrors, printer } from './output.js';
+import { callSites, printer } from './output.js';
 
 export function kafkaModule(host: ClusterHost) {
   class Kafka extends api.Kafka {
@@ -10,15 +10,15 @@ export function kafkaModule(host: ClusterHost) {
     }
 
     override producer(...config: Parameters<api.Kafka['producer']>) {
-      return rememberCalls(super.producer(...config));
+      return trackCallSites(super.producer(...config));
     }
 
     override consumer(config: api.ConsumerConfig) {
-      return rememberCalls(watchHandlers(super.consumer(config), config.groupId, host));
+      return trackCallSites(watchHandlers(super.consumer(config), config.groupId, host));
     }
 
     override admin(...config: Parameters<api.Kafka['admin']>) {
-      return rememberCalls(super.admin(...config));
+      return trackCallSites(super.admin(...config));
     }
   }
   const create = () => {
@@ -60,8 +60,8 @@ function watchHandlers(consumer: api.Consumer, group: string, host: ClusterHost)
   return consumer;
 }
 
-/** Lets the error of a call point to the line that has made the call. */
-export function rememberCalls<T extends object>(client: T): T {
+/** Records the call site of each method call, so that an asynchronous error can point to its line. */
+export function trackCallSites<T extends object>(client: T): T {
   return new Proxy(client, {
     get(target, name) {
       const member: unknown = Reflect.get(target, name);
@@ -71,9 +71,9 @@ export function rememberCalls<T extends object>(client: T): T {
         const result: unknown = member.apply(target, values);
         if (!(result instanceof Promise)) return result;
         return result.then(
-          (value) => (name === 'transaction' ? rememberCalls(value) : value),
+          (value) => (name === 'transaction' ? trackCallSites(value) : value),
           (error: unknown) => {
-            if (error instanceof Error) callsOfErrors.set(error, call);
+            if (error instanceof Error) callSites.set(error, call);
             throw error;
           },
         );

@@ -1,6 +1,9 @@
-// What the page and a sandbox say to each other. Ticks and their answers are bytes: see crates/sim/src/remote.
+// The messages between the page and a sandbox. Ticks and their replies are binary: see crates/sim/src/remote.
 
-/** The first message to the frame, and from there to its worker. The frame also gets ports to the page and to the cluster. */
+/**
+ * The first message to the frame, and from there to its worker. The frame also gets ports to the page and to the
+ * cluster.
+ */
 export interface Start {
   readonly runtime: ArrayBuffer;
   readonly wasm: ArrayBuffer;
@@ -24,10 +27,10 @@ export const MAX_TEXT_LENGTH = 5_000;
 export const ENTRIES_PER_SECOND = 100;
 export const ENTRIES_PER_TICK = 250;
 
-/** Allows something at a rate, and saves up for ten seconds at most. */
-export class Allowance {
+/** A token bucket that holds up to ten seconds' worth of tokens. */
+export class RateLimiter {
   readonly #perSecond: number;
-  #left = Infinity;
+  #tokens = Infinity;
   #lastMillis = performance.now();
 
   constructor(perSecond: number) {
@@ -36,10 +39,10 @@ export class Allowance {
 
   take(): boolean {
     const now = performance.now();
-    this.#left = Math.min(this.#left + ((now - this.#lastMillis) / 1_000) * this.#perSecond, 10 * this.#perSecond);
+    this.#tokens = Math.min(this.#tokens + ((now - this.#lastMillis) / 1_000) * this.#perSecond, 10 * this.#perSecond);
     this.#lastMillis = now;
-    if (this.#left < 1) return false;
-    this.#left -= 1;
+    if (this.#tokens < 1) return false;
+    this.#tokens -= 1;
     return true;
   }
 }

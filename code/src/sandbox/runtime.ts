@@ -1,4 +1,4 @@
-// Runs one program in the worker of a sandbox, and answers the ticks of its cluster.
+// Runs one program in the worker of a sandbox, and replies to the ticks of its cluster.
 import { Buffer } from 'buffer';
 import { transform } from 'sucrase';
 
@@ -8,14 +8,14 @@ import { provideCluster } from '../../../js/src/kafka/kafka.js';
 import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
-import { FILE, end, endOutputOfTick, fail, replaceConsole } from './output.js';
+import { FILE, end, finishTickOutput, fail, replaceConsole } from './output.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
 import * as upstash from './upstash.js';
 
-/** How often the event loop comes round before a tick is answered: the host takes a turn, the program reacts, and so on. */
-const ROUNDS_PER_TICK = 4;
+/** How often to yield to the event loop before replying to a tick, so that the host and the program can both react. */
+const YIELDS_PER_TICK = 4;
 
-const nextRound = () => new Promise<void>((resolve) => browser.soon(resolve));
+const yieldToEventLoop = () => new Promise<void>((resolve) => browser.soon(resolve));
 
 addEventListener('message', ({ data }) => start(data), { once: true });
 addEventListener('unhandledrejection', (event) => {
@@ -36,26 +36,26 @@ function start({ wasm, source }: Start): void {
   if (!main) return;
 
   let state: 'new' | 'running' | 'returned' = 'new';
-  const answer = () => postMessage(host.use((cluster) => cluster.takeReports()));
+  const reply = () => postMessage(host.use((cluster) => cluster.takeReports()));
   addEventListener('message', async ({ data }) => {
-    await runTimers(host.use((cluster) => cluster.follow(data)), nextRound);
+    await runTimers(host.use((cluster) => cluster.follow(data)), yieldToEventLoop);
     if (state === 'new') {
       state = 'running';
       main().then(() => (state = 'returned'), fail);
     }
-    for (let round = 0; round < ROUNDS_PER_TICK; round += 1) await nextRound();
+    for (let count = 0; count < YIELDS_PER_TICK; count += 1) await yieldToEventLoop();
     // As in Node, a program ends when it has neither timers nor connections.
     if (state === 'returned' && !hasTimers()) {
       upstash.closeIfIdle();
       if (!host.use((cluster) => cluster.hasMoreToReport())) return end({ kind: 'finished', text: 'Finished' });
     }
-    endOutputOfTick();
-    answer();
+    finishTickOutput();
+    reply();
   });
-  answer();
+  reply();
 }
 
-/** Makes a function of a program, with each statement in its own line still. Reports a syntax error. */
+/** Wraps a program in a function and preserves its line numbers. Reports syntax errors. */
 function compile(source: string, host: ClusterHost): (() => Promise<void>) | undefined {
   let code: string;
   try {
@@ -68,7 +68,7 @@ function compile(source: string, host: ClusterHost): (() => Promise<void>) | und
   return (0, eval)(`(async () => {${code}\n})\n//# sourceURL=${FILE}`);
 }
 
-/** Adds what programs for Node expect. */
+/** Defines the globals that Node programs expect. */
 function provideGlobals(host: ClusterHost): void {
   const kafka = kafkaModule(host);
   const modules = new Map<string, object>([

@@ -1,4 +1,4 @@
-// The timers of a program follow the clock of the cluster, so that the program pauses and speeds up with it.
+// A program's timers follow the cluster's clock, so that the program pauses and speeds up with it.
 
 interface Timer {
   due: number;
@@ -32,8 +32,8 @@ export const clusterMillis = (): number => now;
 
 export const hasTimers = (): boolean => timers.size > 0;
 
-/** Calls each timer that is due once, in order. `nextRound` lets the promises of one settle before the next. */
-export async function runTimers(millis: number, nextRound: () => Promise<void>): Promise<void> {
+/** Fires each due timer once, in order. It yields after each one, so that its promises settle first. */
+export async function runTimers(millis: number, yieldToEventLoop: () => Promise<void>): Promise<void> {
   now = millis;
   const due = [...timers].filter(([, timer]) => timer.due <= now).sort(([, one], [, other]) => one.due - other.due);
   for (const [id, timer] of due) {
@@ -41,6 +41,6 @@ export async function runTimers(millis: number, nextRound: () => Promise<void>):
     if (timer.interval === undefined) timers.delete(id);
     else timer.due = Math.max(timer.due + timer.interval, now);
     timer.call();
-    await nextRound();
+    await yieldToEventLoop();
   }
 }

@@ -1,7 +1,7 @@
-// The module behind '@upstash/kafka'. The real one calls a REST service, which has producers and consumers. Here they run in
-// the program, and end with it.
+// The module behind '@upstash/kafka'. The real one calls a REST service, which has producers and consumers. Here they
+// run in the program, and end with it.
 import { logLevel, type Consumer, type Kafka, type Producer } from '../../../js/src/entry/api.js';
-import { rememberCalls } from './kafka.js';
+import { trackCallSites } from './kafka.js';
 import { sleep } from './timers.js';
 
 interface Header {
@@ -76,15 +76,15 @@ export function upstashModule(Clients: typeof Kafka): object {
   return {
     // Any address and password lead to the cluster on the stage.
     Kafka: class {
-      producer = () => rememberCalls({ produce: counted(produce), produceMany: counted(produceMany) });
+      producer = () => trackCallSites({ produce: counted(produce), produceMany: counted(produceMany) });
       consumer = () =>
-        rememberCalls({ consume: counted(consume), fetch: missing('fetch()'), commit: missing('commit()'), committed: missing('committed()') });
+        trackCallSites({ consume: counted(consume), fetch: missing('fetch()'), commit: missing('commit()'), committed: missing('committed()') });
       admin = missing('admin()');
     },
   };
 }
 
-/** A client of a REST service has nothing to disconnect, so its program must be able to end without that. */
+/** A client of a REST service has nothing to disconnect, so disconnect for it to let the program end. */
 export function closeIfIdle(): void {
   if (callsInFlight > 0) return;
   producer = undefined;
@@ -106,7 +106,8 @@ async function join(consumer: Consumer, topics: string[], fromBeginning: boolean
     autoCommit: false,
     async eachMessage({ topic, partition, message }) {
       const headers = Object.entries(message.headers ?? {}).flatMap(([key, all]) => [all].flat().map((value) => ({ key, value: `${value}` })));
-      const [key, value] = [`${message.key ?? ''}`, `${message.value ?? ''}`];
+      const key = `${message.key ?? ''}`;
+      const value = `${message.value ?? ''}`;
       fetched.push({ topic, partition, offset: Number(message.offset), timestamp: Number(message.timestamp), key, value, headers });
     },
   });

@@ -1,5 +1,5 @@
 //! The two clocks. [`Instant`] is virtual, monotonic time and drives every timer. [`Wall`] is the date and time that
-//! records are stamped with: an `Instant` plus an offset that only an input can change.
+//! record timestamps use: an `Instant` plus an offset that only an input can change.
 
 use core::fmt;
 use core::ops::{Add, Sub};

@@ -1,4 +1,4 @@
-//! Booting a node: reads its files, or creates them for a new node.
+//! Boots a node: reads its files, or creates them for a new node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::image::MetadataImage;
 use crate::node::NodeConfig;
 use crate::quorum::{Election, MetadataRecovery, RecoveredMetadata, RecoveryStep};
 
-/// Listing -> Reading -> Recovering. After a disk error, the boot repeats the call of its stage.
+/// Listing -> Reading -> Recovering. After a disk error, the boot retries the current stage's store call.
 #[derive(Clone)]
 pub(crate) struct Boot {
     node: Arc<NodeConfig>,
@@ -33,7 +33,8 @@ enum Stage {
     Recovering(Box<MetadataRecovery>),
 }
 
-/// The contents of the small files: `meta.properties`, `quorum-state`, `.kafka_cleanshutdown` and the offset checkpoints.
+/// The contents of the small files: `meta.properties`, `quorum-state`, `.kafka_cleanshutdown` and the offset
+/// checkpoints.
 #[derive(Clone, Debug, Default)]
 struct SmallFiles {
     directory_id: Option<Uuid>,
@@ -46,7 +47,7 @@ struct SmallFiles {
 
 /// What the boot needs next.
 pub(crate) enum BootStep {
-    /// Carry out this call, then call [`Boot::handle_reply`].
+    /// Execute this store call, then call [`Boot::handle_reply`].
     Call(StoreCall),
     Done(Box<Booted>),
 }
@@ -73,7 +74,7 @@ const META_PROPERTIES: &str = "meta.properties";
 /// Exists after a clean shutdown, until the next start.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 const METADATA_DIR: &str = "__cluster_metadata-0";
-/// The most bytes that are read of a small file. Enough for an offset checkpoint with a hundred thousand partitions.
+/// The read limit for a small file. Enough for an offset checkpoint with a hundred thousand partitions.
 const SMALL_FILE_BYTES: u64 = 16 << 20;
 
 impl Boot {
@@ -111,7 +112,7 @@ impl Boot {
         }
     }
 
-    /// Handles the store's answer to the call of the current stage.
+    /// Handles the reply to the current stage's store call.
     pub fn handle_reply(&mut self, reply: StoreReply) -> Result<(), BootError> {
         let loaded = match reply {
             StoreReply::Listed { result, .. } => {
@@ -227,7 +228,7 @@ impl Boot {
     }
 }
 
-/// Refuses a cluster whose features a newer release has raised.
+/// Refuses a cluster with feature levels that only a newer release supports.
 fn check_features(image: &MetadataImage) -> Result<(), String> {
     for (name, &level) in image.features.iter().filter(|(_, level)| **level > 0) {
         let newest = FEATURES.iter().find(|feature| feature.name == name).map_or(0, |feature| feature.max);

@@ -1,7 +1,8 @@
 //! Connections that this node opens to other nodes and to itself, and the requests that it sends over them.
 //!
-//! There is one connection for each destination and lane. It carries one request at a time, and the other requests of the
-//! lane wait. Every request ends exactly once: it is answered, or lost. A lost request may have been served or not.
+//! There is one connection for each destination and lane. It carries one request at a time, and the other requests of
+//! the lane wait. Every request ends exactly once: it gets a response, or it is lost. A lost request may or may not
+//! have been served.
 //!
 //! Requests to the controller survive a broken connection: they are sent again until their deadline, like those of
 //! Apache Kafka's brokers. Other requests are lost with their connection.
@@ -16,9 +17,9 @@ use shore_wire::messages::KafkaRequest;
 /// The receiver of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Destination {
-    /// The node that leads the quorum at the time.
+    /// The active controller, which is the current quorum leader.
     Controller,
-    /// The controller's listener of a voter.
+    /// A voter's controller listener.
     Voter(i32),
     /// A broker.
     Node(i32),
@@ -33,9 +34,9 @@ pub(crate) enum Lane {
     Forwarding,
     /// The quorum's fetches of the metadata log.
     Metadata,
-    /// The quorum's votes and epochs.
+    /// Vote, BeginQuorumEpoch and EndQuorumEpoch requests.
     Elections,
-    /// Changes of in-sync replicas.
+    /// AlterPartition requests, which change the ISR.
     InSyncReplicas,
     /// A follower's fetches.
     Replication,
@@ -45,7 +46,7 @@ pub(crate) enum Lane {
     Markers,
 }
 
-/// A request to send. `T` says what to do with the answer.
+/// A request to send. `T` says what to do with the response.
 #[derive(Clone, Debug)]
 pub(crate) struct Outgoing<T> {
     pub to: Destination,
@@ -79,15 +80,15 @@ impl<T> Outgoing<T> {
     }
 }
 
-/// The end of a request.
+/// A request that got its response or was lost.
 #[derive(Clone, Debug)]
-pub(crate) struct Ended<T> {
+pub(crate) struct Completion<T> {
     pub request: Outgoing<T>,
     /// Without length prefix. `None` if the request was lost.
     pub response: Option<Bytes>,
 }
 
-impl<T> Ended<T> {
+impl<T> Completion<T> {
     fn lost(request: Outgoing<T>) -> Self {
         Self { request, response: None }
     }
@@ -119,7 +120,7 @@ pub(crate) struct Channels<T> {
     next_conn: u64,
     next_correlation_id: i32,
     outputs: VecDeque<ChannelOutput>,
-    ended: VecDeque<Ended<T>>,
+    completions: VecDeque<Completion<T>>,
 }
 
 #[derive(Clone, Debug)]
@@ -171,7 +172,7 @@ impl<T> Default for Channels<T> {
             next_conn: 0,
             next_correlation_id: 0,
             outputs: VecDeque::new(),
-            ended: VecDeque::new(),
+            completions: VecDeque::new(),
         }
     }
 }
@@ -187,12 +188,13 @@ impl<T> Channels<T> {
     pub fn opened(&mut self, now: Instant, conn: ConnId) {
         let Some(&key) = self.owners.get(&conn) else { return };
         if let Some(channel) = self.channels.get_mut(&key) {
-            (channel.state, channel.failures) = (State::Idle { conn }, 0);
+            channel.state = State::Idle { conn };
+            channel.failures = 0;
         }
         self.proceed(now, key);
     }
 
-    pub fn answered(&mut self, now: Instant, conn: ConnId, response: Bytes) {
+    pub fn handle_response(&mut self, now: Instant, conn: ConnId, response: Bytes) {
         let Some(&key) = self.owners.get(&conn) else { return };
         let Some(channel) = self.channels.get_mut(&key) else { return };
         let State::Busy { correlation_id, .. } = channel.state else { return };
@@ -201,7 +203,7 @@ impl<T> Channels<T> {
         }
         channel.state = State::Idle { conn };
         if let Some(request) = channel.requests.pop_front() {
-            self.ended.push_back(Ended { request, response: Some(response) });
+            self.completions.push_back(Completion { request, response: Some(response) });
         }
         self.proceed(now, key);
     }
@@ -219,7 +221,7 @@ impl<T> Channels<T> {
         channel.failures += 1;
         channel.state = State::Closed { retry_at: now + backoff };
         if key.0 != Destination::Controller {
-            self.ended.extend(channel.requests.drain(..lost).map(Ended::lost));
+            self.completions.extend(channel.requests.drain(..lost).map(Completion::lost));
         }
         self.proceed(now, key);
     }
@@ -237,7 +239,7 @@ impl<T> Channels<T> {
         }
     }
 
-    /// Sends the requests to the controller to another node, which now leads the quorum.
+    /// Redirects controller requests to the new quorum leader.
     pub fn change_controller(&mut self, now: Instant) {
         for key in self.channels.keys().copied().filter(|key| key.0 == Destination::Controller).collect::<Vec<_>>() {
             self.hang_up(now, key);
@@ -252,7 +254,8 @@ impl<T> Channels<T> {
             self.closed(now, conn);
         }
         if let Some(channel) = self.channels.get_mut(&key) {
-            (channel.state, channel.failures) = (State::Closed { retry_at: now }, 0);
+            channel.state = State::Closed { retry_at: now };
+            channel.failures = 0;
         }
         self.proceed(now, key);
     }
@@ -280,19 +283,20 @@ impl<T> Channels<T> {
         }
     }
 
-    /// Loses the requests whose deadline has passed, and opens connections whose backoff is over.
+    /// Fails the requests whose deadline has passed, and opens connections whose backoff is over.
     pub fn wake(&mut self, now: Instant) {
         if self.next_wake().is_none_or(|at| at > now) {
             return;
         }
         for key in self.channels.keys().copied().collect::<Vec<_>>() {
             let Some(channel) = self.channels.get_mut(&key) else { continue };
-            let is_late = |request: &Outgoing<T>| request.deadline <= now;
+            let is_expired = |request: &Outgoing<T>| request.deadline <= now;
             // The response may still come, so the connection cannot be used any more.
-            let is_stuck = matches!(channel.state, State::Busy { .. }) && channel.requests.front().is_some_and(is_late);
-            let (late, pending): (VecDeque<_>, VecDeque<_>) = channel.requests.drain(..).partition(is_late);
+            let is_stuck =
+                matches!(channel.state, State::Busy { .. }) && channel.requests.front().is_some_and(is_expired);
+            let (expired, pending): (VecDeque<_>, VecDeque<_>) = channel.requests.drain(..).partition(is_expired);
             channel.requests = pending;
-            self.ended.extend(late.into_iter().map(Ended::lost));
+            self.completions.extend(expired.into_iter().map(Completion::lost));
             if is_stuck {
                 let State::Busy { conn, .. } = channel.state else { continue };
                 channel.state = State::Idle { conn };
@@ -317,8 +321,8 @@ impl<T> Channels<T> {
         self.outputs.pop_front()
     }
 
-    pub fn next_ended(&mut self) -> Option<Ended<T>> {
-        self.ended.pop_front()
+    pub fn next_completion(&mut self) -> Option<Completion<T>> {
+        self.completions.pop_front()
     }
 }
 
@@ -331,13 +335,13 @@ mod tests {
     const CONTROLLER: Destination = Destination::Controller;
     const BROKER: Destination = Destination::Node(2);
 
-    /// Channels whose requests have numbers as purposes.
-    struct Run {
+    /// Channels whose requests are identified by a number.
+    struct Fixture {
         channels: Channels<u32>,
         now: Instant,
     }
 
-    impl Run {
+    impl Fixture {
         fn new() -> Self {
             Self { channels: Channels::default(), now: Instant::ZERO }
         }
@@ -353,12 +357,12 @@ mod tests {
             self.channels.wake(self.now);
         }
 
-        fn answer(&mut self, conn: u64, correlation_id: i32) {
+        fn respond(&mut self, conn: u64, correlation_id: i32) {
             let response = Bytes::copy_from_slice(&correlation_id.to_be_bytes());
-            self.channels.answered(self.now, ConnId(conn), response);
+            self.channels.handle_response(self.now, ConnId(conn), response);
         }
 
-        /// What happened since the last call: outputs with their connections, then ended requests.
+        /// What happened since the last call: outputs with their connections, then completed requests.
         fn log(&mut self) -> String {
             let mut log = Vec::new();
             while let Some(output) = self.channels.poll() {
@@ -368,8 +372,8 @@ mod tests {
                     ChannelOutput::Hangup { conn } => format!("hangup{}", conn.0),
                 });
             }
-            while let Some(Ended { request, response }) = self.channels.next_ended() {
-                log.push(format!("{}{}", if response.is_some() { "answered" } else { "lost" }, request.purpose));
+            while let Some(Completion { request, response }) = self.channels.next_completion() {
+                log.push(format!("{}{}", if response.is_some() { "response" } else { "lost" }, request.purpose));
             }
             log.join(" ")
         }
@@ -377,58 +381,58 @@ mod tests {
 
     #[test]
     fn a_connection_carries_one_request_at_a_time() {
-        let mut run = Run::new();
-        run.send(BROKER, 7, 1_000);
-        run.send(BROKER, 8, 1_000);
-        assert_eq!(run.log(), "dial0");
-        run.channels.opened(run.now, ConnId(0));
-        assert_eq!(run.log(), "send0");
-        run.answer(0, 0);
-        assert_eq!(run.log(), "send0 answered7");
-        run.answer(0, 1);
-        assert_eq!(run.log(), "answered8");
+        let mut fixture = Fixture::new();
+        fixture.send(BROKER, 7, 1_000);
+        fixture.send(BROKER, 8, 1_000);
+        assert_eq!(fixture.log(), "dial0");
+        fixture.channels.opened(fixture.now, ConnId(0));
+        assert_eq!(fixture.log(), "send0");
+        fixture.respond(0, 0);
+        assert_eq!(fixture.log(), "send0 response7");
+        fixture.respond(0, 1);
+        assert_eq!(fixture.log(), "response8");
     }
 
     #[test]
     fn requests_to_a_broker_are_lost_with_their_connection() {
-        let mut run = Run::new();
-        run.send(BROKER, 7, 1_000);
-        run.channels.opened(run.now, ConnId(0));
-        run.send(BROKER, 8, 1_000);
-        run.channels.closed(run.now, ConnId(0));
-        assert_eq!(run.log(), "dial0 send0 lost7");
-        run.advance(50);
-        assert_eq!(run.log(), "dial1", "after the backoff");
-        run.channels.closed(run.now, ConnId(1));
-        assert_eq!(run.log(), "lost8", "nobody listens");
+        let mut fixture = Fixture::new();
+        fixture.send(BROKER, 7, 1_000);
+        fixture.channels.opened(fixture.now, ConnId(0));
+        fixture.send(BROKER, 8, 1_000);
+        fixture.channels.closed(fixture.now, ConnId(0));
+        assert_eq!(fixture.log(), "dial0 send0 lost7");
+        fixture.advance(50);
+        assert_eq!(fixture.log(), "dial1", "after the backoff");
+        fixture.channels.closed(fixture.now, ConnId(1));
+        assert_eq!(fixture.log(), "lost8", "nobody listens");
     }
 
     #[test]
     fn requests_to_the_controller_are_sent_again_until_their_deadline() {
-        let mut run = Run::new();
-        run.send(CONTROLLER, 7, 1_000);
-        run.channels.opened(run.now, ConnId(0));
-        run.channels.closed(run.now, ConnId(0));
-        assert_eq!(run.log(), "dial0 send0");
-        run.advance(50);
-        run.channels.opened(run.now, ConnId(1));
-        assert_eq!(run.log(), "dial1 send1");
-        run.advance(950);
-        assert_eq!(run.log(), "hangup1 lost7");
+        let mut fixture = Fixture::new();
+        fixture.send(CONTROLLER, 7, 1_000);
+        fixture.channels.opened(fixture.now, ConnId(0));
+        fixture.channels.closed(fixture.now, ConnId(0));
+        assert_eq!(fixture.log(), "dial0 send0");
+        fixture.advance(50);
+        fixture.channels.opened(fixture.now, ConnId(1));
+        assert_eq!(fixture.log(), "dial1 send1");
+        fixture.advance(950);
+        assert_eq!(fixture.log(), "hangup1 lost7");
     }
 
     #[test]
-    fn a_late_response_does_not_answer_another_request() {
-        let mut run = Run::new();
-        run.send(BROKER, 7, 100);
-        run.send(BROKER, 8, 1_000);
-        run.channels.opened(run.now, ConnId(0));
-        assert_eq!(run.channels.next_wake(), Some(Instant::from_millis(100)));
-        run.advance(100);
-        assert_eq!(run.log(), "dial0 send0 hangup0 dial1 lost7");
-        run.answer(0, 0);
-        run.channels.opened(run.now, ConnId(1));
-        run.answer(1, 1);
-        assert_eq!(run.log(), "send1 answered8");
+    fn a_late_response_does_not_complete_another_request() {
+        let mut fixture = Fixture::new();
+        fixture.send(BROKER, 7, 100);
+        fixture.send(BROKER, 8, 1_000);
+        fixture.channels.opened(fixture.now, ConnId(0));
+        assert_eq!(fixture.channels.next_wake(), Some(Instant::from_millis(100)));
+        fixture.advance(100);
+        assert_eq!(fixture.log(), "dial0 send0 hangup0 dial1 lost7");
+        fixture.respond(0, 0);
+        fixture.channels.opened(fixture.now, ConnId(1));
+        fixture.respond(1, 1);
+        assert_eq!(fixture.log(), "send1 response8");
     }
 }

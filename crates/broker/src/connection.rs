@@ -15,7 +15,7 @@ use crate::api::{RequestContext, RequestId};
 use crate::node::Role;
 use crate::view::ConnectionView;
 
-/// The most Produce requests that a connection serves together.
+/// The maximum number of Produce requests that a connection serves together.
 const MAX_PIPELINED: usize = 64;
 /// The API key of Produce, with which its requests begin.
 const PRODUCE_KEY: [u8; 2] = [0, 0];
@@ -48,7 +48,7 @@ struct InService {
     is_produce: bool,
     /// Whether the requests behind this one have to wait.
     is_blocking: bool,
-    /// For the event [`Event::RequestAnswered`](crate::event::Event::RequestAnswered).
+    /// For the event [`Event::ResponseSent`](crate::event::Event::ResponseSent).
     ctx: Option<RequestContext>,
     /// Set while the response waits for the responses of earlier requests.
     end: Option<End>,
@@ -57,9 +57,9 @@ struct InService {
 /// How a request ends.
 #[derive(Clone, Debug)]
 pub(crate) enum End {
-    Answer(Frame),
+    Response(Frame),
     /// Without a response.
-    Silent,
+    NoResponse,
     Close(String),
 }
 
@@ -116,8 +116,8 @@ impl Connections {
     }
 
     /// Takes the next request of a connection that can serve one.
-    pub fn next(&mut self, takes_clients: bool) -> Option<Next> {
-        let next_client = |clients: &mut VecDeque<ConnId>| if takes_clients { clients.pop_front() } else { None };
+    pub fn next(&mut self, accepts_clients: bool) -> Option<Next> {
+        let next_client = |clients: &mut VecDeque<ConnId>| if accepts_clients { clients.pop_front() } else { None };
         while let Some(conn) = self.ready.pop_front().or_else(|| next_client(&mut self.ready_clients)) {
             let Some(connection) = self.all.get_mut(&conn).filter(|connection| connection.can_serve_next()) else {
                 continue;
@@ -135,7 +135,7 @@ impl Connections {
         None
     }
 
-    /// Keeps the context of a request, for the event of its answer.
+    /// Keeps the context of a request, for its `ResponseSent` event.
     pub fn set_context(&mut self, request: RequestId, ctx: RequestContext) {
         if let Some((_, in_service)) = self.in_service(request) {
             in_service.ctx = Some(ctx);
@@ -156,7 +156,7 @@ impl Connections {
         Some((conn, in_service.expect("the request is in service")))
     }
 
-    /// Marks a request as ended. [`Connections::next_ended`] then returns the requests whose turn it is.
+    /// Marks a request as ended. [`Connections::next_ended`] then returns the ended requests in order.
     pub fn end(&mut self, request: RequestId, end: End) -> Option<ConnId> {
         let (conn, in_service) = self.in_service(request)?;
         in_service.end = Some(end);
@@ -173,15 +173,15 @@ impl Connections {
         end.map(|end| (end, ctx))
     }
 
-    /// Removes a connection and returns its unanswered requests.
+    /// Removes a connection and returns its pending requests.
     pub fn close(&mut self, conn: ConnId) -> Vec<RequestId> {
         let Some(connection) = self.all.remove(&conn) else { return Vec::new() };
-        let unanswered = connection.in_service.into_iter().filter(|request| request.end.is_none());
-        let unanswered: Vec<RequestId> = unanswered.map(|request| request.id).collect();
-        for request in &unanswered {
+        let pending = connection.in_service.into_iter().filter(|request| request.end.is_none());
+        let pending: Vec<RequestId> = pending.map(|request| request.id).collect();
+        for request in &pending {
             self.owners.remove(request);
         }
-        unanswered
+        pending
     }
 
     pub fn view(&self) -> Vec<ConnectionView> {

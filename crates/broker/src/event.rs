@@ -14,7 +14,7 @@ use crate::txn::TxnEvent;
 /// Nodes build events only while they are observed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event {
-    /// This node leads the quorum.
+    /// This node became the quorum leader.
     ControllerElected {
         epoch: i32,
     },
@@ -26,7 +26,7 @@ pub enum Event {
         client_id: String,
         bytes: usize,
     },
-    RequestAnswered {
+    ResponseSent {
         conn: ConnId,
         api: ApiKey,
         version: i16,
@@ -90,5 +90,5 @@ pub enum Event {
     StoreFailed {
         reason: String,
     },
-    StoreHealed,
+    StoreRecovered,
 }

@@ -1,4 +1,4 @@
-//! The metadata image: the state of the cluster that the records of the metadata log add up to.
+//! The metadata image: the cluster state that results from applying the metadata log.
 //!
 //! The controller and the broker each have an image. Only [`MetadataImage::apply`] and
 //! [`MetadataImage::apply_control`] change it.

@@ -40,7 +40,8 @@ pub(crate) struct Received {
 }
 
 impl Received {
-    /// Reads the header of a request, and takes a forwarded request out of its envelope. The error is how the request ends.
+    /// Reads the header of a request, and takes a forwarded request out of its envelope. The error is how the request
+    /// ends.
     pub fn read(request: RequestId, frame: &Bytes) -> Result<Self, End> {
         let close = |error: DecodeError| End::Close(error.to_string());
         let outer = Self::read_header(request, frame, None).map_err(close)?;
@@ -67,7 +68,7 @@ impl Received {
     }
 }
 
-/// The APIs of the controller's listener that nodes call only for themselves.
+/// The controller APIs that nodes call directly, never on behalf of a client.
 const NEVER_FORWARDED: &[ApiKey] = &[
     ApiKey::Fetch,
     ApiKey::ApiVersions,
@@ -97,8 +98,8 @@ impl ReplyTo {
         envelope.frame(&contents)
     }
 
-    /// Ends a request that cannot be decoded. A broker that has forwarded it keeps its connection, or it would send the request
-    /// again, and hold up those of other clients.
+    /// Ends a request that cannot be decoded. If a broker forwarded it, the connection stays open. Otherwise the broker
+    /// would retry the request and block the requests of other clients.
     pub fn refuse_unreadable(self, error: &DecodeError) -> End {
         match self.envelope {
             Some(envelope) => envelope.refuse(ErrorCode::UnsupportedVersion),
@@ -106,7 +107,7 @@ impl ReplyTo {
         }
     }
 
-    /// The answer of a node that does not lead the quorum.
+    /// Rejects a request with NOT_CONTROLLER, or closes the connection if the API has no such error.
     pub fn refuse(self, api: ApiKey) -> End {
         macro_rules! refusal {
             ($Response:ty) => {{
@@ -118,7 +119,7 @@ impl ReplyTo {
         if let Some(envelope) = self.envelope {
             return envelope.refuse(ErrorCode::NotController);
         }
-        End::Answer(match api {
+        End::Response(match api {
             ApiKey::BrokerRegistration => self.frame(&refusal!(BrokerRegistrationResponse)),
             ApiKey::BrokerHeartbeat => self.frame(&refusal!(BrokerHeartbeatResponse)),
             ApiKey::AlterPartition => self.frame(&refusal!(AlterPartitionResponse)),
@@ -132,7 +133,7 @@ impl Envelope {
     fn refuse(self, error: ErrorCode) -> End {
         let mut refusal = EnvelopeResponse::default();
         refusal.error_code = error.code();
-        End::Answer(self.frame(&refusal))
+        End::Response(self.frame(&refusal))
     }
 
     fn frame(self, response: &EnvelopeResponse) -> Frame {

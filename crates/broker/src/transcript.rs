@@ -54,10 +54,13 @@ pub struct Line<'a> {
 
 impl<'a> Line<'a> {
     pub fn parse(line: &'a str) -> Self {
-        let (mut words, mut options) = (Vec::new(), BTreeMap::new());
+        let mut words = Vec::new();
+        let mut options = BTreeMap::new();
         for word in line.split_whitespace() {
             match word.split_once('=').filter(|(key, _)| key.chars().all(|letter| letter.is_ascii_lowercase())) {
-                Some((key, value)) => drop(options.insert(key, value)),
+                Some((key, value)) => {
+                    options.insert(key, value);
+                }
                 None => words.push(word),
             }
         }

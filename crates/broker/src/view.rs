@@ -1,4 +1,4 @@
-//! Views: the state of a node at one moment, as plain data for screens and tests.
+//! Views: the state of a node at one point in time, as plain data for screens and tests.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::topic_name;
 use crate::txn::TransactionView;
 
 /// How many of a partition's newest batches a view shows.
-const BATCHES: usize = 64;
+const MAX_BATCHES: usize = 64;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeView {
@@ -86,7 +86,7 @@ pub struct PartitionView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerView {
     pub id: i32,
-    /// When it last had all records.
+    /// When the follower was last caught up with the leader.
     pub caught_up_at: Option<Instant>,
 }
 
@@ -129,7 +129,7 @@ pub struct ProducerView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleaningView {
     pub range: CleanableRange,
-    pub is_under_way: bool,
+    pub is_in_progress: bool,
 }
 
 /// A config of a topic, overridden or not.
@@ -138,7 +138,7 @@ pub struct TopicConfigView {
     pub name: &'static str,
     pub value: String,
     /// Whether the value is an override of the topic.
-    pub is_own: bool,
+    pub is_override: bool,
     /// All valid values, if there is a fixed list of them.
     pub choices: &'static [&'static str],
     pub documentation: &'static str,
@@ -218,14 +218,14 @@ pub(crate) fn topics(broker: &Broker, internal_partitions: bool) -> Vec<TopicVie
 
 /// All configs of a topic. With `None`, those of a new topic.
 pub(crate) fn topic_configs(broker: &Broker, topic: Option<&str>) -> Vec<TopicConfigView> {
-    let own: Option<&ConfigMap> = topic.and_then(|name| broker.image.topic_configs(name));
+    let overrides: Option<&ConfigMap> = topic.and_then(|name| broker.image.topic_configs(name));
     let dynamic = broker.image.dynamic_configs(broker.id());
     let view = |config: &'static crate::config::TopicConfig| {
-        let (value, source) = topic_value(config, own, dynamic, &broker.settings);
+        let (value, source) = topic_value(config, overrides, dynamic, &broker.settings);
         TopicConfigView {
             name: config.name,
             value,
-            is_own: source == Source::DynamicTopic,
+            is_override: source == Source::DynamicTopic,
             choices: match (&config.check, config.kind) {
                 (Check::OneOf(choices), _) => choices,
                 (_, Kind::Boolean) => &["true", "false"],
@@ -239,7 +239,7 @@ pub(crate) fn topic_configs(broker: &Broker, topic: Option<&str>) -> Vec<TopicCo
 
 fn log(broker: &Broker, partition: &Partition) -> LogView {
     let log = &partition.log;
-    let batches = partition.newest_batches(BATCHES);
+    let batches = partition.newest_batches(MAX_BATCHES);
     let aborted = match batches.first() {
         Some(first) if batches.iter().any(BatchHeader::is_transactional) => {
             log.aborted_transactions(first.base_offset, log.end_offset())

@@ -68,8 +68,8 @@ fn any_client(plan: &mut Plan<'_>) -> LinkEnd {
     LinkEnd::Client(plan.clients[index].clone())
 }
 
-/// Slows the disk down. Once or twice the disk is full, fails or accepts no writes for a while. Meanwhile responses are lost, so
-/// that clients repeat what the disk may have stored.
+/// Slows the disk down. Once or twice the disk is full, fails or accepts no writes for a while. Meanwhile responses are
+/// lost, so that clients retry what the disk may have stored.
 fn plan_disk_faults(plan: &mut Plan<'_>, node: NodeId) {
     if plan.percent(40) {
         let (latency, at) = (plan.millis(1..50), plan.millis(1_000..10_000));

@@ -39,7 +39,7 @@ fn is_finished(actor: &ActorSnapshot, limits: &BTreeMap<String, u64>) -> bool {
                 && transactions.as_ref().is_none_or(|transactions| is_ready(&transactions.state))
         }
         ActorState::Processor { transactions, .. } => is_ready(&transactions.state),
-        ActorState::Admin { unanswered } => *unanswered == 0,
+        ActorState::Admin { pending_calls } => *pending_calls == 0,
         ActorState::Program => true,
         ActorState::Consumer { .. } => true,
     }

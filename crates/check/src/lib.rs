@@ -5,8 +5,9 @@
 //! flight. Some clients speak old versions of the protocol. After 20 seconds all faults are repaired. Then the cluster
 //! must become idle, and everything in its logs is read and compared with what the clients saw.
 //!
-//! Runs with several brokers (`cluster`) compare the nodes with each other all the time. At the end, all replicas are equal,
-//! every acknowledged record is there once and in order, and a transactional copy of the topic has every record once.
+//! Runs with several brokers (`cluster`) compare the nodes with each other all the time. At the end, all replicas are
+//! equal, every acknowledged record is there once and in order, and a transactional copy of the topic has every record
+//! once.
 //!
 //! `cargo xtask bugs` shows that the rules find something: it plants the bugs of `bugs.txt` one after the other.
 //!
@@ -58,8 +59,8 @@
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
 //!
-//! Other rules have no number: producers give up only if they must, and ListOffsets returns the ends of the log. Missing numbers
-//! are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.
+//! Other rules have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
+//! Missing numbers are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.
 //!
 //! # What the rules do not cover
 //!

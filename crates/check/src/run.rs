@@ -3,9 +3,10 @@
 use std::fmt;
 
 use core::time::Duration;
-use shore_base::{Instant, NodeId, Random, Uuid};
-use shore_broker::{Durability, NodeConfig, NodeView};
+use shore_base::{Instant, NodeId, Random};
+use shore_broker::{Durability, NodeView};
 use shore_sim::snapshot::NodeState;
+use shore_sim::testing::node_config;
 use shore_sim::{Action, ClientSpec, Disk, DiskModel, Event, EventKind, LinkAction, NodeAction, World};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -342,7 +343,7 @@ impl Run {
     /// everything. Returns the groups that had no lag when the cluster was idle.
     fn recover(&mut self) -> Result<Vec<GroupTopics>, String> {
         self.crashes_left = 0;
-        // Puts off a planned crash until after the run.
+        // Postpones a planned crash until after the run.
         self.act(Action::Node(NODE, NodeAction::CrashInCalls { calls: u64::MAX / 2, power: false }));
         self.act(Action::Node(NODE, NodeAction::HealDisk));
         let is_idle = self.wait_until_idle();
@@ -413,29 +414,5 @@ impl Run {
 
     fn wait_for_node(&mut self, state: NodeState) {
         self.run_until(self.world.now() + MAX_RECOVERY_TIME, |run, _| idle::all_nodes_are(&run.world, state));
-    }
-}
-
-/// The config of a cluster with one node. It has few partitions for offsets, so that it starts fast.
-pub fn node_config(seed: u64, durability: Durability) -> NodeConfig {
-    let configs = [
-        ("num.partitions", "3"),
-        ("offsets.topic.replication.factor", "1"),
-        ("offsets.topic.num.partitions", "3"),
-        ("transaction.state.log.replication.factor", "1"),
-        ("transaction.state.log.min.isr", "1"),
-        ("group.initial.rebalance.delay.ms", "100"),
-    ];
-    NodeConfig {
-        node_id: NODE,
-        cluster_id: Uuid::random(&mut Random::stream(seed, "cluster")),
-        directory: "n1/d0".into(),
-        advertised_host: "n1".into(),
-        advertised_port: 9092,
-        static_configs: configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-        durability,
-        cache_bytes: 64 << 20,
-        memory_ceiling_bytes: None,
-        seed,
     }
 }

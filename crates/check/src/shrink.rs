@@ -2,12 +2,12 @@
 
 /// Removes items for as long as the rest still fails. No single item of the result can be removed.
 pub(crate) fn shrink<T: Clone>(mut items: Vec<T>, fails: impl Fn(&[T]) -> bool) -> Vec<T> {
-    // Each try is a whole run, so large pieces go first.
-    let mut piece = items.len().max(1);
+    // Each attempt costs a whole run, so try to remove large chunks first.
+    let mut chunk = items.len().max(1);
     loop {
         let (before, mut start) = (items.len(), 0);
         while start < items.len() {
-            let end = (start + piece).min(items.len());
+            let end = (start + chunk).min(items.len());
             let rest = [&items[..start], &items[end..]].concat();
             if fails(&rest) {
                 items = rest;
@@ -15,10 +15,10 @@ pub(crate) fn shrink<T: Clone>(mut items: Vec<T>, fails: impl Fn(&[T]) -> bool) 
                 start = end;
             }
         }
-        if piece == 1 && items.len() == before {
+        if chunk == 1 && items.len() == before {
             return items;
         }
-        piece = piece.div_ceil(2);
+        chunk = chunk.div_ceil(2);
     }
 }
 

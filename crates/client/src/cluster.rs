@@ -91,7 +91,7 @@ impl Topic {
     fn update(&mut self, response: MetadataResponseTopic) -> bool {
         self.error = response.error_code;
         if self.error != 0 {
-            // After a temporary error, the old leader is still the best guess.
+            // After a temporary error, keep the last known leader.
             if !is_retriable(self.error) {
                 self.partitions.clear();
             }

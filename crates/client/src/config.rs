@@ -45,20 +45,20 @@ impl Default for ClientConfig {
 pub struct Backoff {
     pub initial: Duration,
     pub max: Duration,
-    /// Each wait as a percentage of the one before.
+    /// Each delay as a percentage of the previous one.
     pub growth_percent: u32,
-    /// A wait is shorter or longer by up to this percentage, at random.
+    /// The maximum random jitter, as a percentage of the delay.
     pub jitter_percent: u32,
 }
 
 impl Backoff {
-    /// As in Kafka, the wait doubles with each attempt and varies by up to a fifth.
+    /// Exponential backoff as in Kafka: the delay doubles with each attempt, with 20% jitter.
     pub const fn from_millis(initial: u64, max: u64) -> Self {
         let (initial, max) = (Duration::from_millis(initial), Duration::from_millis(max));
         Self { initial, max, growth_percent: 200, jitter_percent: 20 }
     }
 
-    /// The wait after this many attempts.
+    /// The delay after this many attempts.
     pub fn after(self, attempts: u32, random: &mut Random) -> Duration {
         let max = self.max.as_micros() as u64;
         let grow = |wait: u64, _| (wait.saturating_mul(self.growth_percent.into()) / 100).min(max);

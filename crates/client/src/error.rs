@@ -1,4 +1,4 @@
-//! Errors that a client reports to its owner, and which error codes of a broker are worth a retry.
+//! Errors that a client reports to its owner, and which broker error codes are retriable.
 
 use core::fmt;
 

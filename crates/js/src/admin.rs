@@ -1,9 +1,9 @@
-//! The few requests that the package itself sends. Each has a function that encodes the request frame and one that
-//! decodes the response frame.
+//! The few requests that the npm package sends for its own API. Each has a function that encodes the request frame and
+//! one that decodes the response frame.
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use shore_client::consumer::read_partition;
 use shore_client::{Isolation, Records, TopicPartition};
@@ -20,34 +20,26 @@ use shore_wire::messages::{
     KafkaResponse, ListOffsetsRequest, ListOffsetsResponse, ListTransactionsRequest, ListTransactionsResponse,
     MetadataRequest, MetadataResponse, StrBytes,
 };
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
 use crate::clients::records;
 use crate::values::{from_js, to_js};
 
-#[wasm_bindgen(typescript_custom_section)]
-const OUTCOME: &str = "
-import type { ProducerState, TransactionState } from '../types.js';
-
-/** What the broker answered. */
-export interface Outcome<T> {
-    readonly errorCode: number;
-    readonly errorMessage: string | null;
-    readonly result: T;
-}
-";
-
-#[derive(Serialize)]
+/// A decoded response. `Ts` drops type arguments, so the functions below name their return types themselves.
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 struct Outcome<T> {
     error_code: i16,
     error_message: Option<String>,
     result: T,
 }
 
-/// `ProducerState` in js/src/types.ts.
-#[derive(Serialize)]
+/// `js/src/types.ts` has the public, documented form of this type.
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 struct ProducerState {
     producer_id: String,
     producer_epoch: i32,
@@ -57,9 +49,10 @@ struct ProducerState {
     current_transaction_start_offset: Option<String>,
 }
 
-/// `TransactionState` in js/src/types.ts.
-#[derive(Serialize)]
+/// `js/src/types.ts` has the public, documented form of this type.
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 struct TransactionState {
     transactional_id: String,
     state: String,
@@ -70,12 +63,17 @@ struct TransactionState {
     topics: Vec<TransactionTopic>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 struct TransactionTopic {
     topic: String,
     partitions: Vec<i32>,
 }
 
+#[derive(Deserialize, Tsify)]
+#[tsify(hashmap_as_object)]
+pub struct TopicConfigs(BTreeMap<String, String>);
+
+// The API version of each request.
 const CREATE_TOPICS: i16 = 5;
 const DESCRIBE_PRODUCERS: i16 = 0;
 const DESCRIBE_TRANSACTIONS: i16 = 0;
@@ -84,10 +82,10 @@ const METADATA: i16 = 9;
 const LIST_OFFSETS: i16 = 2;
 const FETCH: i16 = 12;
 
-/// `partitions` may be -1 for the broker's default. `configs` is an object of strings.
+/// `partitions` may be -1 for the broker's default.
 #[wasm_bindgen(js_name = createTopicRequest)]
-pub fn create_topic_request(name: &str, partitions: i32, configs: JsValue) -> Result<Vec<u8>, String> {
-    let configs: BTreeMap<String, String> = from_js(configs)?;
+pub fn create_topic_request(name: &str, partitions: i32, configs: Ts<TopicConfigs>) -> Result<Vec<u8>, String> {
+    let TopicConfigs(configs) = from_js(configs)?;
     let mut topic = CreatableTopic::default();
     topic.name = StrBytes::from(name);
     topic.num_partitions = partitions;
@@ -181,7 +179,8 @@ pub fn leaders_request(topic: &str) -> Result<Vec<u8>, String> {
     let mut entry = MetadataRequestTopic::default();
     entry.name = Some(StrBytes::from(topic));
     let mut request = MetadataRequest::default();
-    (request.topics, request.allow_auto_topic_creation) = (Some(vec![entry]), false);
+    request.topics = Some(vec![entry]);
+    request.allow_auto_topic_creation = false;
     encode(METADATA, &request)
 }
 
@@ -195,11 +194,16 @@ pub fn leaders_outcome(frame: Vec<u8>) -> Result<JsValue, String> {
 
 #[wasm_bindgen(js_name = firstOffsetRequest)]
 pub fn first_offset_request(topic: &str, partition: i32) -> Result<Vec<u8>, String> {
-    let (mut of_partition, mut of_topic) = (ListOffsetsPartition::default(), ListOffsetsTopic::default());
-    (of_partition.partition_index, of_partition.timestamp) = (partition, -2);
-    (of_topic.name, of_topic.partitions) = (StrBytes::from(topic), vec![of_partition]);
+    const EARLIEST_TIMESTAMP: i64 = -2;
+    let mut partition_entry = ListOffsetsPartition::default();
+    partition_entry.partition_index = partition;
+    partition_entry.timestamp = EARLIEST_TIMESTAMP;
+    let mut topic_entry = ListOffsetsTopic::default();
+    topic_entry.name = StrBytes::from(topic);
+    topic_entry.partitions = vec![partition_entry];
     let mut request = ListOffsetsRequest::default();
-    (request.replica_id, request.topics) = (-1, vec![of_topic]);
+    request.replica_id = -1;
+    request.topics = vec![topic_entry];
     encode(LIST_OFFSETS, &request)
 }
 
@@ -214,16 +218,20 @@ pub fn first_offset_outcome(frame: Vec<u8>) -> Result<JsValue, String> {
 /// A fetch that does not wait for records.
 #[wasm_bindgen(js_name = fetchRequest)]
 pub fn fetch_request(topic: &str, partition: i32, offset: f64, read_uncommitted: bool) -> Result<Vec<u8>, String> {
-    let (mut of_partition, mut of_topic) = (FetchPartition::default(), FetchTopic::default());
-    (of_partition.partition, of_partition.fetch_offset) = (partition, offset as i64);
-    of_partition.partition_max_bytes = 4 << 20;
-    (of_topic.topic, of_topic.partitions) = (StrBytes::from(topic), vec![of_partition]);
+    let mut partition_entry = FetchPartition::default();
+    partition_entry.partition = partition;
+    partition_entry.fetch_offset = offset as i64;
+    partition_entry.partition_max_bytes = 4 << 20;
+    let mut topic_entry = FetchTopic::default();
+    topic_entry.topic = StrBytes::from(topic);
+    topic_entry.partitions = vec![partition_entry];
     let mut request = FetchRequest::default();
-    (request.isolation_level, request.topics) = (i8::from(!read_uncommitted), vec![of_topic]);
+    request.isolation_level = i8::from(!read_uncommitted);
+    request.topics = vec![topic_entry];
     encode(FETCH, &request)
 }
 
-/// The records from `offset` on, which `js/src/kafka/records.ts` reads.
+/// The records from `offset` on, in the format that `js/src/kafka/records.ts` decodes.
 #[wasm_bindgen(js_name = fetchOutcome, unchecked_return_type = "Outcome<Uint8Array>")]
 pub fn fetch_outcome(frame: Vec<u8>, offset: f64) -> Result<JsValue, String> {
     let mut topic = decode::<FetchResponse>(FETCH, frame)?.responses.pop().ok_or("the response has no topic")?;
@@ -249,8 +257,9 @@ fn decode<M: KafkaResponse>(version: i16, mut frame: Vec<u8>) -> Result<M, Strin
 }
 
 fn outcome<T: Serialize>(error_code: i16, message: Option<&StrBytes>, result: T) -> Result<JsValue, String> {
-    let usual = || ErrorCode::from_code(error_code).map(|code| code.message().to_owned());
-    Ok(to_js(&Outcome { error_code, error_message: message.map(ToString::to_string).or_else(usual), result }))
+    let default_message = || ErrorCode::from_code(error_code).map(|code| code.message().to_owned());
+    let error_message = message.map(ToString::to_string).or_else(default_message);
+    Ok(to_js(&Outcome { error_code, error_message, result }).into())
 }
 
 /// Kafka writes "none" as -1.

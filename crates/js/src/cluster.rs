@@ -1,4 +1,4 @@
-//! A cluster and its connections to clients outside of the core.
+//! A cluster and its connections to external clients.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -12,6 +12,7 @@ use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, World, WorldOutput};
 use shore_web::host::Host;
 use shore_wire::frame::Frame;
+use tsify::Ts;
 use wasm_bindgen::prelude::*;
 
 use crate::clients::ClientEvent;
@@ -21,63 +22,41 @@ use crate::panics;
 use crate::store::Store;
 use crate::values::{from_js, to_js};
 
-#[wasm_bindgen(typescript_custom_section)]
-const OWNER: &str = "
-/** Receives what a cluster has for the program around it. Must not throw. */
-export interface Owner {
-    /** The store has answered: call `turn` soon. */
-    wake(): void;
-    /** A whole response frame for a client. */
-    respond(connection: number, frame: Uint8Array): void;
-    /** The cluster has closed the connection. */
-    close(connection: number, reason: string): void;
-    /** Stop or resume reading from a client that sends faster than the cluster answers. */
-    mute(connection: number, isMuted: boolean): void;
-    /** A client that the program has opened has something for it. */
-    clientEvent(client: number, event: ClientEvent): void;
-    timerExpired(timer: number): void;
-    log(line: string): void;
-    /** All nodes are ready, or the reason why one refuses to start. */
-    booted(refusal: string | undefined): void;
-    stopped(): void;
-    fastForwarded(): void;
-}
-";
-
 #[wasm_bindgen]
 extern "C" {
-    #[wasm_bindgen(typescript_type = "Owner")]
-    pub type Owner;
+    /// Declared and documented in `js/src/imports.ts`.
+    #[wasm_bindgen(typescript_type = "import('../imports.js').ClusterCallbacks")]
+    pub type ClusterCallbacks;
 
     #[wasm_bindgen(method)]
-    fn wake(this: &Owner);
+    fn wake(this: &ClusterCallbacks);
     #[wasm_bindgen(method)]
-    fn respond(this: &Owner, connection: u32, frame: Uint8Array);
+    fn respond(this: &ClusterCallbacks, connection: u32, frame: Uint8Array);
     #[wasm_bindgen(method)]
-    fn close(this: &Owner, connection: u32, reason: &str);
+    fn close(this: &ClusterCallbacks, connection: u32, reason: &str);
     #[wasm_bindgen(method)]
-    fn mute(this: &Owner, connection: u32, is_muted: bool);
+    fn mute(this: &ClusterCallbacks, connection: u32, is_muted: bool);
     #[wasm_bindgen(method, js_name = clientEvent)]
-    fn client_event(this: &Owner, client: u32, event: JsValue);
+    fn client_event(this: &ClusterCallbacks, client: u32, event: JsValue);
     #[wasm_bindgen(method, js_name = timerExpired)]
-    fn timer_expired(this: &Owner, timer: u32);
+    fn timer_expired(this: &ClusterCallbacks, timer: u32);
     #[wasm_bindgen(method)]
-    fn log(this: &Owner, line: &str);
+    fn log(this: &ClusterCallbacks, line: &str);
     #[wasm_bindgen(method)]
-    fn booted(this: &Owner, refusal: Option<String>);
+    fn booted(this: &ClusterCallbacks, failure: Option<String>);
     #[wasm_bindgen(method)]
-    fn stopped(this: &Owner);
+    fn stopped(this: &ClusterCallbacks);
     #[wasm_bindgen(method, js_name = fastForwarded)]
-    fn fast_forwarded(this: &Owner);
+    fn fast_forwarded(this: &ClusterCallbacks);
 }
 
 /// Clients may connect and send while no node runs. The next node that is ready serves them.
 ///
-/// Methods only note what happened. [`Cluster::turn`] does the work and calls the owner, which may call every other
-/// method meanwhile. After a panic the object must not be used again. Other clusters are not affected.
+/// Most methods only queue an input. [`Cluster::run_iteration`] does the work and invokes the callbacks, which may call
+/// any other method. After a panic the object must not be used again. Other clusters are not affected.
 #[wasm_bindgen]
 pub struct Cluster {
-    owner: Rc<Owner>,
+    callbacks: Rc<ClusterCallbacks>,
     pub(crate) state: RefCell<State>,
 }
 
@@ -85,13 +64,13 @@ pub struct Cluster {
 pub struct State {
     pub host: Option<Host>,
     is_ready: bool,
-    /// What clients did since the last turn.
+    /// The client inputs since the last iteration.
     inputs: Vec<Input>,
     outputs: VecDeque<Output>,
-    /// By the owner's number.
+    /// Keyed by the connection id that JavaScript has assigned.
     connections: BTreeMap<u32, Connection>,
-    /// The owner's number of each connection of the world.
-    numbers: BTreeMap<ConnId, u32>,
+    /// Maps the world's connection ids to those of JavaScript.
+    connection_ids: BTreeMap<ConnId, u32>,
 }
 
 enum Input {
@@ -107,7 +86,7 @@ enum Output {
     Mute { connection: u32, is_muted: bool },
     Timer(u32),
     Log(String),
-    Booted { refusal: Option<String> },
+    Booted { failure: Option<String> },
     Stopped,
     FastForwarded,
 }
@@ -115,38 +94,33 @@ enum Output {
 #[wasm_bindgen]
 impl Cluster {
     #[wasm_bindgen(constructor)]
-    pub fn new(owner: Owner) -> Self {
-        panics::keep_message();
-        Self { owner: Rc::new(owner), state: RefCell::default() }
+    pub fn new(callbacks: ClusterCallbacks) -> Self {
+        panics::install_hook();
+        Self { callbacks: Rc::new(callbacks), state: RefCell::default() }
     }
 
-    /// Starts the nodes on a store that is idle. `wall` is what its wall clock reads, in milliseconds since 1970. Fails if
-    /// an option is invalid. Everything else is reported by `booted`.
-    pub fn boot(
-        &self,
-        store: &Store,
-        #[wasm_bindgen(unchecked_param_type = "NodeOptions")] options: JsValue,
-        wall: f64,
-    ) -> Result<(), String> {
+    /// Starts the nodes on an idle store. `wall` sets the wall clock, in milliseconds since 1970. Fails if an option is
+    /// invalid. The `booted` callback reports all other failures.
+    pub fn boot(&self, store: &Store, options: Ts<NodeOptions>, wall: f64) -> Result<(), String> {
         let store = store.share();
         let options: NodeOptions = from_js(options)?;
         let has_seed = options.seed.is_some();
         let nodes = options.node_configs(&store)?;
         let mut world = World::new(nodes[0].seed);
         world.set_wall(Wall::from_millis(wall as i64));
-        // Within the program, messages take no time.
+        // In-process links have no latency.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency))?;
-        let owner = self.owner.clone();
-        let mut host = Host::boot(world, nodes, store, Rc::new(move || owner.wake()));
+        let callbacks = self.callbacks.clone();
+        let mut host = Host::boot(world, nodes, store, Rc::new(move || callbacks.wake()));
         if has_seed {
-            host.make_repeatable();
+            host.make_deterministic();
         }
         self.state.borrow_mut().host = Some(host);
         Ok(())
     }
 
-    /// Asks all nodes to stop. They write what they would otherwise have to recover. Then `stopped` is called.
+    /// Shuts all nodes down cleanly, so that they need no recovery. Then calls `stopped`.
     pub fn stop(&self) {
         let mut state = self.state.borrow_mut();
         match &mut state.host {
@@ -155,7 +129,7 @@ impl Cluster {
         }
     }
 
-    /// Carries out an action in text form, such as `kill-node node=2`.
+    /// Executes an action in text form, such as `kill-node node=2`.
     pub fn act(&self, action: &str) -> Result<(), String> {
         let action: Action = action.parse().map_err(|error: ParseActionError| error.to_string())?;
         self.with_world(|world| world.act(action))?.map(drop)
@@ -167,14 +141,14 @@ impl Cluster {
         nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).map(|node| node.id.0).collect()
     }
 
-    /// Stops or resumes the clock, and all messages within the world.
+    /// Pauses or resumes the clock and the delivery of simulated messages.
     pub fn pause(&self, is_paused: bool) {
         if let Some(host) = &mut self.state.borrow_mut().host {
             host.pause(is_paused);
         }
     }
 
-    /// Does the next thing that is due, and returns its description.
+    /// Runs the next scheduled event, and returns its description.
     pub fn step(&self) -> Result<Option<String>, String> {
         self.with_world(|world| {
             let (_, what) = world.next_due()?;
@@ -183,18 +157,18 @@ impl Cluster {
         })
     }
 
-    /// Forgets the nodes, their connections and everything that clients sent. The store is left as it is.
+    /// Drops the nodes, their connections and all queued input. The store is left as it is.
     pub fn kill(&self) {
         self.state.take();
     }
 
-    /// A client connects to a broker from `address`, or without one the package itself.
-    /// The owner numbers connections and uses no number twice.
+    /// Opens a connection to a broker. `address` is the client's address, or `None` for the package's own requests.
+    /// The caller assigns connection ids and never reuses one.
     pub fn connect(&self, connection: u32, broker: i32, address: Option<String>) {
         self.state.borrow_mut().inputs.push(Input::Connect { connection, broker: NodeId(broker), address });
     }
 
-    /// Receives bytes of a client's stream, cut anywhere.
+    /// Receives a chunk of a client's byte stream. It need not end at a frame boundary.
     pub fn receive(&self, connection: u32, bytes: Vec<u8>) {
         self.state.borrow_mut().inputs.push(Input::Receive { connection, bytes: bytes.into() });
     }
@@ -203,7 +177,7 @@ impl Cluster {
         self.state.borrow_mut().inputs.push(Input::Disconnect { connection });
     }
 
-    /// Lets virtual time pass as fast as possible, and then calls `fastForwarded`.
+    /// Advances virtual time as fast as possible, and then calls `fastForwarded`.
     #[wasm_bindgen(js_name = fastForward)]
     pub fn fast_forward(&self, millis: f64) {
         if let Some(host) = &mut self.state.borrow_mut().host {
@@ -216,37 +190,39 @@ impl Cluster {
         self.state.borrow().host.as_ref().map(|host| host.wall().as_millis() as f64)
     }
 
-    /// Does what is due and calls the owner with the results. Returns after how many milliseconds the next turn is due,
-    /// or `undefined` if only an input or `wake` makes it due. `has_slept`: the turn is due because that time has passed.
-    pub fn turn(&self, has_slept: bool) -> Option<f64> {
+    /// Runs one iteration of the cluster's event loop and passes its outputs to the callbacks. Returns the milliseconds
+    /// until the next iteration, or `undefined` if the cluster waits for an input or for `wake`. `has_slept` is true if
+    /// that delay has elapsed.
+    #[wasm_bindgen(js_name = runIteration)]
+    pub fn run_iteration(&self, has_slept: bool) -> Option<f64> {
         self.state.borrow_mut().pass_time(has_slept);
         self.state.borrow_mut().take_inputs();
         loop {
             let Some(output) = self.state.borrow_mut().poll() else { break };
             self.deliver(output);
         }
-        let sleep = self.state.borrow_mut().rest()?;
+        let sleep = self.state.borrow_mut().prepare_sleep()?;
         Some(sleep.as_micros().div_ceil(1_000) as f64)
     }
 
     fn deliver(&self, output: Output) {
-        let owner = &self.owner;
+        let callbacks = &self.callbacks;
         match output {
-            Output::Client { client, event } => owner.client_event(client, to_js(&event)),
-            Output::Respond { connection, frame } => owner.respond(connection, copy_to_js(&frame)),
-            Output::Close { connection, reason } => owner.close(connection, &reason),
-            Output::Mute { connection, is_muted } => owner.mute(connection, is_muted),
-            Output::Timer(timer) => owner.timer_expired(timer),
-            Output::Log(line) => owner.log(&line),
-            Output::Booted { refusal } => owner.booted(refusal),
-            Output::Stopped => owner.stopped(),
-            Output::FastForwarded => owner.fast_forwarded(),
+            Output::Client { client, event } => callbacks.client_event(client, to_js(&event).into()),
+            Output::Respond { connection, frame } => callbacks.respond(connection, copy_to_js(&frame)),
+            Output::Close { connection, reason } => callbacks.close(connection, &reason),
+            Output::Mute { connection, is_muted } => callbacks.mute(connection, is_muted),
+            Output::Timer(timer) => callbacks.timer_expired(timer),
+            Output::Log(line) => callbacks.log(&line),
+            Output::Booted { failure } => callbacks.booted(failure),
+            Output::Stopped => callbacks.stopped(),
+            Output::FastForwarded => callbacks.fast_forwarded(),
         }
     }
 }
 
 impl Cluster {
-    /// Uses the world at the current time.
+    /// Advances the world to the current time and passes it to `call`.
     pub(crate) fn with_world<T>(&self, call: impl FnOnce(&mut World) -> T) -> Result<T, String> {
         let mut state = self.state.borrow_mut();
         let host = state.host.as_mut().ok_or("the cluster is not running")?;
@@ -279,17 +255,17 @@ impl State {
                     Some(address) => host.world().connect_client((broker, Role::Broker), &address),
                     None => host.world().connect(broker),
                 };
-                self.numbers.insert(conn, connection);
+                self.connection_ids.insert(conn, connection);
                 self.connections.insert(connection, Connection::new(conn));
             }
             Input::Receive { connection, bytes } => {
                 self.update(connection, |client, host| client.receive(bytes, host.world()));
             }
-            Input::Disconnect { connection } => self.forget(connection),
+            Input::Disconnect { connection } => self.remove_connection(connection),
         }
     }
 
-    /// Changes a connection. Closes it if that fails.
+    /// Applies `change` to a connection, and closes the connection if it fails.
     fn update(&mut self, connection: u32, change: impl FnOnce(&mut Connection, &mut Host) -> Result<(), String>) {
         let (Some(client), Some(host)) = (self.connections.get_mut(&connection), &mut self.host) else { return };
         match change(client, host) {
@@ -299,15 +275,15 @@ impl State {
                 }
             }
             Err(reason) => {
-                self.forget(connection);
+                self.remove_connection(connection);
                 self.outputs.push_back(Output::Close { connection, reason });
             }
         }
     }
 
-    fn forget(&mut self, connection: u32) {
+    fn remove_connection(&mut self, connection: u32) {
         if let (Some(client), Some(host)) = (self.connections.remove(&connection), &mut self.host) {
-            self.numbers.remove(&client.conn);
+            self.connection_ids.remove(&client.conn);
             host.world().disconnect(client.conn);
         }
     }
@@ -325,12 +301,12 @@ impl State {
     fn handle(&mut self, output: WorldOutput) {
         match output {
             WorldOutput::Respond { conn, frame } => {
-                let Some(&connection) = self.numbers.get(&conn) else { return };
+                let Some(&connection) = self.connection_ids.get(&conn) else { return };
                 self.outputs.push_back(Output::Respond { connection, frame });
-                self.update(connection, |client, host| client.note_response(host.world()));
+                self.update(connection, |client, host| client.on_response(host.world()));
             }
             WorldOutput::Close { conn, reason } => {
-                let Some(connection) = self.numbers.remove(&conn) else { return };
+                let Some(connection) = self.connection_ids.remove(&conn) else { return };
                 self.connections.remove(&connection);
                 self.outputs.push_back(Output::Close { connection, reason });
             }
@@ -340,13 +316,13 @@ impl State {
                     return;
                 }
                 self.is_ready = true;
-                self.outputs.push_back(Output::Booted { refusal: None });
-                // What clients sent while the node was booting.
+                self.outputs.push_back(Output::Booted { failure: None });
+                // Process the input that was queued during the boot.
                 self.take_inputs();
             }
-            WorldOutput::BootFailed { reason, .. } => self.outputs.push_back(Output::Booted { refusal: Some(reason) }),
-            // The host has no network, so nodes connect to nobody outside.
-            WorldOutput::Dial { .. } | WorldOutput::Ask { .. } | WorldOutput::HangUp { .. } => {}
+            WorldOutput::BootFailed { reason, .. } => self.outputs.push_back(Output::Booted { failure: Some(reason) }),
+            // The host has no network, so nodes open no outbound connections.
+            WorldOutput::Dial { .. } | WorldOutput::SendRequest { .. } | WorldOutput::HangUp { .. } => {}
             WorldOutput::Stopped { .. } => {}
             WorldOutput::Program { client, event } => {
                 let Some(world) = self.host.as_mut().map(Host::world) else { return };
@@ -356,17 +332,17 @@ impl State {
             }
             WorldOutput::Timer(timer) => self.outputs.push_back(Output::Timer(timer)),
             WorldOutput::ShutDown => self.outputs.push_back(Output::Stopped),
-            WorldOutput::Store { .. } => unreachable!("the host carries out store calls"),
+            WorldOutput::Store { .. } => unreachable!("the host executes store calls"),
         }
     }
 
-    fn rest(&mut self) -> Option<Duration> {
+    fn prepare_sleep(&mut self) -> Option<Duration> {
         let has_clients = !self.connections.is_empty();
-        self.host.as_mut()?.rest(has_clients)
+        self.host.as_mut()?.prepare_sleep(has_clients)
     }
 }
 
-/// Copies a frame out of the core's memory.
+/// Copies a frame out of wasm memory.
 fn copy_to_js(frame: &Frame) -> Uint8Array {
     if let [whole] = frame.parts() {
         return Uint8Array::from(&whole[..]);

@@ -1,4 +1,4 @@
-//! A client's stream on its way into the world.
+//! Splits a client's byte stream into requests for the world, and applies backpressure.
 
 use std::collections::VecDeque;
 
@@ -7,12 +7,12 @@ use shore_base::ConnId;
 use shore_sim::World;
 use shore_wire::frame::{FrameSplitter, is_fire_and_forget};
 
-/// The longest request, as Kafka's default of `socket.request.max.bytes`.
+/// The maximum request size: Kafka's default for `socket.request.max.bytes`.
 const MAX_REQUEST_BYTES: usize = 100 << 20;
-/// How many requests of one connection, and how many bytes of them, may wait for responses. Further ones stay here.
+/// Limits on the in-flight requests of one connection. Further requests stay in the buffer.
 const MAX_IN_FLIGHT: usize = 100;
 const MAX_IN_FLIGHT_BYTES: usize = 32 << 20;
-/// If more than this many bytes stay here, the owner stops reading from the client.
+/// If the buffer exceeds this size, JavaScript stops reading from the client.
 const MAX_BUFFERED_BYTES: usize = 1 << 20;
 
 pub struct Connection {
@@ -26,7 +26,7 @@ pub struct Connection {
 
 struct Request {
     bytes: usize,
-    has_response: bool,
+    expects_response: bool,
 }
 
 impl Connection {
@@ -40,22 +40,22 @@ impl Connection {
         }
     }
 
-    /// Receives bytes of the stream, cut anywhere.
+    /// Receives a chunk of the byte stream. It need not end at a frame boundary.
     pub fn receive(&mut self, bytes: Bytes, world: &mut World) -> Result<(), String> {
         self.splitter.push(bytes);
         self.forward(world)
     }
 
-    /// The oldest request that has a response has received it.
-    pub fn note_response(&mut self, world: &mut World) -> Result<(), String> {
+    /// Completes the oldest in-flight request, and the requests after it that expect no response.
+    pub fn on_response(&mut self, world: &mut World) -> Result<(), String> {
         self.pop();
-        while self.in_flight.front().is_some_and(|request| !request.has_response) {
+        while self.in_flight.front().is_some_and(|request| !request.expects_response) {
             self.pop();
         }
         self.forward(world)
     }
 
-    /// `Some` if the owner must stop or resume reading from the client.
+    /// `Some` if JavaScript must stop or resume reading from the client.
     pub fn take_mute_change(&mut self) -> Option<bool> {
         let is_muted = !self.has_room() && self.splitter.buffered() > MAX_BUFFERED_BYTES;
         let has_changed = is_muted != self.is_muted;
@@ -67,9 +67,9 @@ impl Connection {
     fn forward(&mut self, world: &mut World) -> Result<(), String> {
         while self.has_room() {
             let Some(frame) = self.splitter.next().map_err(|error| error.to_string())? else { break };
-            let request = Request { bytes: frame.len(), has_response: !is_fire_and_forget(&frame) };
+            let request = Request { bytes: frame.len(), expects_response: !is_fire_and_forget(&frame) };
             // A request without a response is done when the request before it is done, or at once.
-            if request.has_response || !self.in_flight.is_empty() {
+            if request.expects_response || !self.in_flight.is_empty() {
                 self.in_flight_bytes += request.bytes;
                 self.in_flight.push_back(request);
             }

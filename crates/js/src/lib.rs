@@ -1,4 +1,4 @@
-//! The core of the npm package: clusters and their stores, driven by the TypeScript in `js/src`.
+//! The wasm core of the npm package: clusters and their stores, driven by the TypeScript in `js/src`.
 
 mod admin;
 mod clients;

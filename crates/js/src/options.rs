@@ -5,37 +5,29 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use shore_base::NodeId;
 use shore_broker::{NodeAddress, NodeConfig, check_static_configs};
+use shore_sim::layout::fixed_node_configs;
 use shore_web::host;
 use shore_web::store::Store;
-use wasm_bindgen::prelude::*;
+use tsify::Tsify;
 
-#[wasm_bindgen(typescript_custom_section)]
-const NODE_OPTIONS: &str = "
-export interface NodeOptions {
-    /** The addresses of the brokers, whose ids are 1 and up. */
-    readonly addresses: readonly { readonly host: string; readonly port: number }[];
-    readonly controllers: Int32Array;
-    readonly durability?: 'memory' | 'written' | 'synced' | undefined;
-    readonly memoryBytes?: number | undefined;
-    readonly seed?: number | undefined;
-    /** Broker configs, as in `server.properties`. */
-    readonly configs: Readonly<Record<string, string>>;
-}
-";
-
-/// See the TypeScript interface above.
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(hashmap_as_object)]
 pub struct NodeOptions {
+    #[tsify(optional)]
     pub seed: Option<u64>,
+    /// The broker addresses, in the order of the broker ids, which start at 1.
     addresses: Vec<Address>,
     controllers: Vec<i32>,
+    #[tsify(optional)]
     durability: Option<String>,
+    #[tsify(optional)]
     memory_bytes: Option<u64>,
+    /// Broker configs, as in `server.properties`.
     configs: BTreeMap<String, String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 struct Address {
     host: String,
     port: u16,
@@ -57,11 +49,7 @@ impl NodeOptions {
         }
         let address = |(id, Address { host, port }): (i32, Address)| NodeAddress { id: NodeId(id), host, port };
         let addresses: Vec<NodeAddress> = (1..).zip(self.addresses).map(address).collect();
-        if let [NodeAddress { host, port, .. }] = &addresses[..] {
-            (config.advertised_host, config.advertised_port) = (host.clone(), *port);
-            return Ok(vec![config]);
-        }
         let controllers: Vec<NodeId> = self.controllers.into_iter().map(NodeId).collect();
-        Ok(config.cluster(&addresses, &NodeAddress::of_controllers(&controllers)))
+        Ok(fixed_node_configs(config, &addresses, &controllers))
     }
 }

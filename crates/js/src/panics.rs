@@ -8,7 +8,7 @@ use wasm_bindgen::prelude::*;
 static LAST_MESSAGE: Mutex<Option<String>> = Mutex::new(None);
 static HOOK: Once = Once::new();
 
-pub fn keep_message() {
+pub fn install_hook() {
     HOOK.call_once(|| {
         panic::set_hook(Box::new(|info| {
             if let Ok(mut last) = LAST_MESSAGE.lock() {

@@ -1,4 +1,4 @@
-//! Clients whose cluster is elsewhere. The Code tab of the page runs them in its sandbox.
+//! Clients of a cluster that runs in another worker. The page's Code tab runs them in its sandbox.
 
 use std::rc::Rc;
 
@@ -14,10 +14,10 @@ use crate::cluster::Cluster;
 
 #[wasm_bindgen]
 impl Cluster {
-    /// Follows a tick of the other cluster. The first one takes the place of `boot`. Returns the time since that cluster
-    /// started, in milliseconds.
+    /// Applies a tick from the remote cluster. The first tick replaces `boot`. Returns that cluster's uptime in
+    /// milliseconds.
     pub fn follow(&self, tick: &[u8]) -> Result<f64, String> {
-        let tick = Tick::decode(tick).ok_or("the page is of another version; reload it")?;
+        let tick = Tick::decode(tick).ok_or("the page has a different version; reload it")?;
         let boot =
             || Host::boot(World::without_nodes(entropy()), Vec::new(), Rc::new(Store::in_memory()), Rc::new(|| {}));
         let mut state = self.state.borrow_mut();
@@ -26,7 +26,7 @@ impl Cluster {
         Ok(world.now().as_millis() as f64)
     }
 
-    /// Takes the answer to a tick.
+    /// Drains the pending reports, which are the reply to a tick.
     #[wasm_bindgen(js_name = takeReports)]
     pub fn take_reports(&self) -> Vec<u8> {
         self.with_world(World::take_reports).unwrap_or_default().encode()
@@ -38,7 +38,7 @@ impl Cluster {
         let _ = self.with_world(|world| world.report_consumed(group, TopicPartition::new(topic, partition), offset));
     }
 
-    /// Whether a client is open or will be, or reports are left to take.
+    /// Whether a client is open or about to open, or reports are pending.
     #[wasm_bindgen(js_name = hasMoreToReport)]
     pub fn has_more_to_report(&self) -> bool {
         self.with_world(|world| world.has_more_to_report()).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! The files of a cluster, as TypeScript handles them.
+//! The JavaScript bindings for a cluster's store.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -10,39 +10,36 @@ use shore_base::Uuid;
 use shore_web::browser::entropy;
 use shore_web::host;
 use shore_web::store::{Files, OpenError, cluster_id_of};
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
 use crate::values::{from_js, to_js};
 
-#[wasm_bindgen(typescript_custom_section)]
-const OPEN_FAILURE: &str = "
-/** Why `Store.indexed` rejects. */
-export interface OpenFailure {
-    readonly kind: 'held' | 'newer' | 'failed';
-    readonly message: string;
-    /** The page that holds the store, if it is `held`, and since when, in milliseconds since 1970. */
-    readonly page?: string;
-    readonly since?: number;
-}
-
-export interface StoreContents {
-    readonly clusterId: string;
-    readonly files: Readonly<Record<string, Uint8Array>>;
-}
-";
-
-/// See the TypeScript interface above.
-#[derive(Serialize)]
+/// Why `Store.indexed` rejects.
+#[derive(Serialize, Tsify)]
 struct OpenFailure {
-    kind: &'static str,
+    kind: OpenFailureKind,
     message: String,
+    /// The URL of the page that holds the store's lock.
+    #[serde(skip_serializing_if = "Option::is_none")]
     page: Option<String>,
+    /// When that page took the lock, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
     since: Option<f64>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
-struct StoreContents {
+enum OpenFailureKind {
+    Held,
+    Newer,
+    Failed,
+}
+
+#[derive(Serialize, Deserialize, Tsify)]
+#[serde(rename_all = "camelCase")]
+#[tsify(hashmap_as_object)]
+pub struct StoreContents {
     cluster_id: String,
     files: BTreeMap<String, ByteBuf>,
 }
@@ -53,27 +50,21 @@ pub struct Store(Rc<shore_web::store::Store>);
 
 #[wasm_bindgen]
 impl Store {
-    /// The seed decides the cluster id.
+    /// The seed determines the cluster id.
     #[wasm_bindgen(js_name = inMemory)]
     pub fn in_memory(seed: Option<f64>) -> Self {
         let cluster_id = cluster_id_of(seed.map_or_else(entropy, |seed| seed as u64));
         Self(Rc::new(shore_web::store::Store::in_memory_with(cluster_id, BTreeMap::new())))
     }
 
-    /// Copies all files. Returns null if they are not in memory.
-    #[wasm_bindgen(unchecked_return_type = "StoreContents | null")]
-    pub fn contents(&self) -> JsValue {
-        to_js(&self.0.memory_files().map(|files| StoreContents {
-            cluster_id: self.cluster_id(),
-            files: files.into_iter().map(|(name, bytes)| (name, bytes.into())).collect(),
-        }))
+    /// Copies all files. Returns `undefined` if they are not in memory.
+    pub fn contents(&self) -> Option<Ts<StoreContents>> {
+        let files = self.0.memory_files()?.into_iter().map(|(name, bytes)| (name, bytes.into())).collect();
+        Some(to_js(&StoreContents { cluster_id: self.cluster_id(), files }))
     }
 
-    /// Makes this a store in memory with other contents. Nodes that are running keep the old ones.
-    pub fn replace(
-        &mut self,
-        #[wasm_bindgen(unchecked_param_type = "StoreContents")] contents: JsValue,
-    ) -> Result<(), String> {
+    /// Replaces this store with an in-memory store that has these contents. Running nodes keep the old store.
+    pub fn replace(&mut self, contents: Ts<StoreContents>) -> Result<(), String> {
         let StoreContents { cluster_id, files } = from_js(contents)?;
         let cluster_id = Uuid::parse(&cluster_id).ok_or("its cluster id is malformed")?;
         let files = files.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect();
@@ -86,14 +77,14 @@ impl Store {
         self.0.is_in_memory()
     }
 
-    /// Opens or creates a store in IndexedDB. `page` is the address that other pages see while this one holds the
-    /// store. Rejects with an `OpenFailure`.
+    /// Opens or creates a store in IndexedDB. `page` is the URL that other pages see while this one holds the
+    /// lock. Rejects with an `OpenFailure`.
     pub async fn indexed(name: String, page: String) -> Result<Self, JsValue> {
         let opened = shore_web::store::Store::open_indexed(&name, &page).await;
         opened.map(|store| Self(Rc::new(store))).map_err(|error| open_failure(&error))
     }
 
-    /// Uses files that TypeScript keeps. Rejects with the error that `files` throws.
+    /// Opens a store that is implemented in TypeScript. Rejects with the error that `files` throws.
     pub async fn files(files: Files) -> Result<Self, JsValue> {
         Ok(Self(Rc::new(shore_web::store::Store::open_files(files).await?)))
     }
@@ -103,16 +94,16 @@ impl Store {
         self.0.cluster_id().to_string()
     }
 
-    /// Waits for what an earlier node asked of the store.
+    /// Waits for the pending store calls of a previous node.
     #[wasm_bindgen(js_name = waitUntilIdle)]
     pub async fn wait_until_idle(&self) {
         self.0.wait_until_idle().await;
     }
 
-    /// Finds the nodes of the cluster in this store. `brokers` is how many there shall be. Rejects with a string if the store
-    /// has more.
+    /// Finds the nodes of the cluster in this store. `brokers` is the requested broker count. Rejects with a string if
+    /// the store has more brokers.
     pub async fn layout(&self, brokers: Option<i32>) -> Result<Layout, String> {
-        host::Layout::of(&self.0, brokers).await.map(Layout)
+        host::stored_layout(&self.0, brokers).await.map(Layout)
     }
 
     /// Deletes the files of every node. The cluster id stays.
@@ -131,7 +122,7 @@ impl Store {
 
 /// The brokers and the controllers of a cluster.
 #[wasm_bindgen]
-pub struct Layout(host::Layout);
+pub struct Layout(shore_sim::layout::Layout);
 
 #[wasm_bindgen]
 impl Layout {
@@ -155,11 +146,11 @@ impl Store {
 
 fn open_failure(error: &OpenError) -> JsValue {
     let (kind, holder) = match error {
-        OpenError::Held(holder) => ("held", holder.clone()),
-        OpenError::Newer { .. } => ("newer", Default::default()),
-        OpenError::Missing(_) | OpenError::Failed(_) => ("failed", Default::default()),
+        OpenError::Held(holder) => (OpenFailureKind::Held, holder.clone()),
+        OpenError::Newer { .. } => (OpenFailureKind::Newer, Default::default()),
+        OpenError::Missing(_) | OpenError::Failed(_) => (OpenFailureKind::Failed, Default::default()),
     };
     let since = holder.since_millis.map(|millis| millis as f64);
     let failure = OpenFailure { kind, message: error.to_string(), page: holder.page, since };
-    serde_wasm_bindgen::to_value(&failure).unwrap_or_else(|error| error.into())
+    to_js(&failure).into()
 }

@@ -6,10 +6,10 @@ use shore_lesson::goal::FACTS;
 
 fn main() {
     println!("# What the goals of lessons can ask for\n");
-    println!("Generated from the table in `crates/lesson/src/goal/moment.rs` by `cargo xtask docs`; do not edit.\n");
+    println!("Generated from the table in `crates/lesson/src/goal/state.rs` by `cargo xtask docs`; do not edit.\n");
     println!(
         "`t` is a topic, `p` a partition, `g` a group, `c` a client and `n` a node. `t-*` asks for the worst partition of a\n\
-         topic. For clients and nodes, `name*` stands for all names that begin so.\n"
+         topic. For clients and nodes, `name*` stands for all names with this prefix.\n"
     );
     println!("| fact | |\n|---|---|");
     for fact in FACTS {

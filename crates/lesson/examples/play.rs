@@ -9,7 +9,7 @@ use shore_lesson::{LESSONS, Lesson, Play, find};
 
 const SEED: u64 = 1;
 const LONGEST: Duration = Duration::from_secs(120);
-const TURN: Duration = Duration::from_millis(250);
+const TICK: Duration = Duration::from_millis(250);
 
 fn main() -> ExitCode {
     let name = std::env::args().nth(1).unwrap_or_default();
@@ -56,7 +56,7 @@ fn play(name: &str) -> Result<(), String> {
         if play.world.speed().unscale(now) > LONGEST {
             return Err("the solution does not reach the goals".to_owned());
         }
-        play.advance(TURN);
+        play.advance(TICK);
     }
     println!("\n{}", lesson.end.join("\n"));
     Ok(())

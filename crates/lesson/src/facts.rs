@@ -1,4 +1,4 @@
-//! What has happened in a cluster so far, as far as goals ask for it.
+//! Collects the statistics about a cluster's history that goals need.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -18,25 +18,25 @@ pub(crate) struct Facts {
     names: BTreeMap<ActorId, String>,
     /// The groups of the clients that read.
     groups: BTreeMap<String, String>,
-    /// The records that consumers of a limited pace are busy with.
-    at_work: BTreeMap<String, Work>,
+    /// The records that rate-limited consumers are still processing.
+    in_progress: BTreeMap<String, Work>,
     sent: BTreeMap<(ActorId, u64), Sent>,
     pub handled: BTreeMap<String, Handled>,
-    /// What clients and groups have done lately, by their names.
+    /// The recently finished records, by client or group name.
     recent: BTreeMap<String, VecDeque<Done>>,
     /// Crashes of clients.
     pub crashes: BTreeMap<String, u64>,
     /// Starts of nodes since the lesson began.
     pub starts: BTreeMap<i32, u64>,
     /// The versions of Produce requests without a response.
-    asked: BTreeMap<(ConnId, i32), i16>,
+    pending_produces: BTreeMap<(ConnId, i32), i16>,
     /// Errors in responses to producers.
     pub refused: BTreeMap<i16, u64>,
-    /// Partitions that members have given back since the last one came or went, by group.
+    /// Partitions that were revoked since a member last joined or left, by group.
     pub moved: BTreeMap<String, u64>,
     /// The checksums of the batches that each client has sent.
     batches: BTreeMap<String, BTreeSet<u32>>,
-    /// How often each client has sent a batch again.
+    /// How often each client has retried a batch.
     pub retried: BTreeMap<String, u64>,
     /// The values of the open transaction of each client.
     open: BTreeMap<ActorId, Vec<Bytes>>,
@@ -54,16 +54,16 @@ pub(crate) struct Sent {
 }
 
 /// A topic, a partition and an offset.
-pub(crate) type Place = (String, i32, i64);
+pub(crate) type RecordPosition = (String, i32, i64);
 
 /// The records that the members of a group have handled.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Handled {
-    places: BTreeSet<Place>,
+    positions: BTreeSet<RecordPosition>,
     /// How often a record was handled again.
     pub repeated: u64,
     /// The records whose consumer crashed while it handled them, and that nobody has handled since.
-    pub undone: BTreeSet<Place>,
+    pub unhandled: BTreeSet<RecordPosition>,
     /// The newest records, oldest first: the value, and whether a later step of the same order came first.
     newest: VecDeque<(Bytes, bool)>,
     /// The last step of each order.
@@ -72,7 +72,7 @@ pub(crate) struct Handled {
 
 impl Handled {
     pub fn count(&self) -> u64 {
-        self.places.len() as u64
+        self.positions.len() as u64
     }
 
     /// How many of the newest records came after a later step of their order.
@@ -81,9 +81,9 @@ impl Handled {
     }
 
     /// Returns whether nobody has handled the record before.
-    fn add(&mut self, place: Place, value: Bytes) -> bool {
-        self.undone.remove(&place);
-        let is_new = self.places.insert(place);
+    fn add(&mut self, position: RecordPosition, value: Bytes) -> bool {
+        self.unhandled.remove(&position);
+        let is_new = self.positions.insert(position);
         self.repeated += u64::from(!is_new);
         let is_swapped = step(&value).is_some_and(|(order, step)| {
             let last = self.steps.entry(order).or_default();
@@ -110,24 +110,24 @@ fn step(value: &[u8]) -> Option<(String, u32)> {
     Some((order.to_owned(), digits.parse().ok()?))
 }
 
-/// The records that a consumer has polled, with the time at which it finishes each. `None` for a record that was handled
-/// before.
+/// The records that a consumer has polled, with the time at which it finishes each. `None` for a record that was
+/// handled before.
 #[derive(Clone, Debug, Default)]
 struct Work {
     /// 0 for no limit.
     records_per_second: u64,
-    records: VecDeque<(Instant, Option<Place>)>,
+    records: VecDeque<(Instant, Option<RecordPosition>)>,
 }
 
 impl Work {
     /// Adds a record, which the consumer handles after all others.
-    fn add(&mut self, now: Instant, place: Option<Place>) {
+    fn add(&mut self, now: Instant, position: Option<RecordPosition>) {
         while self.records.front().is_some_and(|(end, _)| *end <= now) {
             self.records.pop_front();
         }
         if let Some(micros) = 1_000_000_u64.checked_div(self.records_per_second) {
             let start = self.records.back().map_or(now, |(end, _)| *end);
-            self.records.push_back((start + Duration::from_micros(micros), place));
+            self.records.push_back((start + Duration::from_micros(micros), position));
         }
     }
 }
@@ -148,13 +148,15 @@ impl Facts {
                 self.groups.insert(name.clone(), group.clone());
                 self.moved.insert(group.clone(), 0);
             }
-            EventKind::ActorAdded { actor, name } => drop(self.names.insert(*actor, name.clone())),
+            EventKind::ActorAdded { actor, name } => {
+                self.names.insert(*actor, name.clone());
+            }
             EventKind::Actor { actor, event: happened } => self.note_client(event.at, *actor, happened),
             EventKind::RequestSent { conn, frame } => {
                 if let Ok((head, body)) = decode_request_head(frame)
                     && head.api_key == ApiKey::Produce.key()
                 {
-                    self.asked.insert((*conn, head.correlation_id), head.api_version);
+                    self.pending_produces.insert((*conn, head.correlation_id), head.api_version);
                     let client = head.client_id.map(|id| id.to_string()).unwrap_or_default();
                     self.note_batches(client, body, head.api_version);
                 }
@@ -169,7 +171,7 @@ impl Facts {
             Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => {
                 self.groups.insert(spec.name.clone(), spec.group.clone());
                 let work = Work { records_per_second: spec.records_per_second, records: VecDeque::new() };
-                self.at_work.insert(spec.name.clone(), work);
+                self.in_progress.insert(spec.name.clone(), work);
                 Some(spec.group.clone())
             }
             Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)) => {
@@ -177,13 +179,13 @@ impl Facts {
                 Some(spec.group.clone())
             }
             Action::Client(name, ClientAction::SetPace { pace }) => {
-                self.at_work.entry(name.clone()).or_default().records_per_second = *pace;
+                self.in_progress.entry(name.clone()).or_default().records_per_second = *pace;
                 None
             }
             Action::Client(name, change @ (ClientAction::Vanish | ClientAction::Stop)) => {
                 if *change == ClientAction::Vanish {
                     *self.crashes.entry(name.clone()).or_default() += 1;
-                    self.note_undone(now, name);
+                    self.note_unhandled(now, name);
                 }
                 self.groups.get(name).cloned()
             }
@@ -194,13 +196,13 @@ impl Facts {
         }
     }
 
-    /// A client crashes: what it was busy with is not handled.
-    fn note_undone(&mut self, now: Instant, name: &str) {
-        let Some(work) = self.at_work.remove(name) else { return };
+    /// Marks the records that a crashed client was still processing as unhandled.
+    fn note_unhandled(&mut self, now: Instant, name: &str) {
+        let Some(work) = self.in_progress.remove(name) else { return };
         let Some(handled) = self.groups.get(name).and_then(|group| self.handled.get_mut(group)) else { return };
-        for place in work.records.into_iter().filter(|(end, _)| *end > now).filter_map(|(_, place)| place) {
-            handled.places.remove(&place);
-            handled.undone.insert(place);
+        for position in work.records.into_iter().filter(|(end, _)| *end > now).filter_map(|(_, position)| position) {
+            handled.positions.remove(&position);
+            handled.unhandled.insert(position);
         }
     }
 
@@ -238,17 +240,21 @@ impl Facts {
                 let Some(group) = self.groups.get(&name).cloned() else { return };
                 let handled = self.handled.entry(group.clone()).or_default();
                 for (offset, value) in records {
-                    let place = (topic.clone(), *partition, *offset);
-                    let is_new = handled.add(place.clone(), value.clone().unwrap_or_default());
-                    if let Some(work) = self.at_work.get_mut(&name) {
-                        work.add(at, is_new.then_some(place));
+                    let position = (topic.clone(), *partition, *offset);
+                    let is_new = handled.add(position.clone(), value.clone().unwrap_or_default());
+                    if let Some(work) = self.in_progress.get_mut(&name) {
+                        work.add(at, is_new.then_some(position));
                     }
                 }
                 self.note_done(at, &name, records.len());
                 self.note_done(at, &group, records.len());
             }
-            ActorEvent::Transaction(TransactionStep::Began) => drop(self.open.insert(actor, Vec::new())),
-            ActorEvent::Transaction(TransactionStep::Committed) => drop(self.open.remove(&actor)),
+            ActorEvent::Transaction(TransactionStep::Began) => {
+                self.open.insert(actor, Vec::new());
+            }
+            ActorEvent::Transaction(TransactionStep::Committed) => {
+                self.open.remove(&actor);
+            }
             ActorEvent::Transaction(TransactionStep::Aborted) => {
                 self.aborted.extend(self.open.remove(&actor).unwrap_or_default());
             }
@@ -271,7 +277,7 @@ impl Facts {
 
     fn note_response(&mut self, conn: ConnId, frame: &Bytes) {
         let Some(correlation) = response_correlation_id(frame) else { return };
-        let Some(version) = self.asked.remove(&(conn, correlation)) else { return };
+        let Some(version) = self.pending_produces.remove(&(conn, correlation)) else { return };
         let Ok((_, response)) = decode_response::<ProduceResponse>(frame.clone(), version) else { return };
         for partition in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
             if partition.error_code != 0 {

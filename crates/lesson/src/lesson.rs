@@ -24,8 +24,8 @@
 //! ## End
 //! A topic grows at its end.
 //! ```
-//! Start and solution are scripts of actions, as in [`shore_sim::parse_script`]. Everything else is text: an empty line begins
-//! a new paragraph.
+//! Start and solution are scripts of actions, as in [`shore_sim::parse_script`]. Everything else is text: an empty line
+//! begins a new paragraph.
 
 use std::fmt;
 
@@ -35,18 +35,18 @@ use crate::goal::{Goal, parse_goals};
 
 #[derive(Clone, Debug)]
 pub struct Lesson {
-    /// A question that one can get wrong.
+    /// The question that the lesson answers.
     pub title: String,
     pub chapter: String,
     pub brokers: i32,
     /// What has happened before the lesson begins.
     pub start: Vec<ScriptLine>,
     pub steps: Vec<Step>,
-    /// From a thought to the command that solves the lesson.
+    /// Ordered from a vague hint to the command that solves the lesson.
     pub hints: Vec<String>,
     /// Actions that reach all goals.
     pub solution: Vec<ScriptLine>,
-    /// The last paragraph says in one sentence what has been seen.
+    /// The last paragraph says in one sentence what the learner has seen.
     pub end: Vec<String>,
 }
 
@@ -54,21 +54,21 @@ pub struct Lesson {
 pub struct Step {
     /// Paragraphs.
     pub text: Vec<String>,
-    pub guess: Option<Guess>,
+    pub prediction: Option<Prediction>,
     /// All of them must hold at the same time.
     pub goals: Vec<Goal>,
 }
 
-/// A question about what will happen. It blocks nothing.
+/// A multiple-choice question about what will happen. Answering is optional.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Guess {
+pub struct Prediction {
     pub question: String,
     pub answers: Vec<String>,
     /// The index of the right answer.
     pub right: usize,
 }
 
-/// A mistake in the text of a lesson.
+/// An error in the text of a lesson.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LessonError {
     /// The first line is 1.
@@ -168,23 +168,24 @@ impl Step {
         let mut lines = section.lines.iter().copied().peekable();
         while let Some((line, content)) = lines.next() {
             if let Some(question) = content.strip_prefix("guess:") {
-                let mut guess = Guess { question: question.trim().to_owned(), answers: Vec::new(), right: usize::MAX };
+                let mut prediction =
+                    Prediction { question: question.trim().to_owned(), answers: Vec::new(), right: usize::MAX };
                 while let Some((line, answer)) =
                     lines.next_if(|(_, next)| next.starts_with("- ") || next.starts_with("+ "))
                 {
-                    if answer.starts_with('+') && guess.right != usize::MAX {
-                        return fail(line, "a guess has one right answer, which begins with +");
+                    if answer.starts_with('+') && prediction.right != usize::MAX {
+                        return fail(line, "a prediction has one right answer, which begins with +");
                     }
                     if answer.starts_with('+') {
-                        guess.right = guess.answers.len();
+                        prediction.right = prediction.answers.len();
                     }
-                    guess.answers.push(answer[2..].trim().to_owned());
+                    prediction.answers.push(answer[2..].trim().to_owned());
                 }
-                if guess.answers.len() < 2 || guess.right == usize::MAX {
-                    return fail(line, "a guess needs two or more answers below it: \"- wrong\" and \"+ right\"");
+                if prediction.answers.len() < 2 || prediction.right == usize::MAX {
+                    return fail(line, "a prediction needs two or more answers below it: \"- wrong\" and \"+ right\"");
                 }
-                if step.guess.replace(guess).is_some() {
-                    return fail(line, "a step has one guess at most");
+                if step.prediction.replace(prediction).is_some() {
+                    return fail(line, "a step has one prediction at most");
                 }
             } else if let Some(goals) = content.strip_prefix("goal:") {
                 let at = content.chars().count() - goals.trim_start().chars().count();
@@ -235,7 +236,7 @@ fn items(section: &Section) -> Result<Vec<String>, LessonError> {
 
 fn script(section: &Section) -> Result<Vec<ScriptLine>, LessonError> {
     let body: Vec<&str> = section.lines.iter().map(|(_, text)| *text).collect();
-    // The name of the section takes the place of the line that begins a script.
+    // The name of the section stands where a script has its header, so the line numbers match.
     let script = parse_script(&format!("shore-script 1\n{}", body.join("\n")));
     script.map_err(|error| LessonError {
         line: section.line + error.line - 1,
@@ -287,14 +288,14 @@ Because.
         let [step] = &lesson.steps[..] else { panic!("{:?}", lesson.steps) };
         assert_eq!(step.text, ["One line, and another.", "A second paragraph."]);
         let answers = ["nothing", "something"].map(str::to_owned).into();
-        assert_eq!(step.guess, Some(Guess { question: "What now?".into(), answers, right: 1 }));
+        assert_eq!(step.prediction, Some(Prediction { question: "What now?".into(), answers, right: 1 }));
         assert_eq!(step.goals.len(), 3);
         assert_eq!(lesson.hints, ["Think. Look.", "Do it."]);
         assert_eq!(lesson.end, ["Because."]);
     }
 
     #[test]
-    fn a_mistake_has_a_line_and_a_column() {
+    fn an_error_has_a_line_and_a_column() {
         for (from, to, expected) in [
             ("# Why?", "Why?", "line 1, column 1: a lesson must begin with its title"),
             ("chapter: One log", "", "line 1, column 1: \"chapter: One log\" is missing"),
@@ -304,7 +305,7 @@ Because.
             ("## Hints", "## Help", "line 20, column 1: \"Help\" cannot be here"),
             ("create-topic name=orders", "create-topic", "line 6, column 1: create-topic needs name="),
             ("@2s send", "@2s sell", "line 26, column 5: no action \"sell\""),
-            ("+ something", "- something", "line 14, column 1: a guess needs"),
+            ("+ something", "- something", "line 14, column 1: a prediction needs"),
             ("goal: members(billing) == 0", "goal: members(billing) is 0", "line 18, column 24: "),
             ("- Think.", "Think.", "line 21, column 1: this section is a list"),
             ("Because.", "", "line 28, column 1: this section needs a closing sentence"),

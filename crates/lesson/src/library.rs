@@ -81,10 +81,10 @@ mod tests {
     use super::*;
     use crate::{Lesson, Play};
 
-    /// The longest time that a learner waits between the last action of a step and its end, at the speed that the lesson
-    /// sets.
+    /// The longest time that a learner waits between the last action of a step and its end, at the speed that the
+    /// lesson sets.
     const LONGEST_WAIT: Duration = Duration::from_secs(10);
-    const TURN: Duration = Duration::from_millis(500);
+    const TICK: Duration = Duration::from_millis(500);
 
     #[test]
     fn every_lesson_begins_without_its_goals_and_its_solution_reaches_them() {
@@ -116,7 +116,7 @@ mod tests {
                 acted_at = play.world.now();
             }
             let (step, goals) = (play.progress.step(), play.progress.goals().to_vec());
-            play.advance(TURN);
+            play.advance(TICK);
             let waits = play.world.speed().unscale(play.world.now().since(acted_at));
             let must_be_over = play.progress.step() > step || script.peek().is_none();
             if must_be_over && waits > LONGEST_WAIT {

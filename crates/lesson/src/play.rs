@@ -1,12 +1,13 @@
 //! A lesson that is being played: its cluster, and how far the learner has come.
 
-use shore_base::{Duration, Instant, NodeId, Uuid, Wall};
-use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_configs, node_directory};
+use shore_base::{Duration, Instant, Uuid, Wall};
+use shore_broker::NodeConfig;
+use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{Disk, DiskModel, Event, World};
 
 use crate::Lesson;
 use crate::facts::Facts;
-use crate::goal::{Goal, Moment, Status, parse_goals};
+use crate::goal::{ClusterState, Goal, Status, parse_goals};
 
 #[derive(Clone)]
 pub struct Play {
@@ -29,7 +30,7 @@ pub struct Progress {
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Play {
-    /// Starts the cluster of a lesson, and lets everything happen that comes before its first step. `wall` is the time of day
+    /// Starts the cluster of a lesson, and runs its start script. `wall` is the time of day
     /// at the start. `watch` gets all events.
     pub fn start(
         lesson: &Lesson,
@@ -41,7 +42,7 @@ impl Play {
         world.subscribe();
         world.allow_speed_changes();
         world.set_wall(wall);
-        for node in nodes(lesson.brokers, seed) {
+        for node in node_configs(lesson.brokers, seed) {
             world.boot(node, Disk::Model(DiskModel::default()));
         }
         let mut progress = Progress::new(lesson);
@@ -53,13 +54,13 @@ impl Play {
         Ok(Self { world, progress })
     }
 
-    /// Lets time pass, and returns what has happened. Nothing happens while the clock is paused.
+    /// Advances the clock and returns the events. Nothing happens while the clock is paused.
     pub fn advance(&mut self, time: Duration) -> Vec<Event> {
         let end = self.world.now() + time;
         let mut all = Vec::new();
         loop {
             self.world.advance(end.min(self.progress.next_check.max(self.world.now())));
-            // The disks are modelled, so the nodes want nothing from outside.
+            // The disks are modelled, so no output needs handling.
             while self.world.poll().is_some() {}
             let events = self.world.events();
             events.iter().for_each(|event| self.progress.note(event));
@@ -73,9 +74,9 @@ impl Play {
 }
 
 impl Progress {
-    /// Waits for goals such as `lag(billing) >= 10`, from this moment on.
+    /// Waits for goals such as `lag(billing) >= 10`, from now on.
     pub fn until(goals: &str, world: &World) -> Result<Self, String> {
-        let goals = parse_goals(goals).map_err(|(_, mistake)| mistake)?;
+        let goals = parse_goals(goals).map_err(|(_, message)| message)?;
         let (facts, next_check) = (Facts::default(), world.now());
         let mut progress = Self { facts, steps: vec![goals], step: 0, goals: Vec::new(), next_check };
         progress.check(world);
@@ -95,7 +96,8 @@ impl Progress {
 
     /// The learner begins. What happened before does not count as a crash or a start.
     fn begin(&mut self, world: &World) {
-        (self.facts.starts, self.facts.crashes) = Default::default();
+        self.facts.starts.clear();
+        self.facts.crashes.clear();
         self.next_check = world.now();
         self.check(world);
     }
@@ -111,10 +113,10 @@ impl Progress {
             return false;
         }
         self.next_check = world.now() + CHECK_INTERVAL;
-        let moment = Moment::new(world, &self.facts);
+        let cluster = ClusterState::new(world, &self.facts);
         let before = (self.step, self.goals.clone());
         while let Some(goals) = self.steps.get_mut(self.step) {
-            self.goals = goals.iter_mut().map(|goal| goal.check(&moment)).collect();
+            self.goals = goals.iter_mut().map(|goal| goal.check(&cluster)).collect();
             if !self.goals.iter().all(|status| status.is_met) {
                 break;
             }
@@ -138,26 +140,8 @@ impl Progress {
     }
 }
 
-/// The nodes of a lesson's cluster. Several brokers have controllers apart.
-fn nodes(brokers: i32, seed: u64) -> Vec<NodeConfig> {
-    const FIRST_PORT: u16 = 9092;
-    const NODE: NodeId = NodeId(1);
-    let node = NodeConfig {
-        node_id: NODE,
-        cluster_id: Uuid(*b"kafka-shore test"),
-        directory: node_directory(NODE),
-        advertised_host: "localhost".to_owned(),
-        advertised_port: FIRST_PORT,
-        static_configs: default_configs(brokers as usize),
-        durability: Durability::Written,
-        cache_bytes: u64::MAX,
-        memory_ceiling_bytes: None,
-        seed,
-    };
-    if brokers == 1 {
-        return vec![node];
-    }
-    let address =
-        |id: i32| NodeAddress { id: NodeId(id), host: "localhost".to_owned(), port: FIRST_PORT + (id - 1) as u16 };
-    node.cluster(&(1..=brokers).map(address).collect::<Vec<_>>(), &NodeAddress::of_controllers(&CONTROLLERS))
+fn node_configs(brokers: i32, seed: u64) -> Vec<NodeConfig> {
+    let layout = Layout::new(brokers);
+    let base = base_config(Uuid(*b"kafka-shore test"), brokers as usize, seed);
+    fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers)
 }

@@ -20,8 +20,8 @@ pub(crate) struct Record {
 
 const MAX_BYTES: usize = 16 << 20;
 
-/// Reads a partition from `start` to its last stable offset. `load` reads the files of the log, for records that are not in
-/// memory: a node that has restarted has none.
+/// Reads a partition from `start` to its last stable offset. `load` reads the files of the log, for records that are
+/// not in memory: a node that has restarted has none.
 pub(crate) fn read(log: &Log, load: impl Fn(&ReadRange) -> Option<Bytes>, start: i64, stable_end: i64) -> Vec<Record> {
     let mut records = Vec::new();
     // Records of transactions without a marker yet, by producer.

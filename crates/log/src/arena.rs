@@ -12,8 +12,7 @@ pub(crate) struct Arena {
     rest: BytesMut,
     /// The size of the latest block. Blocks double in size, so rarely used partitions need little memory.
     last_block: usize,
-    /// Full blocks of the largest size, oldest first. These are handles without bytes, with which a block can be
-    /// reclaimed.
+    /// Full blocks of the largest size, oldest first. Each is an empty handle that can reclaim its block.
     full: VecDeque<BytesMut>,
     /// The number of blocks filled since the last [`Arena::shrink`].
     filled: usize,

@@ -28,7 +28,7 @@ impl Piece {
     }
 }
 
-/// Pieces below this size are joined, because passing on a slice costs as much as copying a few kilobytes.
+/// Pieces below this size are merged, because the overhead of one slice equals that of copying a few kilobytes.
 const SMALL: usize = 4 * 1024;
 /// The number of small pieces that are joined at once.
 const SMALL_PIECES: usize = 64;

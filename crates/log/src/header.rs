@@ -20,8 +20,8 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// Parses the fields at the positions that [`shore_wire::batch`] lists. Returns `None` if the bytes are not the header
-    /// of a record batch.
+    /// Parses the fields at the positions that [`shore_wire::batch`] lists. Returns `None` if the bytes are not the
+    /// header of a record batch.
     pub(crate) fn parse(bytes: &[u8; HEADER_LEN]) -> Option<Self> {
         let base_offset = i64::from_be_bytes(field(bytes, 0));
         let size = i64::from(i32::from_be_bytes(field(bytes, 8))) + LOG_OVERHEAD as i64;

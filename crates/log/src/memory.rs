@@ -19,7 +19,7 @@ impl MemoryStore {
         Self::default()
     }
 
-    pub fn carry_out(&mut self, call: StoreCall) -> StoreReply {
+    pub fn execute(&mut self, call: StoreCall) -> StoreReply {
         match call {
             StoreCall::Store { token, ops } => {
                 StoreReply::Stored { token, result: ops.into_iter().try_for_each(|op| self.apply(op)) }
@@ -93,7 +93,7 @@ impl MemoryStore {
         if Arc::ptr_eq(&self.files, &before.files) {
             return Vec::new();
         }
-        let mut gone: BTreeMap<*const Cache, &FileName> = before
+        let mut removed: BTreeMap<*const Cache, &FileName> = before
             .files
             .iter()
             .filter(|(name, _)| !self.files.contains_key(*name))
@@ -105,7 +105,7 @@ impl MemoryStore {
             if old.is_some_and(|old| Arc::ptr_eq(old, content)) {
                 continue;
             }
-            if let Some(from) = gone.remove(&Arc::as_ptr(content)) {
+            if let Some(from) = removed.remove(&Arc::as_ptr(content)) {
                 renames.push(StoreOp::Rename { from: from.clone(), to: name.clone() });
                 continue;
             }
@@ -121,7 +121,7 @@ impl MemoryStore {
                 writes.push(StoreOp::Append { file, position: kept, bytes: read(content, kept, u64::MAX) });
             }
         }
-        let deletions = gone.into_values().map(|file| StoreOp::Delete { file: file.clone() });
+        let deletions = removed.into_values().map(|file| StoreOp::Delete { file: file.clone() });
         renames.into_iter().chain(deletions).chain(writes).collect()
     }
 
@@ -194,7 +194,7 @@ mod tests {
 
     #[test]
     fn the_memory_store_passes_the_test_suite() {
-        let count = suite::run(MemoryStore::new, MemoryStore::carry_out, |store| store);
+        let count = suite::run(MemoryStore::new, MemoryStore::execute, |store| store);
         assert!(count.expect("the store passes") > 20);
     }
 

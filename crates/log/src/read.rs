@@ -133,7 +133,8 @@ impl Log {
                 break;
             }
             if after > limit {
-                // If the walk began at an index entry, maybe no batch fits. Then the batches before the entry end here.
+                // If the scan began at an index entry, it is possible that no further batch fits. The read then ends at
+                // that entry.
                 next_offset = next_offset.max(header.base_offset);
                 break;
             }

@@ -30,7 +30,7 @@ impl Log {
             || active.relative(last_offset).is_none()
     }
 
-    /// How many milliseconds before `segment.ms` this segment is rolled. The random time keeps many partitions from
+    /// How many milliseconds before `segment.ms` this segment is rolled. This random jitter keeps many partitions from
     /// rolling their segments at once.
     fn jitter(&self, base_offset: i64) -> i64 {
         let max = self.config.segment_jitter_ms.min(self.config.max_segment_ms());

@@ -48,7 +48,7 @@ impl FileKind {
     }
 }
 
-/// Why a read cannot be answered from memory.
+/// Why a read cannot be served from memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Blocked {
     /// These ranges must be loaded first.

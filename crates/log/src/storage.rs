@@ -89,7 +89,7 @@ pub enum StoreOp {
     Delete { file: FileName },
     /// Deletes all files in the directory and its subdirectories.
     DeleteDirectory { directory: FileName },
-    /// Makes all earlier ops survive a power loss, once the call is answered.
+    /// Makes all earlier ops survive a power loss, once the store has replied to the call.
     Sync,
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct Verification {
     supports_epoch_bump: bool,
 }
 
-/// The running verifications. They are not persisted: after a restart, producers are verified again.
+/// The verifications in progress. They are not persisted: after a restart, producers are verified again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifications {
     /// By producer id.
@@ -45,7 +45,8 @@ impl Verifications {
         if new.epoch == known.epoch {
             known.lowest_sequence = known.lowest_sequence.min(new.lowest_sequence);
         } else if new.epoch > known.epoch {
-            (known.epoch, known.lowest_sequence) = (new.epoch, new.lowest_sequence);
+            known.epoch = new.epoch;
+            known.lowest_sequence = new.lowest_sequence;
         }
         known.guard
     }

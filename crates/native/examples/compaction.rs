@@ -1,8 +1,8 @@
-//! One partition's log as files, so that Apache Kafka's own classes can read and clean it beside ours:
+//! Writes and compacts the files of one partition, so that a test can compare our log cleaner with Apache Kafka's:
 //!
-//! - `compaction write DIR SEED` makes `DIR/t-0`: keys that come again, tombstones, transactions, gaps of time.
-//! - `compaction clean DIR HOURS` cleans it once, so long after it was written.
-//! - `compaction show DIR` prints what a reader finds: batches, aborted transactions, producers.
+//! - `compaction write DIR SEED` creates `DIR/t-0` with repeated keys, tombstones, transactions and time gaps.
+//! - `compaction clean DIR HOURS` compacts it once, with the clock set to HOURS after it was written.
+//! - `compaction show DIR` prints what a consumer would read: batches, aborted transactions, producers.
 
 use std::error::Error;
 use std::path::Path;
@@ -51,7 +51,7 @@ fn write(dir: &Path, seed: u64) -> Result<(), Box<dyn Error>> {
     for n in 0..2000_i64 {
         let now = NOW + n * 100;
         let producer = random.below(5) as usize;
-        // The first writes without an id, the second without transactions.
+        // Producer 0 has no producer id, producer 1 is idempotent, and the others are transactional.
         let options = match producer {
             0 => BatchOptions::default(),
             _ => BatchOptions {
@@ -71,7 +71,7 @@ fn write(dir: &Path, seed: u64) -> Result<(), Box<dyn Error>> {
         }
         append(&mut log, &batch.finish(), Origin::Client { leader_epoch: 0, guard: None }, now);
         if random.percent(10) {
-            end(&mut log, &mut random, now);
+            end_transaction(&mut log, &mut random, now);
         }
     }
     for producer in 2..5 {
@@ -80,18 +80,18 @@ fn write(dir: &Path, seed: u64) -> Result<(), Box<dyn Error>> {
     }
     let mut store = MemoryStore::new();
     log.close();
-    stored(&mut store, log.take_ops())?;
+    apply_ops(&mut store, log.take_ops())?;
     save(&store, dir)
 }
 
-fn end(log: &mut Log, random: &mut Random, now: i64) {
+fn end_transaction(log: &mut Log, random: &mut Random, now: i64) {
     let kind = if random.percent(50) { ControlKind::Abort } else { ControlKind::Commit };
     let marker = end_transaction_marker(kind, 2 + random.below(3) as i64, 0, 0, now);
     append(log, &marker, Origin::Marker { leader_epoch: 0, transaction_version: 0 }, now);
 }
 
 fn append(log: &mut Log, batch: &[u8], origin: Origin, now: i64) {
-    log.append(batch, origin, Wall::from_millis(now)).expect("a good batch");
+    log.append(batch, origin, Wall::from_millis(now)).expect("a valid batch");
 }
 
 fn clean(dir: &Path, hours: i64) -> Result<(), Box<dyn Error>> {
@@ -106,7 +106,7 @@ fn clean(dir: &Path, hours: i64) -> Result<(), Box<dyn Error>> {
                 cleaning.add_loaded(&range, bytes);
             }
             CleanStep::Store(ops) => {
-                stored(&mut store, ops)?;
+                apply_ops(&mut store, ops)?;
                 cleaning.handle_stored(&mut log, now);
             }
             CleanStep::Pause => {}
@@ -114,7 +114,7 @@ fn clean(dir: &Path, hours: i64) -> Result<(), Box<dyn Error>> {
         }
     };
     log.maintain(Wall::from_millis(now.as_millis() + HOUR));
-    stored(&mut store, log.take_ops())?;
+    apply_ops(&mut store, log.take_ops())?;
     println!("{cleaned:?}");
     save(&store, dir)
 }
@@ -152,10 +152,10 @@ fn show(dir: &Path) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn stored(store: &mut MemoryStore, ops: Vec<StoreOp>) -> Result<(), Box<dyn Error>> {
-    match store.carry_out(StoreCall::Store { token: Token(0), ops }) {
+fn apply_ops(store: &mut MemoryStore, ops: Vec<StoreOp>) -> Result<(), Box<dyn Error>> {
+    match store.execute(StoreCall::Store { token: Token(0), ops }) {
         StoreReply::Stored { result, .. } => Ok(result?),
-        _ => Err("a store is answered as one".into()),
+        _ => Err("the reply to a Store call must be Stored".into()),
     }
 }
 
@@ -175,7 +175,7 @@ fn open(dir: &Path) -> Result<(Log, MemoryStore), Box<dyn Error>> {
     let (mut log, report) = recovery.finish();
     eprintln!("{report:?}");
     log.set_high_watermark(log.end_offset());
-    stored(&mut store, log.take_ops())?;
+    apply_ops(&mut store, log.take_ops())?;
     Ok((log, store))
 }
 

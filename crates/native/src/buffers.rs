@@ -1,7 +1,7 @@
 //! Reusable buffers for reads from sockets and files.
 //!
-//! New memory is slow, because the kernel clears every page: a new megabyte costs more than its checksum. All buffers are
-//! initialized to their full length, so that reads need not clear them again.
+//! Fresh memory is slow, because the kernel zeroes every page: allocating a megabyte costs more than checksumming it.
+//! All buffers are initialized to their full length, so that reads need not zero them again.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -27,7 +27,7 @@ struct Free {
 
 impl Buffers {
     /// Returns a buffer of at least `len` bytes, rounded up to a power of two.
-    pub fn take(&self, len: usize) -> Vec<u8> {
+    pub fn acquire(&self, len: usize) -> Vec<u8> {
         let len = len.max(SMALL).next_power_of_two();
         let mut free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
         match free.buffers.iter().position(|buffer| buffer.len() == len) {
@@ -39,7 +39,7 @@ impl Buffers {
         }
     }
 
-    pub fn give_back(&self, buffer: Vec<u8>) {
+    pub fn release(&self, buffer: Vec<u8>) {
         let mut free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
         if buffer.len() <= MAX_REUSED_SIZE && free.bytes + buffer.len() <= MAX_FREE_BYTES {
             free.bytes += buffer.len();
@@ -49,7 +49,7 @@ impl Buffers {
 
     /// Converts a buffer to shared bytes. The buffer is free again when the last slice is dropped.
     pub fn share(&self, buffer: Vec<u8>) -> Bytes {
-        Bytes::from_owner(Shared { buffer, home: self.clone() })
+        Bytes::from_owner(Shared { buffer, pool: self.clone() })
     }
 
     /// Drops all free buffers.
@@ -60,7 +60,7 @@ impl Buffers {
 
 struct Shared {
     buffer: Vec<u8>,
-    home: Buffers,
+    pool: Buffers,
 }
 
 impl AsRef<[u8]> for Shared {
@@ -71,7 +71,7 @@ impl AsRef<[u8]> for Shared {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        self.home.give_back(std::mem::take(&mut self.buffer));
+        self.pool.release(std::mem::take(&mut self.buffer));
     }
 }
 
@@ -82,23 +82,23 @@ mod tests {
     #[test]
     fn a_buffer_is_reused_after_its_last_slice_is_dropped() {
         let buffers = Buffers::default();
-        let mut buffer = buffers.take(100_000);
+        let mut buffer = buffers.acquire(100_000);
         buffer[7] = 42;
         let bytes = buffers.share(buffer);
         let slice = bytes.slice(7..8);
         drop(bytes);
         assert_eq!(buffers.free.lock().unwrap().buffers.len(), 0);
         drop(slice);
-        assert_eq!(buffers.take(100_000)[7], 42, "the same buffer");
+        assert_eq!(buffers.acquire(100_000)[7], 42, "the same buffer");
     }
 
     #[test]
     fn the_memory_of_free_buffers_is_limited() {
         let buffers = Buffers::default();
-        let taken: Vec<_> = (0..8).map(|_| buffers.take(MAX_REUSED_SIZE)).collect();
-        taken.into_iter().for_each(|buffer| buffers.give_back(buffer));
+        let taken: Vec<_> = (0..8).map(|_| buffers.acquire(MAX_REUSED_SIZE)).collect();
+        taken.into_iter().for_each(|buffer| buffers.release(buffer));
         assert!(buffers.free.lock().unwrap().bytes <= MAX_FREE_BYTES);
-        buffers.give_back(buffers.take(MAX_REUSED_SIZE + 1));
+        buffers.release(buffers.acquire(MAX_REUSED_SIZE + 1));
         assert!(buffers.free.lock().unwrap().buffers.iter().all(|buffer| buffer.len() <= MAX_REUSED_SIZE));
     }
 }

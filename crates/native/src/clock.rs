@@ -4,27 +4,24 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use shore_base::Wall;
-
-/// If a sleep takes this much longer than intended, the process was not running.
-const MAX_DELAY: Duration = Duration::from_millis(250);
+use shore_sim::pace::Pace;
 
 pub struct Clock {
-    last: Instant,
+    started: Instant,
+    pace: Pace,
 }
 
 impl Clock {
     pub fn start() -> Self {
-        Self { last: Instant::now() }
+        Self { started: Instant::now(), pace: Pace::new(0) }
     }
 
     /// Returns how much time passes for the cluster after a sleep with the length `intended`, and whether this is less than
     /// the real time.
     pub fn step(&mut self, intended: Duration) -> (Duration, bool) {
-        let now = Instant::now();
-        let elapsed = now.duration_since(self.last);
-        self.last = now;
-        let limit = intended + MAX_DELAY;
-        (elapsed.min(limit), elapsed > limit)
+        self.pace.sleep(intended, false);
+        let step = self.pace.step(self.started.elapsed().as_micros() as u64);
+        (step.passed, !step.lost.is_zero())
     }
 }
 

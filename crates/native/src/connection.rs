@@ -19,9 +19,9 @@ const MAX_IN_FLIGHT: usize = 100;
 const MAX_IN_FLIGHT_BYTES: usize = 32 << 20;
 /// With this many unsent bytes of responses, nothing more is read from a connection.
 const MAX_UNSENT_BYTES: usize = 4 << 20;
-/// How many bytes a connection may read per turn, so that the others get their turns.
-const TURN_BYTES: usize = 4 << 20;
-/// How long the first request may take from its first to its last byte. It is short for all clients.
+/// How many bytes a connection may read per iteration of the event loop, so that it cannot starve the others.
+const READ_BUDGET_BYTES: usize = 4 << 20;
+/// How long the first request may take from its first to its last byte. Every client starts with a small request.
 pub const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Connection {
@@ -30,7 +30,7 @@ pub struct Connection {
     inbound: Inbound,
     outbound: Outbound,
     in_flight: InFlight,
-    /// Whether a read may return bytes. The socket has reported it, and has not blocked since.
+    /// Whether the socket has reported that it is readable, and no read has blocked since.
     pub readable: bool,
     pub writable: bool,
     /// Whether the client has closed its side. Responses are still sent.
@@ -63,9 +63,9 @@ impl Connection {
         }
     }
 
-    /// Passes requests to `take`, as many as the limits allow. If [`Connection::wants_turn`], the caller calls this again.
-    pub fn receive(&mut self, buffers: &Buffers, now: Instant, mut take: impl FnMut(Bytes)) -> Result<(), ReadError> {
-        let mut budget = TURN_BYTES;
+    /// Passes as many requests to `handle` as the limits allow. Call it again while [`Connection::has_more_to_read`].
+    pub fn receive(&mut self, buffers: &Buffers, now: Instant, mut handle: impl FnMut(Bytes)) -> Result<(), ReadError> {
+        let mut budget = READ_BUDGET_BYTES;
         loop {
             while self.can_receive() {
                 let Some(frame) = self.inbound.take() else { break };
@@ -73,7 +73,7 @@ impl Connection {
                 self.last_active = now;
                 self.first_request = FirstRequest::Complete;
                 self.in_flight.begin(&frame);
-                take(frame);
+                handle(frame);
             }
             if self.inbound.has_ready() || !self.can_receive() || !self.readable || self.ended || budget == 0 {
                 return Ok(());
@@ -90,7 +90,7 @@ impl Connection {
     }
 
     /// Whether more requests may be available without waiting for the socket.
-    pub fn wants_turn(&self) -> bool {
+    pub fn has_more_to_read(&self) -> bool {
         self.can_receive() && (self.inbound.has_ready() || (self.readable && !self.ended))
     }
 
@@ -118,7 +118,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Whether the client has closed its side and has got all responses.
+    /// Whether the client has closed its side and has received all responses.
     pub fn is_done(&self) -> bool {
         self.ended && !self.inbound.has_ready() && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
     }
@@ -141,33 +141,33 @@ impl Connection {
     }
 
     pub fn request_bytes(&self) -> RequestBytes {
-        RequestBytes { in_flight: self.in_flight.bytes, unfinished: self.inbound.unfinished_bytes() }
+        RequestBytes { in_flight: self.in_flight.bytes, incomplete: self.inbound.incomplete_bytes() }
     }
 
     pub fn close(self, buffers: &Buffers) {
         let _ = self.socket.shutdown(Shutdown::Both);
-        self.inbound.give_back(buffers);
+        self.inbound.release(buffers);
     }
 }
 
-/// The memory of requests.
+/// The memory that requests use.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RequestBytes {
-    /// Requests without a response.
+    /// Requests that await their response.
     pub in_flight: usize,
     /// Incomplete requests.
-    pub unfinished: usize,
+    pub incomplete: usize,
 }
 
 impl RequestBytes {
     /// Adds the difference between `before` and `after`.
-    pub fn change(&mut self, before: Self, after: Self) {
+    pub fn update(&mut self, before: Self, after: Self) {
         self.in_flight = self.in_flight + after.in_flight - before.in_flight;
-        self.unfinished = self.unfinished + after.unfinished - before.unfinished;
+        self.incomplete = self.incomplete + after.incomplete - before.incomplete;
     }
 }
 
-/// Requests without a response, oldest first. Responses have the same order.
+/// Requests that await their response, oldest first. Responses have the same order.
 #[derive(Default)]
 struct InFlight {
     requests: VecDeque<Request>,
@@ -182,8 +182,8 @@ struct Request {
 impl InFlight {
     fn begin(&mut self, frame: &[u8]) {
         let request = Request { bytes: frame.len(), gets_response: !is_fire_and_forget(frame) };
-        // Nothing tells when a request without a response is done. It counts until the next response, if it follows another
-        // request.
+        // The node does not report when it has finished an acks=0 request. So such a request counts as in flight only
+        // while an earlier request does.
         if request.gets_response || !self.requests.is_empty() {
             self.bytes += request.bytes;
             self.requests.push_back(request);
@@ -245,12 +245,12 @@ mod tests {
     }
 
     #[test]
-    fn requests_without_a_response_are_done_with_the_previous_one() {
-        let (answered, silent) = (produce(1), produce(0));
+    fn an_acks_0_request_completes_with_the_previous_request() {
+        let (acks_1, acks_0) = (produce(1), produce(0));
         let mut in_flight = InFlight::default();
-        in_flight.begin(&silent);
+        in_flight.begin(&acks_0);
         assert!(in_flight.requests.is_empty());
-        for frame in [&answered, &silent, &silent, &answered] {
+        for frame in [&acks_1, &acks_0, &acks_0, &acks_1] {
             in_flight.begin(frame);
         }
         in_flight.end();

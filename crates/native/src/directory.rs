@@ -1,5 +1,5 @@
-//! The directory of `--data`. It is locked, and stores the ids of its cluster and its node. It can also be a log directory
-//! of Apache Kafka.
+//! The directory of `--data`. It is locked, and stores the ids of its cluster and its node. It can also be a log
+//! directory of Apache Kafka.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
@@ -36,7 +36,7 @@ impl Directory {
         let lock =
             File::options().create(true).truncate(false).write(true).open(path.join(".lock")).map_err(unusable)?;
         match lock.try_lock() {
-            Ok(()) => match kafka_holder(&lock).or_else(|| node_holder(path)) {
+            Ok(()) => match posix_lock_holder(&lock).or_else(|| npm_lock_holder(path)) {
                 None => Ok(Self { path: path.to_owned(), _lock: lock }),
                 Some(pid) => Err(Failure::Locked(format!("{} is in use by process {pid}", path.display()))),
             },
@@ -51,17 +51,17 @@ impl Directory {
         &self.path
     }
 
-    /// Returns the location of a node's files. A new directory belongs to the cluster `fresh`.
-    pub fn owner(&self, fresh: Uuid, node_id: NodeId) -> Result<Owner, Failure> {
-        if let Some(text) = self.properties()? {
-            return self.apache_kafka(&text);
+    /// Returns the location of a node's files. A new directory gets the cluster id `new_id`.
+    pub fn owner(&self, new_id: Uuid, node_id: NodeId) -> Result<Owner, Failure> {
+        if let Some(text) = self.read_meta_properties()? {
+            return self.apache_kafka_owner(&text);
         }
         let (root, directory) = (self.path.clone(), node_directory(node_id));
-        Ok(Owner { node_id, cluster_id: self.cluster_id(fresh)?, root, directory })
+        Ok(Owner { node_id, cluster_id: self.cluster_id(new_id)?, root, directory })
     }
 
-    /// The file that log directories of Apache Kafka have.
-    fn properties(&self) -> Result<Option<String>, Failure> {
+    /// Reads `meta.properties`, which only an Apache Kafka log directory has at its top level.
+    fn read_meta_properties(&self) -> Result<Option<String>, Failure> {
         let properties = self.path.join("meta.properties");
         match fs::read_to_string(&properties) {
             Ok(text) => Ok(Some(text)),
@@ -72,8 +72,8 @@ impl Directory {
 
     /// The nodes whose files are in this directory.
     pub fn nodes(&self) -> Result<Vec<NodeId>, Failure> {
-        if let Some(text) = self.properties()? {
-            return Ok(vec![self.apache_kafka(&text)?.node_id]);
+        if let Some(text) = self.read_meta_properties()? {
+            return Ok(vec![self.apache_kafka_owner(&text)?.node_id]);
         }
         let unusable = |error: io::Error| unusable(&self.path, &error);
         let mut nodes = Vec::new();
@@ -87,7 +87,7 @@ impl Directory {
     }
 
     /// Returns the node of a log directory of Apache Kafka, which corresponds to our `n1/d0`.
-    fn apache_kafka(&self, properties: &str) -> Result<Owner, Failure> {
+    fn apache_kafka_owner(&self, properties: &str) -> Result<Owner, Failure> {
         let fail = |reason: &str| Failure::Directory(format!("{}: {reason}", self.path.display()));
         let property =
             |name: &str| properties.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).map(str::trim);
@@ -95,8 +95,8 @@ impl Directory {
         let cluster_id = property("cluster.id").and_then(Uuid::parse);
         let (Some(node_id), Some(cluster_id)) = (node_id, cluster_id) else {
             return Err(fail(
-                "meta.properties has no node.id or no cluster.id (Apache Kafka 3.9 can migrate directories from the \
-                 time of ZooKeeper)",
+                "meta.properties has no node.id or no cluster.id (Apache Kafka 3.9 can migrate directories that \
+                 were written in ZooKeeper mode)",
             ));
         };
         let metadata = self.path.join("__cluster_metadata-0");
@@ -108,25 +108,25 @@ impl Directory {
         if voters > 1 {
             return Err(fail(&format!("quorum-state has {voters} voters; only clusters with one node can be opened")));
         }
-        let whole = self.path.canonicalize().map_err(|error| unusable(&self.path, &error))?;
-        let (Some(root), Some(name)) = (whole.parent(), whole.file_name().and_then(|name| name.to_str())) else {
+        let absolute = self.path.canonicalize().map_err(|error| unusable(&self.path, &error))?;
+        let (Some(root), Some(name)) = (absolute.parent(), absolute.file_name().and_then(|name| name.to_str())) else {
             return Err(fail("the name of a log directory of Apache Kafka must be UTF-8"));
         };
         Ok(Owner { node_id: NodeId(node_id), cluster_id, root: root.to_owned(), directory: FileName::new(name) })
     }
 
-    fn cluster_id(&self, fresh: Uuid) -> Result<Uuid, Failure> {
+    fn cluster_id(&self, new_id: Uuid) -> Result<Uuid, Failure> {
         let file = self.path.join("cluster.id");
         match fs::read_to_string(&file) {
             Ok(text) => Uuid::parse(text.trim())
                 .ok_or_else(|| Failure::Directory(format!("{} has no valid cluster id", file.display()))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let unusable = |error: io::Error| unusable(&file, &error);
-                let draft = file.with_extension("id.tmp");
-                let mut written = File::create(&draft).map_err(unusable)?;
-                writeln!(written, "{fresh}").and_then(|()| written.sync_all()).map_err(unusable)?;
-                fs::rename(&draft, &file).map_err(unusable)?;
-                Ok(fresh)
+                let temporary = file.with_extension("id.tmp");
+                let mut written = File::create(&temporary).map_err(unusable)?;
+                writeln!(written, "{new_id}").and_then(|()| written.sync_all()).map_err(unusable)?;
+                fs::rename(&temporary, &file).map_err(unusable)?;
+                Ok(new_id)
             }
             Err(error) => Err(unusable(&file, &error)),
         }
@@ -137,36 +137,36 @@ fn unusable(path: &Path, error: &io::Error) -> Failure {
     Failure::Directory(format!("cannot use {}: {error}", path.display()))
 }
 
-/// Takes the POSIX lock, which Java uses. Returns the process that has it already.
+/// Takes the POSIX lock, which Java uses. If another process holds it, returns that process's id.
 #[cfg(unix)]
-fn kafka_holder(lock: &File) -> Option<u32> {
+fn posix_lock_holder(lock: &File) -> Option<u32> {
     use nix::fcntl::{FcntlArg, fcntl};
-    let whole = || nix::libc::flock {
+    let whole_file = || nix::libc::flock {
         l_type: nix::libc::F_WRLCK as _,
         l_whence: nix::libc::SEEK_SET as _,
         l_start: 0,
         l_len: 0,
         l_pid: 0,
     };
-    fcntl(lock, FcntlArg::F_SETLK(&whole())).err()?;
-    let mut held = whole();
+    fcntl(lock, FcntlArg::F_SETLK(&whole_file())).err()?;
+    let mut held = whole_file();
     fcntl(lock, FcntlArg::F_GETLK(&mut held)).ok()?;
     u32::try_from(held.l_pid).ok()
 }
 
 /// On Windows, Java uses the same locks as the standard library.
 #[cfg(not(unix))]
-fn kafka_holder(_lock: &File) -> Option<u32> {
+fn posix_lock_holder(_lock: &File) -> Option<u32> {
     None
 }
 
-/// The process that has the directory open with the npm package. Node has no file locks, so the package writes its process
-/// id to a file. Only Linux tells through a path whether that process still runs.
-fn node_holder(path: &Path) -> Option<u32> {
-    let claim = fs::read_to_string(path.join(".lock.node")).ok()?;
+/// The process that has the directory open with the npm package. Node has no file locks, so the package writes its
+/// process id to a file. The check that this process is still running needs `/proc`, so it only works on Linux.
+fn npm_lock_holder(path: &Path) -> Option<u32> {
+    let lock_text = fs::read_to_string(path.join(".lock.node")).ok()?;
     let host = fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
-    let (_, rest) = claim.split_once("\"pid\":")?;
+    let (_, rest) = lock_text.split_once("\"pid\":")?;
     let pid = rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()?;
-    let is_here = claim.contains(&format!("\"host\":\"{}\"", host.trim()));
+    let is_here = lock_text.contains(&format!("\"host\":\"{}\"", host.trim()));
     (is_here && Path::new("/proc").join(u32::to_string(&pid)).exists()).then_some(pid)
 }

@@ -1,6 +1,7 @@
 //! Stores files on disk, below one directory.
 //!
-//! The operating system gets all writes at once, so a killed process loses nothing. `Sync` protects them from a power loss.
+//! The operating system gets all writes at once, so a killed process loses nothing. `Sync` protects them from a power
+//! loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
@@ -16,7 +17,7 @@ pub struct FileStore {
     root: PathBuf,
     buffers: Buffers,
     handles: BTreeMap<FileName, Handle>,
-    /// The number of uses of all handles, which finds the least recently used one.
+    /// A logical clock that ticks with each use of a handle, for LRU eviction.
     uses: u64,
     /// Files with writes since the last sync.
     dirty: BTreeSet<FileName>,
@@ -27,14 +28,14 @@ pub struct FileStore {
 struct Handle {
     file: File,
     len: u64,
-    used: u64,
+    last_used: u64,
 }
 
-/// The number of open files.
+/// The maximum number of open files.
 const MAX_HANDLES: usize = 256;
-/// The number of appends per write.
+/// The maximum number of appends in one vectored write.
 const MAX_APPENDS: usize = 64;
-/// The suffix of a replacement until all of it is written.
+/// The suffix of the temporary file that `Replace` writes and then renames.
 const UNFINISHED: &str = ".unfinished";
 
 impl FileStore {
@@ -51,7 +52,7 @@ impl FileStore {
         })
     }
 
-    pub fn carry_out(&mut self, call: StoreCall) -> StoreReply {
+    pub fn execute(&mut self, call: StoreCall) -> StoreReply {
         match call {
             StoreCall::Store { token, ops } => StoreReply::Stored { token, result: self.store(&ops) },
             StoreCall::Load { token, reads } => {
@@ -72,7 +73,7 @@ impl FileStore {
                 StoreOp::RenameDirectory { from, to } => self.rename_directory(from, to)?,
                 StoreOp::Delete { file } => self.delete(file)?,
                 StoreOp::DeleteDirectory { directory } => self.delete_directory(directory)?,
-                StoreOp::Sync => self.sync().map_err(failed)?,
+                StoreOp::Sync => self.sync().map_err(store_error)?,
             }
             ops = &ops[count..];
         }
@@ -88,7 +89,7 @@ impl FileStore {
             }
             self.create_parents(&path)?;
             let options = OpenOptions::new().read(true).write(true).create(true).truncate(false).clone();
-            self.add_handle(name, options.open(&path).map_err(failed)?).map_err(failed)?;
+            self.add_handle(name, options.open(&path).map_err(store_error)?).map_err(store_error)?;
             if !existed {
                 self.mark_directory(&path);
             }
@@ -113,7 +114,7 @@ impl FileStore {
             Err(error) => {
                 // A part may have been written, so the length is unknown.
                 self.handles.remove(name);
-                Err(failed(error))
+                Err(store_error(error))
             }
         }
     }
@@ -121,7 +122,7 @@ impl FileStore {
     fn truncate(&mut self, name: &FileName, len: u64) -> Result<(), StoreError> {
         let Some(handle) = self.handle(name)? else { return Ok(()) };
         if len < handle.len {
-            handle.file.set_len(len).map_err(failed)?;
+            handle.file.set_len(len).map_err(store_error)?;
             handle.len = len;
             self.dirty.insert(name.clone());
         }
@@ -142,7 +143,7 @@ impl FileStore {
             }
             fs::rename(&unfinished, &path)
         };
-        write().map_err(failed)?;
+        write().map_err(store_error)?;
         self.dirty.insert(name.clone());
         self.mark_directory(&path);
         Ok(())
@@ -156,7 +157,7 @@ impl FileStore {
         self.create_parents(&new)?;
         self.handles.remove(from);
         self.handles.remove(to);
-        fs::rename(&old, &new).map_err(failed)?;
+        fs::rename(&old, &new).map_err(store_error)?;
         if self.dirty.remove(from) {
             self.dirty.insert(to.clone());
         }
@@ -170,7 +171,7 @@ impl FileStore {
         if old.is_dir() && !new.exists() {
             self.create_parents(&new)?;
             self.handles.retain(|name, _| !name.is_below(from));
-            fs::rename(&old, &new).map_err(failed)?;
+            fs::rename(&old, &new).map_err(store_error)?;
             let moved: Vec<FileName> = self.dirty.iter().filter(|name| name.is_below(from)).cloned().collect();
             for name in moved {
                 self.dirty.remove(&name);
@@ -242,18 +243,18 @@ impl FileStore {
         let len = usize::try_from(len).map_err(|_| StoreError::Failed("the range is too large".to_owned()))?;
         if len < buffers::SMALL {
             let mut bytes = vec![0; len];
-            read_at(&mut handle.file, &mut bytes, range.position).map_err(failed)?;
+            read_at(&mut handle.file, &mut bytes, range.position).map_err(store_error)?;
             return Ok(bytes.into());
         }
-        let mut buffer = buffers.take(len);
+        let mut buffer = buffers.acquire(len);
         let read = read_at(&mut handle.file, &mut buffer[..len], range.position);
         let bytes = buffers.share(buffer).slice(..len);
-        read.map(|()| bytes).map_err(failed)
+        read.map(|()| bytes).map_err(store_error)
     }
 
     fn list(&self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
         let mut entries = Vec::new();
-        list_below(&self.path(directory)?, directory, &mut entries).map_err(failed)?;
+        list_below(&self.path(directory)?, directory, &mut entries).map_err(store_error)?;
         entries.sort_unstable();
         Ok(entries)
     }
@@ -263,24 +264,24 @@ impl FileStore {
         if !self.handles.contains_key(name) {
             let path = self.path(name)?;
             match OpenOptions::new().read(true).write(true).open(path) {
-                Ok(file) => self.add_handle(name, file).map_err(failed)?,
+                Ok(file) => self.add_handle(name, file).map_err(store_error)?,
                 Err(error) => return ignore_missing(error).map(|()| None),
             }
         }
         self.uses += 1;
         let handle = self.handles.get_mut(name).expect("the handle is open");
-        handle.used = self.uses;
+        handle.last_used = self.uses;
         Ok(Some(handle))
     }
 
     fn add_handle(&mut self, name: &FileName, file: File) -> io::Result<()> {
         if self.handles.len() >= MAX_HANDLES {
-            let oldest = self.handles.iter().min_by_key(|(_, handle)| handle.used).map(|(name, _)| name.clone());
+            let oldest = self.handles.iter().min_by_key(|(_, handle)| handle.last_used).map(|(name, _)| name.clone());
             oldest.and_then(|oldest| self.handles.remove(&oldest));
         }
         let len = file.metadata()?.len();
         self.uses += 1;
-        self.handles.insert(name.clone(), Handle { file, len, used: self.uses });
+        self.handles.insert(name.clone(), Handle { file, len, last_used: self.uses });
         Ok(())
     }
 
@@ -295,7 +296,7 @@ impl FileStore {
     fn create_parents(&mut self, path: &Path) -> Result<(), StoreError> {
         let parent = path.parent().unwrap_or(&self.root);
         if !parent.is_dir() {
-            fs::create_dir_all(parent).map_err(failed)?;
+            fs::create_dir_all(parent).map_err(store_error)?;
             // Each new directory is a new entry in its parent.
             let above = parent.ancestors().skip(1).take_while(|above| above.starts_with(&self.root));
             self.dirty_directories.extend(above.map(Path::to_owned));
@@ -310,7 +311,7 @@ impl FileStore {
     }
 }
 
-/// Counts how many ops one write can carry out: appends to the same file, each at the end of the previous one. Other ops
+/// Counts how many ops one write can cover: appends to the same file, each at the end of the previous one. Other ops
 /// count as 1.
 fn count_adjacent_appends(ops: &[StoreOp]) -> usize {
     let mut next = match ops.first() {
@@ -363,7 +364,7 @@ fn list_below(path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -
     };
     for entry in listing {
         let entry = entry?;
-        // The store has no names that are not UTF-8.
+        // The store only creates UTF-8 names, so this file is not ours.
         let Ok(name) = entry.file_name().into_string() else { continue };
         let file = directory.join(&name);
         if entry.file_type()?.is_dir() {
@@ -398,11 +399,11 @@ fn sync_directory(_path: &Path) -> io::Result<()> {
 fn ignore_missing(error: io::Error) -> Result<(), StoreError> {
     match error.kind() {
         ErrorKind::NotFound | ErrorKind::NotADirectory => Ok(()),
-        _ => Err(failed(error)),
+        _ => Err(store_error(error)),
     }
 }
 
-fn failed(error: io::Error) -> StoreError {
+fn store_error(error: io::Error) -> StoreError {
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StoreError::Full(error.to_string()),
         _ => StoreError::Failed(error.to_string()),
@@ -441,7 +442,7 @@ mod tests {
     }
 
     fn store(store: &mut FileStore, ops: Vec<StoreOp>) -> Result<(), StoreError> {
-        match store.carry_out(StoreCall::Store { token: Token(0), ops }) {
+        match store.execute(StoreCall::Store { token: Token(0), ops }) {
             StoreReply::Stored { result, .. } => result,
             other => panic!("{other:?}"),
         }
@@ -449,7 +450,7 @@ mod tests {
 
     #[test]
     fn the_file_store_passes_the_suite() {
-        suite::run(|| opened(Scratch::new()), |(_, store), call| store.carry_out(call), |(scratch, _)| opened(scratch))
+        suite::run(|| opened(Scratch::new()), |(_, store), call| store.execute(call), |(scratch, _)| opened(scratch))
             .expect("the suite");
     }
 
@@ -503,7 +504,7 @@ mod tests {
         std::os::unix::fs::symlink("/dev/full", scratch.0.join("d/a")).expect("a link");
         assert!(matches!(store(&mut files, vec![append()]), Err(StoreError::Full(_))));
         assert!(matches!(store(&mut files, vec![append()]), Err(StoreError::Full(_))));
-        fs::remove_file(scratch.0.join("d/a")).expect("room");
+        fs::remove_file(scratch.0.join("d/a")).expect("the link is removed");
         assert_eq!(store(&mut files, vec![append()]), Ok(()));
         assert_eq!(fs::read(scratch.0.join("d/a")).expect("a file"), b"x");
     }

@@ -1,8 +1,8 @@
 //! Splits the bytes of a socket into request frames.
 //!
-//! A request is a slice of the buffer that it was read into, so its records are copied only once, into the log. The size of
-//! a buffer depends on the bytes that have arrived, not on the length that a client announces. A connection without an
-//! incomplete request has no buffer.
+//! A request is a slice of the buffer that it was read into, so its records are copied only once, into the log. The
+//! size of a buffer depends on the bytes that have arrived, not on the length that a client announces. A connection
+//! without an incomplete request has no buffer.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -12,26 +12,26 @@ use bytes::Bytes;
 
 use crate::buffers::{Buffers, SMALL};
 
-/// The size of a read grows up to this while the socket fills it.
+/// The maximum read size. The read size doubles whenever a read fills the buffer.
 const MAX_READ: usize = 256 << 10;
-/// Reads of frames from this size on end with the frame, so that no bytes of the next one must be moved.
+/// For frames of at least this size, a read stops at the end of the frame, so no bytes of the next one need moving.
 const LARGE_FRAME: usize = 64 << 10;
 /// How many bytes may be allocated per byte that has arrived.
-const MAX_BYTES_PER_BYTE: usize = 16;
+const MAX_ALLOCATION_FACTOR: usize = 16;
 
 pub struct Inbound {
     max_frame: usize,
     /// An incomplete frame.
-    unfinished: Option<Unfinished>,
+    partial: Option<PartialFrame>,
     /// Complete frames. Nothing more is read while there are any.
     ready: VecDeque<Bytes>,
-    /// The size of the next read, which follows the traffic.
+    /// The size of the next read, which adapts to the traffic.
     read_size: usize,
     /// The size of the last large frame. The next one probably has the same size.
-    last_large: usize,
+    last_large_frame: usize,
 }
 
-struct Unfinished {
+struct PartialFrame {
     buffer: Vec<u8>,
     filled: usize,
 }
@@ -68,7 +68,7 @@ impl fmt::Display for ReadError {
 
 impl Inbound {
     pub fn new(max_frame: usize) -> Self {
-        Self { max_frame, unfinished: None, ready: VecDeque::new(), read_size: SMALL, last_large: 0 }
+        Self { max_frame, partial: None, ready: VecDeque::new(), read_size: SMALL, last_large_frame: 0 }
     }
 
     pub fn take(&mut self) -> Option<Bytes> {
@@ -80,22 +80,22 @@ impl Inbound {
     }
 
     /// The size of the buffer for an incomplete frame.
-    pub fn unfinished_bytes(&self) -> usize {
-        self.unfinished.as_ref().map_or(0, |unfinished| unfinished.buffer.len())
+    pub fn incomplete_bytes(&self) -> usize {
+        self.partial.as_ref().map_or(0, |partial| partial.buffer.len())
     }
 
-    pub fn give_back(self, buffers: &Buffers) {
-        if let Some(unfinished) = self.unfinished {
-            buffers.give_back(unfinished.buffer);
+    pub fn release(self, buffers: &Buffers) {
+        if let Some(partial) = self.partial {
+            buffers.release(partial.buffer);
         }
     }
 
     /// Reads once.
     pub fn read(&mut self, socket: &mut impl Read, buffers: &Buffers) -> Result<Progress, ReadError> {
-        let Unfinished { mut buffer, filled } = self
-            .unfinished
-            .take()
-            .unwrap_or_else(|| Unfinished { buffer: buffers.take(self.read_size.max(self.last_large)), filled: 0 });
+        let PartialFrame { mut buffer, filled } = self.partial.take().unwrap_or_else(|| PartialFrame {
+            buffer: buffers.acquire(self.read_size.max(self.last_large_frame)),
+            filled: 0,
+        });
         let end = self.read_end(&buffer, filled);
         let result = loop {
             match socket.read(&mut buffer[filled..end]) {
@@ -105,24 +105,24 @@ impl Inbound {
         };
         match result {
             Ok(0) => {
-                buffers.give_back(buffer);
+                buffers.release(buffer);
                 Ok(Progress::End)
             }
             Ok(count) => {
-                self.adapt(count, end - filled);
+                self.adapt_read_size(count, end - filled);
                 self.split_frames(buffer, filled + count, buffers)?;
                 Ok(Progress::Some)
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 if filled > 0 {
-                    self.unfinished = Some(Unfinished { buffer, filled });
+                    self.partial = Some(PartialFrame { buffer, filled });
                 } else {
-                    buffers.give_back(buffer);
+                    buffers.release(buffer);
                 }
                 Ok(Progress::Blocked)
             }
             Err(error) => {
-                buffers.give_back(buffer);
+                buffers.release(buffer);
                 Err(ReadError::Io(error))
             }
         }
@@ -132,13 +132,13 @@ impl Inbound {
     fn read_end(&self, buffer: &[u8], filled: usize) -> usize {
         let frame = match length_at(buffer, 0, filled) {
             Some(len) => 4 + len as usize,
-            None => self.last_large,
+            None => self.last_large_frame,
         };
         if frame >= LARGE_FRAME { frame.min(buffer.len()) } else { buffer.len() }
     }
 
-    fn adapt(&mut self, count: usize, asked: usize) {
-        if count == asked {
+    fn adapt_read_size(&mut self, count: usize, requested: usize) {
+        if count == requested {
             self.read_size = (self.read_size * 2).min(MAX_READ);
         } else if count < self.read_size / 4 {
             self.read_size = (self.read_size / 2).max(SMALL);
@@ -156,23 +156,23 @@ impl Inbound {
             }
             frames.push(start + 4..start + 4 + len);
             start += 4 + len;
-            self.last_large = if len >= LARGE_FRAME { 4 + len } else { 0 };
+            self.last_large_frame = if len >= LARGE_FRAME { 4 + len } else { 0 };
         }
         let rest = filled - start;
         let wanted = self.buffer_size(&buffer[start..filled]);
         if frames.is_empty() {
             if wanted > buffer.len() {
-                let mut larger = buffers.take(wanted);
+                let mut larger = buffers.acquire(wanted);
                 larger[..filled].copy_from_slice(&buffer[..filled]);
-                buffers.give_back(std::mem::replace(&mut buffer, larger));
+                buffers.release(std::mem::replace(&mut buffer, larger));
             }
-            self.unfinished = Some(Unfinished { buffer, filled });
+            self.partial = Some(PartialFrame { buffer, filled });
             return Ok(());
         }
         if rest > 0 {
-            let mut next = buffers.take(wanted);
+            let mut next = buffers.acquire(wanted);
             next[..rest].copy_from_slice(&buffer[start..filled]);
-            self.unfinished = Some(Unfinished { buffer: next, filled: rest });
+            self.partial = Some(PartialFrame { buffer: next, filled: rest });
         }
         let shared = buffers.share(buffer);
         self.ready.extend(frames.into_iter().map(|range| shared.slice(range)));
@@ -182,7 +182,7 @@ impl Inbound {
     /// The size of the buffer for a frame of which these bytes have arrived.
     fn buffer_size(&self, bytes: &[u8]) -> usize {
         let announced = length_at(bytes, 0, bytes.len()).map_or(0, |len| 4 + len as usize);
-        let allowed = (bytes.len() * MAX_BYTES_PER_BYTE).max(self.last_large).max(self.read_size);
+        let allowed = (bytes.len() * MAX_ALLOCATION_FACTOR).max(self.last_large_frame).max(self.read_size);
         announced.min(allowed).max(self.read_size).max(bytes.len() + 1)
     }
 }
@@ -207,18 +207,18 @@ fn check_length(len: i32, prefix: &[u8], max_frame: usize) -> Result<usize, Read
 mod tests {
     use super::*;
 
-    /// A socket that returns at most `piece` bytes per read. Blocks at the end.
-    struct Pieces<'a> {
+    /// A socket that returns at most `chunk_size` bytes per read. Blocks at the end.
+    struct ChunkedSocket<'a> {
         bytes: &'a [u8],
-        piece: usize,
+        chunk_size: usize,
     }
 
-    impl Read for Pieces<'_> {
+    impl Read for ChunkedSocket<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             if self.bytes.is_empty() {
                 return Err(io::ErrorKind::WouldBlock.into());
             }
-            let count = self.piece.min(buffer.len()).min(self.bytes.len());
+            let count = self.chunk_size.min(buffer.len()).min(self.bytes.len());
             buffer[..count].copy_from_slice(&self.bytes[..count]);
             self.bytes = &self.bytes[count..];
             Ok(count)
@@ -229,8 +229,8 @@ mod tests {
         frames.iter().flat_map(|frame| [&(frame.len() as i32).to_be_bytes()[..], frame].concat()).collect()
     }
 
-    fn read_all(inbound: &mut Inbound, bytes: &[u8], piece: usize) -> Result<Vec<Bytes>, ReadError> {
-        let (buffers, mut socket) = (Buffers::default(), Pieces { bytes, piece });
+    fn read_all(inbound: &mut Inbound, bytes: &[u8], chunk_size: usize) -> Result<Vec<Bytes>, ReadError> {
+        let (buffers, mut socket) = (Buffers::default(), ChunkedSocket { bytes, chunk_size });
         let mut frames = Vec::new();
         while inbound.read(&mut socket, &buffers)? == Progress::Some {
             frames.extend(std::iter::from_fn(|| inbound.take()));
@@ -239,17 +239,19 @@ mod tests {
     }
 
     #[test]
-    fn frames_arrive_complete_in_pieces_of_any_size() {
+    fn frames_arrive_complete_in_chunks_of_any_size() {
         let small: &[usize] = &[0, 1, 5, 300, 16_380, 16_384, 70_000, 3];
         let large: &[usize] = &[7, 1_100_000, 1_100_000, 2, 900_000, 17, 65_536, 65_532];
         let cuts = [(small, 1), (small, 3), (small, 4), (small, usize::MAX)];
-        for (sizes, piece) in cuts.into_iter().chain([1_000, 16_384, 100_000, usize::MAX].map(|piece| (large, piece))) {
+        for (sizes, chunk_size) in
+            cuts.into_iter().chain([1_000, 16_384, 100_000, usize::MAX].map(|chunk_size| (large, chunk_size)))
+        {
             let frame = |&size: &usize| (0..size).map(|at| (at % 251) as u8).collect();
             let frames: Vec<Vec<u8>> = sizes.iter().map(frame).collect();
             let bytes = stream(&frames);
             let mut inbound = Inbound::new(2_000_000);
-            assert_eq!(read_all(&mut inbound, &bytes, piece).unwrap(), frames, "in pieces of {piece}");
-            assert_eq!(inbound.unfinished_bytes(), 0);
+            assert_eq!(read_all(&mut inbound, &bytes, chunk_size).unwrap(), frames, "in chunks of {chunk_size}");
+            assert_eq!(inbound.incomplete_bytes(), 0);
         }
     }
 
@@ -259,8 +261,8 @@ mod tests {
         let mut bytes = (100_i32 << 20).to_be_bytes().to_vec();
         bytes.extend([0; 1_000]);
         assert_eq!(read_all(&mut inbound, &bytes, usize::MAX).unwrap(), Vec::<Bytes>::new());
-        let held = inbound.unfinished.as_ref().unwrap().buffer.len();
-        assert!(held <= 1_004 * MAX_BYTES_PER_BYTE * 2, "{held} bytes for 1,004");
+        let held = inbound.partial.as_ref().unwrap().buffer.len();
+        assert!(held <= 1_004 * MAX_ALLOCATION_FACTOR * 2, "{held} bytes for 1,004");
     }
 
     #[test]

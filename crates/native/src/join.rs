@@ -11,20 +11,20 @@ use shore_wire::frame;
 use shore_wire::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
 /// A cluster in another process.
-pub struct Found {
+pub struct ExternalCluster {
     pub cluster_id: Uuid,
     pub controllers: Vec<NodeAddress>,
 }
 
 const VERSION: i16 = 2;
-/// Asks for the controllers instead of the brokers.
+/// The endpoint type that lists the controllers instead of the brokers.
 const CONTROLLERS: i8 = 2;
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 /// Asks a controller for its cluster and the other controllers.
-pub fn find(host: &str, port: u16) -> Result<Found, String> {
-    let response = ask(host, port).map_err(|why| format!("--join {host}:{port}: {why}"))?;
+pub fn find(host: &str, port: u16) -> Result<ExternalCluster, String> {
+    let response = describe_cluster(host, port).map_err(|why| format!("--join {host}:{port}: {why}"))?;
     let controller = |known: &shore_wire::messages::describe_cluster_response::DescribeClusterBroker| NodeAddress {
         id: NodeId(known.broker_id),
         host: known.host.as_str().to_owned(),
@@ -32,13 +32,13 @@ pub fn find(host: &str, port: u16) -> Result<Found, String> {
     };
     match Uuid::parse(response.cluster_id.as_str()) {
         Some(cluster_id) if response.error_code == 0 && !response.brokers.is_empty() => {
-            Ok(Found { cluster_id, controllers: response.brokers.iter().map(controller).collect() })
+            Ok(ExternalCluster { cluster_id, controllers: response.brokers.iter().map(controller).collect() })
         }
         _ => Err(format!("--join {host}:{port} is not the listener of a controller")),
     }
 }
 
-fn ask(host: &str, port: u16) -> Result<DescribeClusterResponse, String> {
+fn describe_cluster(host: &str, port: u16) -> Result<DescribeClusterResponse, String> {
     let mut request = DescribeClusterRequest::default();
     request.endpoint_type = CONTROLLERS;
     let request = frame::encode_request(0, Some("shore"), VERSION, &request).map_err(|error| error.to_string())?;

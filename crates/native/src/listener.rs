@@ -5,13 +5,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use mio::net::TcpListener;
 
-/// A port that is free on one address can be in use on the other. Then another one is tried, up to this many times.
-const TRIES: usize = 20;
+/// A port that is free on one address can be in use on the other. Port 0 is then retried up to this many times.
+const MAX_RETRIES: usize = 20;
 
-/// Listens on the same port of all addresses. Without addresses, listens on 127.0.0.1 and, if the machine has it, on ::1.
+/// Listens on the same port of all addresses. Without addresses, listens on 127.0.0.1 and, if the machine has it, on
+/// ::1.
 pub fn listen(addresses: &[IpAddr], port: u16) -> Result<Vec<TcpListener>, String> {
     let mut result = try_listen(addresses, port);
-    for _ in 0..TRIES {
+    for _ in 0..MAX_RETRIES {
         match &result {
             Err((_, error)) if port == 0 && error.kind() == ErrorKind::AddrInUse => {
                 result = try_listen(addresses, port)

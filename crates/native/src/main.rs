@@ -4,8 +4,9 @@ use std::fmt;
 use std::io::Write;
 use std::process::ExitCode;
 
-use crate::args::Command;
-use crate::serve::Failure;
+use clap::CommandFactory;
+
+use crate::args::{Cli, Command};
 
 mod args;
 mod buffers;
@@ -28,25 +29,30 @@ mod topics;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let failure = match args::parse(std::env::args().skip(1)) {
-        Ok(Command::Help) => return print(args::HELP),
-        Ok(Command::Version) => return print(concat!("shore ", env!("CARGO_PKG_VERSION"), "\n")),
-        Ok(Command::Serve(serve)) => match serve::run(serve) {
-            Ok(()) => return ExitCode::SUCCESS,
-            Err(failure) => failure,
+    match args::parse(std::env::args_os()).unwrap_or_else(|error| error.exit()) {
+        Command::Help => print(Cli::command().render_help().to_string().as_bytes()),
+        Command::Completions(shell) => {
+            // `generate` panics if it cannot write, as in `shore completions bash | head`.
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Cli::command(), "shore", &mut script);
+            print(&script)
+        }
+        Command::Serve(serve) => match serve::run(serve) {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(failure) => {
+                log_line(format_args!("{failure}"));
+                ExitCode::from(failure.exit_code())
+            }
         },
-        Err(error) => Failure::Usage(error),
-    };
-    log_line(format_args!("{failure}"));
-    ExitCode::from(failure.exit_code())
+    }
 }
 
-fn print(text: &str) -> ExitCode {
-    let _ = std::io::stdout().write_all(text.as_bytes());
+fn print(text: &[u8]) -> ExitCode {
+    let _ = std::io::stdout().write_all(text);
     ExitCode::SUCCESS
 }
 
-/// Writes a line to stderr. Ignores errors: the broker also runs after its terminal is closed.
+/// Writes a line to stderr. Ignores errors: the broker keeps running after its terminal is closed.
 fn log_line(line: fmt::Arguments<'_>) {
     let _ = writeln!(std::io::stderr(), "shore: {line}");
 }

@@ -62,10 +62,10 @@ impl Outbound {
 mod tests {
     use super::*;
 
-    /// Accepts `room` bytes per call, and blocks after each call.
+    /// Accepts a limited number of bytes per call, and blocks on every other call.
     struct SlowSocket {
-        taken: Vec<u8>,
-        room: usize,
+        written: Vec<u8>,
+        bytes_per_call: usize,
         blocked: bool,
     }
 
@@ -75,8 +75,8 @@ mod tests {
             if self.blocked {
                 return Err(io::ErrorKind::WouldBlock.into());
             }
-            let count = bytes.len().min(self.room);
-            self.taken.extend(&bytes[..count]);
+            let count = bytes.len().min(self.bytes_per_call);
+            self.written.extend(&bytes[..count]);
             Ok(count)
         }
 
@@ -88,12 +88,12 @@ mod tests {
     #[test]
     fn bytes_are_sent_in_order_to_a_slow_socket() {
         let parts: Vec<Bytes> = (0..200_u8).map(|index| Bytes::from(vec![index; usize::from(index) % 7])).collect();
-        for room in [1, 2, 5, 1_000] {
+        for bytes_per_call in [1, 2, 5, 1_000] {
             let mut outbound = Outbound::default();
             outbound.push(&parts);
-            let mut socket = SlowSocket { taken: Vec::new(), room, blocked: false };
+            let mut socket = SlowSocket { written: Vec::new(), bytes_per_call, blocked: false };
             while !outbound.write(&mut socket).unwrap() {}
-            assert_eq!(socket.taken, parts.concat());
+            assert_eq!(socket.written, parts.concat());
             assert_eq!(outbound.bytes(), 0);
         }
     }

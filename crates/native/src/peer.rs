@@ -17,12 +17,12 @@ pub struct Peer {
     is_open: bool,
 }
 
-/// The largest response that a node accepts. Other nodes limit them to less.
+/// The largest response that a node accepts. Other nodes have lower limits on what they send.
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
 
 impl Peer {
-    /// Starts to open a connection.
-    pub fn dial(host: &str, port: u16) -> io::Result<Self> {
+    /// Starts a non-blocking connect.
+    pub fn connect(host: &str, port: u16) -> io::Result<Self> {
         let address = (host, port).to_socket_addrs()?.next().ok_or(io::ErrorKind::NotFound)?;
         let socket = TcpStream::connect(address)?;
         let _ = socket.set_nodelay(true);
@@ -30,8 +30,8 @@ impl Peer {
         Ok(Self { socket, inbound, outbound: Outbound::default(), is_open: false })
     }
 
-    /// Handles an event of the socket. Returns whether it has opened the connection.
-    pub fn open(&mut self) -> io::Result<bool> {
+    /// Checks the pending connect after a socket event. Returns true once, when the connection has been established.
+    pub fn finish_connecting(&mut self) -> io::Result<bool> {
         if self.is_open {
             return Ok(false);
         }
@@ -42,7 +42,7 @@ impl Peer {
         Ok(self.is_open)
     }
 
-    pub fn ask(&mut self, frame: Bytes) -> io::Result<()> {
+    pub fn send_request(&mut self, frame: Bytes) -> io::Result<()> {
         let len = u32::try_from(frame.len()).expect("requests are smaller than 4 GiB");
         self.outbound.push(&[Bytes::copy_from_slice(&len.to_be_bytes()), frame]);
         self.send()
@@ -67,6 +67,6 @@ impl Peer {
     }
 
     pub fn close(self, buffers: &Buffers) {
-        self.inbound.give_back(buffers);
+        self.inbound.release(buffers);
     }
 }

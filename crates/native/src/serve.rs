@@ -15,6 +15,7 @@ use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::{
     CONTROLLERS, Node, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
 };
+use shore_sim::layout::{FIRST_BROKER, choose_controllers};
 use shore_sim::{Disk, World};
 
 use crate::args::Serve;
@@ -22,17 +23,17 @@ use crate::buffers::Buffers;
 use crate::directory::Directory;
 use crate::host::{Host, Limits, Listeners, Resources};
 use crate::store::Store;
-use crate::topics::TopicMaker;
+use crate::topics::TopicCreator;
 use crate::{clock, join, listener, log_line, supervisor};
 
 /// The default node id.
-pub const NODE: NodeId = NodeId(1);
+pub const NODE: NodeId = FIRST_BROKER;
 
 /// Limits that protect the memory of the process. `--config` overrides them.
 const LIMITS: [(&str, &str); 3] =
     [("connections.max.idle.ms", "600000"), ("max.connections", "10000"), ("queued.max.request.bytes", "268435456")];
 
-/// Configs that have an option of their own.
+/// Configs that `--config` rejects, and the option to use instead.
 const OPTIONS: [(&str, &str); 5] = [
     ("advertised.listeners", "--advertise"),
     ("listeners", "--port and --listen"),
@@ -82,7 +83,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     if let Some(largest) =
         serve.configs.get("socket.request.max.bytes").and_then(|text| text.trim().parse::<i64>().ok())
     {
-        // Like in Kafka, the largest request must fit.
+        // As in Kafka, the request queue must be able to hold the largest request.
         let queued = configs.entry("queued.max.request.bytes".to_owned()).or_default();
         *queued = queued.parse().unwrap_or(0).max(largest).to_string();
     }
@@ -92,7 +93,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     }
     check_static_configs(&configs).map_err(Failure::Usage)?;
     let limits = limits(&configs).map_err(Failure::Usage)?;
-    // The usual limit of open files is lower than `max.connections`.
+    // The usual limit on open files is lower than `max.connections`.
     let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
 
     let seed = random_seed();
@@ -206,7 +207,7 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
     Ok(stored.into_iter().enumerate().map(|(index, id)| (id, nth_port(serve.port, index))).collect())
 }
 
-/// The port of another node, if the first one has this port. 0 stands for any free port.
+/// Returns the port of the node at `index`, counting up from `first`. Port 0 stays 0, which means any free port.
 fn nth_port(first: u16, index: usize) -> u16 {
     if first == 0 { 0 } else { first.saturating_add(index as u16) }
 }
@@ -216,22 +217,18 @@ fn join_addresses(addresses: &[NodeAddress]) -> String {
     texts.join(",")
 }
 
-/// Returns the controllers of a cluster. A stored cluster keeps those that it has. If it began with one broker, that is the
-/// broker.
+/// Returns the controllers of a cluster. A stored cluster keeps those that it has. If it began with one broker, that is
+/// the broker.
 fn controllers(directory: Option<&Directory>, brokers: &[(NodeId, u16)]) -> Result<Vec<NodeId>, Failure> {
     let stored = directory.map(Directory::nodes).transpose()?.unwrap_or_default();
-    let dedicated: Vec<NodeId> = stored.iter().copied().filter(|id| CONTROLLERS.contains(id)).collect();
-    Ok(match stored.first() {
-        None if brokers.len() == 1 => vec![brokers[0].0],
-        None => CONTROLLERS.to_vec(),
-        Some(&first) if dedicated.is_empty() => vec![first],
-        Some(_) => dedicated,
-    })
+    let brokers: Vec<NodeId> = brokers.iter().map(|(id, _)| *id).collect();
+    Ok(choose_controllers(&brokers, &stored))
 }
 
 /// Opens the ports of nodes. Also returns the addresses that others are told to connect to.
 fn listen(serve: &Serve, role: Role, nodes: &[(NodeId, u16)]) -> Result<(Listeners, Vec<NodeAddress>), Failure> {
-    let (mut listeners, mut addresses) = (Vec::new(), Vec::new());
+    let mut listeners = Vec::new();
+    let mut addresses = Vec::new();
     for (index, &(id, port)) in nodes.iter().enumerate() {
         let opened = listener::listen(&serve.listen, port).map_err(Failure::Listen)?;
         let port = opened[0].local_addr().map_err(|error| Failure::Listen(error.to_string()))?.port();
@@ -254,20 +251,20 @@ pub fn run_nodes(
     traces: &Path,
     ready: impl Fn() + Clone + 'static,
 ) -> Result<(), String> {
-    let mut run = 0;
+    let mut attempt = 0;
     supervisor::supervise(traces, || {
-        run += 1;
+        attempt += 1;
         resources.store.abandon_calls();
-        let mut world = World::new(nodes[0].seed.wrapping_add(run));
+        let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
         world.set_wall(clock::wall());
         // The cluster can have nodes in other processes.
         world.allow_peers();
         for node in nodes {
             // A new seed gives the restarted node new random ids.
-            world.boot(NodeConfig { seed: node.seed.wrapping_add(run), ..node.clone() }, Disk::External);
+            world.boot(NodeConfig { seed: node.seed.wrapping_add(attempt), ..node.clone() }, Disk::External);
         }
         let first = nodes.iter().find(|node| node.has_role(Role::Broker)).expect("a cluster has a broker");
-        Host::new(resources, world, first.node_id, TopicMaker::new(topics.to_vec()), ready.clone()).run()
+        Host::new(resources, world, first.node_id, TopicCreator::new(topics.to_vec()), ready.clone()).run()
     })
 }
 
@@ -277,7 +274,7 @@ fn node_id(configs: &BTreeMap<String, String>) -> Option<NodeId> {
     given.trim().parse().ok().map(NodeId)
 }
 
-/// Reads the limits of connections from valid configs.
+/// Reads the connection limits from configs that have been validated.
 fn limits(configs: &BTreeMap<String, String>) -> Result<Limits, String> {
     let number = |key: &str, default: i64| {
         configs.get(key).map_or(default, |text| text.trim().parse().expect("the config is valid"))
@@ -308,7 +305,7 @@ fn stop_on_signal(waker: Arc<mio::Waker>) -> Result<Arc<AtomicBool>, String> {
     Ok(stop)
 }
 
-/// Reads lines of standard input on a thread of its own.
+/// Reads lines of standard input on a separate thread.
 fn read_actions(waker: Arc<mio::Waker>) -> std::io::Result<Receiver<String>> {
     let (lines, actions) = channel();
     thread::Builder::new().name("actions".to_owned()).spawn(move || {
@@ -321,7 +318,7 @@ fn read_actions(waker: Arc<mio::Waker>) -> std::io::Result<Receiver<String>> {
     Ok(actions)
 }
 
-/// A random seed. The standard library gets the seeds of its hash maps from the system.
+/// Returns a random seed without a dependency: the standard library seeds `RandomState` from the operating system.
 fn random_seed() -> u64 {
     use std::hash::{BuildHasher, RandomState};
     RandomState::new().hash_one(clock::wall())

@@ -1,4 +1,4 @@
-//! Carries out the store calls of the node, in memory or in files.
+//! Executes the store calls of the node, in memory or in files.
 //!
 //! A separate thread writes and syncs the files. Calls that arrive while it works are passed to it as one batch.
 
@@ -32,10 +32,10 @@ impl Store {
 
     pub fn start(&mut self, call: StoreCall, replies: &mut Vec<StoreReply>) {
         match self {
-            Self::Memory(store) => replies.push(store.carry_out(call)),
+            Self::Memory(store) => replies.push(store.execute(call)),
             Self::Files(thread) => thread.waiting.push(call),
             #[cfg(test)]
-            Self::Faulty(store) => replies.push(store.carry_out(call)),
+            Self::Faulty(store) => replies.push(store.execute(call)),
         }
     }
 
@@ -46,12 +46,12 @@ impl Store {
         }
     }
 
-    /// Drops the waiting calls of a node that has crashed, and waits for those that the thread carries out.
+    /// Drops the waiting calls of a node that has crashed, and waits for those that the thread is executing.
     pub fn abandon_calls(&mut self) {
         if let Self::Files(thread) = self {
             thread.waiting.clear();
-            if thread.busy {
-                thread.busy = false;
+            if thread.is_busy {
+                thread.is_busy = false;
                 let _ = thread.replies.recv();
             }
         }
@@ -62,8 +62,8 @@ pub struct FileThread {
     calls: Sender<Vec<StoreCall>>,
     replies: Receiver<Vec<StoreReply>>,
     waiting: Vec<StoreCall>,
-    /// Whether the thread carries out a batch.
-    busy: bool,
+    /// Whether the thread is executing a batch.
+    is_busy: bool,
 }
 
 impl FileThread {
@@ -72,24 +72,24 @@ impl FileThread {
         let (outbox, replies) = channel();
         thread::Builder::new().name("files".to_owned()).spawn(move || {
             for batch in inbox {
-                let done = batch.into_iter().map(|call| store.carry_out(call)).collect();
+                let done = batch.into_iter().map(|call| store.execute(call)).collect();
                 if outbox.send(done).is_err() || waker.wake().is_err() {
                     return;
                 }
             }
         })?;
-        Ok(Self { calls, replies, waiting: Vec::new(), busy: false })
+        Ok(Self { calls, replies, waiting: Vec::new(), is_busy: false })
     }
 
     fn flush(&mut self, replies: &mut Vec<StoreReply>) {
-        if self.busy
+        if self.is_busy
             && let Ok(done) = self.replies.try_recv()
         {
             replies.extend(done);
-            self.busy = false;
+            self.is_busy = false;
         }
-        if !self.busy && !self.waiting.is_empty() {
-            self.busy = true;
+        if !self.is_busy && !self.waiting.is_empty() {
+            self.is_busy = true;
             self.calls.send(std::mem::take(&mut self.waiting)).expect("the thread runs as long as the host");
         }
     }
@@ -120,7 +120,7 @@ pub mod tests {
     }
 
     impl FaultyStore {
-        pub fn carry_out(&mut self, call: StoreCall) -> StoreReply {
+        pub fn execute(&mut self, call: StoreCall) -> StoreReply {
             let mut health = self.health.lock().expect("no thread panics with the lock");
             match (*health, call) {
                 (Health::Full, StoreCall::Store { token, .. }) => {
@@ -134,7 +134,7 @@ pub mod tests {
                     drop(health);
                     panic!("a test breaks the store")
                 }
-                (_, call) => self.store.carry_out(call),
+                (_, call) => self.store.execute(call),
             }
         }
     }

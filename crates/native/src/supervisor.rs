@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use crate::log_line;
 
-/// After this many panics within [`SPAN`], the node is not restarted.
+/// After this many panics within [`PANIC_WINDOW`], the node is not restarted.
 const MAX_PANICS: usize = 3;
-const SPAN: Duration = Duration::from_secs(60);
+const PANIC_WINDOW: Duration = Duration::from_secs(60);
 
 thread_local! {
     static TRACE: RefCell<Option<String>> = const { RefCell::new(None) };
@@ -28,17 +28,17 @@ pub fn supervise(traces: &Path, mut node: impl FnMut() -> Result<(), String>) ->
             return result;
         }
         let trace = TRACE.take().unwrap_or_else(|| "no trace".to_owned());
-        let place = match save(traces, &trace) {
+        let trace_note = match save(traces, &trace) {
             Ok(file) => format!("the trace is in {}", file.display()),
             Err(error) => format!("the trace cannot be saved ({error}): {trace}"),
         };
-        panics.retain(|moment| moment.elapsed() < SPAN);
+        panics.retain(|time| time.elapsed() < PANIC_WINDOW);
         panics.push(Instant::now());
         let summary = trace.lines().take(2).collect::<Vec<_>>().join(" ");
         if panics.len() >= MAX_PANICS {
-            return Err(format!("the node crashed {MAX_PANICS} times in a minute: {summary}; {place}"));
+            return Err(format!("the node crashed {MAX_PANICS} times in a minute: {summary}; {trace_note}"));
         }
-        log_line(format_args!("the node crashed: {summary}; {place}; restarting from the store"));
+        log_line(format_args!("the node crashed: {summary}; {trace_note}; restarting from the store"));
     }
 }
 
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_restarted_after_a_panic_but_not_for_ever() {
+    fn a_node_is_restarted_after_a_panic_but_not_forever() {
         let directory = std::env::temp_dir().join(format!("shore-supervisor-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
         let mut runs = 0;

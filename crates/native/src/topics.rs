@@ -9,12 +9,12 @@ use shore_wire::messages::{CreateTopicsRequest, CreateTopicsResponse, StrBytes};
 
 const VERSION: i16 = 7;
 
-pub struct TopicMaker {
+pub struct TopicCreator {
     topics: Vec<(String, u32)>,
     conn: Option<ConnId>,
 }
 
-impl TopicMaker {
+impl TopicCreator {
     pub fn new(topics: Vec<(String, u32)>) -> Self {
         Self { topics, conn: None }
     }
@@ -42,7 +42,7 @@ impl TopicMaker {
         self.conn == Some(conn)
     }
 
-    /// Handles the response. Existing topics are no error.
+    /// Handles the response. A topic that already exists is not an error.
     pub fn handle_response(&mut self, world: &mut World, frame: &Frame) -> Result<(), String> {
         let failed = |reason: String| format!("cannot create the topics of --topic: {reason}");
         let (_, response) = frame::decode_response::<CreateTopicsResponse>(frame.body(), VERSION)

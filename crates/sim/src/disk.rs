@@ -13,7 +13,7 @@ use shore_log::storage::{FileName, StoreCall, StoreError, StoreOp, StoreReply};
 pub enum Disk {
     /// In the world.
     Model(DiskModel),
-    /// In the world, with files from the start.
+    /// In the world, with initial files.
     Files(DiskModel, MemoryStore),
     /// In a store of the host, which gets every call as [`crate::WorldOutput::Store`].
     External,
@@ -86,7 +86,7 @@ pub(crate) struct ExternalDisk {
     pub fault: Option<DiskFault>,
     held: VecDeque<StoreCall>,
     busy_until: Instant,
-    /// The number of replies that the host still owes; `stale` of them belong to an earlier life of the node.
+    /// The number of replies that the host still owes; `stale` of them belong to an earlier incarnation of the node.
     awaited: u64,
     stale: u64,
 }
@@ -123,11 +123,12 @@ impl ExternalDisk {
     /// The node was killed.
     pub fn kill(&mut self) {
         self.held.clear();
-        (self.busy_until, self.stale) = (Instant::ZERO, self.awaited);
+        self.busy_until = Instant::ZERO;
+        self.stale = self.awaited;
     }
 
-    /// Counts a reply of the host. Returns false if the reply belongs to an earlier life.
-    pub fn takes_reply(&mut self) -> bool {
+    /// Counts a reply of the host. Returns false if the reply belongs to an earlier incarnation.
+    pub fn accept_reply(&mut self) -> bool {
         self.awaited = self.awaited.saturating_sub(1);
         let takes = self.stale == 0;
         self.stale = self.stale.saturating_sub(1);
@@ -135,7 +136,7 @@ impl ExternalDisk {
     }
 }
 
-/// With more unsynced writes than this, the operating system writes them on its own.
+/// With more unsynced writes than this, the operating system flushes them to the disk.
 const DIRTY_OPS: usize = 4_096;
 const DIRTY_BYTES: u64 = 8 << 20;
 
@@ -143,9 +144,9 @@ const DIRTY_BYTES: u64 = 8 << 20;
 #[derive(Clone)]
 pub(crate) struct ModelDisk {
     pub model: DiskModel,
-    /// The files as a reader sees them.
+    /// The files as reads see them, including the page cache.
     seen: MemoryStore,
-    /// The files as they are sure to survive a power loss.
+    /// The files that are certain to survive a power loss.
     synced: MemoryStore,
     /// Unsynced writes, oldest first. Invariant: `synced` with these applied is `seen`.
     dirty: Vec<StoreOp>,
@@ -239,7 +240,7 @@ impl ModelDisk {
                 && let StoreCall::Store { ops, .. } = call
             {
                 // The call fails in any case, so errors do not matter.
-                let _ = surviving_prefix(ops, random).into_iter().try_for_each(|op| self.carry_out(op));
+                let _ = surviving_prefix(ops, random).into_iter().try_for_each(|op| self.apply(op));
             }
             return Some(reply);
         }
@@ -251,11 +252,11 @@ impl ModelDisk {
                 };
                 let result = ops.into_iter().try_for_each(|op| {
                     self.check_space(&op, capacity)?;
-                    self.carry_out(op)
+                    self.apply(op)
                 });
                 Some(StoreReply::Stored { token, result })
             }
-            other => Some(self.seen.carry_out(other)),
+            other => Some(self.seen.execute(other)),
         }
     }
 
@@ -274,7 +275,7 @@ impl ModelDisk {
         Err(StoreError::Full(format!("the disk is full: {used} bytes are in use")))
     }
 
-    fn carry_out(&mut self, op: StoreOp) -> Result<(), StoreError> {
+    fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
         let written = op.written_bytes();
         if !matches!(op, StoreOp::Sync) {
             self.seen.apply(op.clone())?;
@@ -290,18 +291,19 @@ impl ModelDisk {
         Ok(())
     }
 
-    /// Keeps what a killed process leaves: all completed writes and a random prefix of those in flight, the last one
-    /// possibly torn.
+    /// Simulates a killed process. The disk keeps all completed writes and a random prefix of those in flight, the last
+    /// one possibly torn.
     pub fn kill(&mut self, random: &mut Random) {
         let ops = self.abandon();
         for op in surviving_prefix(ops, random) {
             // An op that fails changes nothing.
-            let _ = self.carry_out(op);
+            let _ = self.apply(op);
         }
     }
 
-    /// Keeps what a power loss leaves: all synced writes, and a part of the others. The operating system writes each file on
-    /// its own, so every file loses a different number of its last writes. The first one that is lost may be torn.
+    /// Simulates a power loss. The disk keeps all synced writes, and a part of the others. The operating system writes
+    /// each file on its own, so every file loses a different number of its last writes. The first one that is lost may
+    /// be torn.
     pub fn lose_power(&mut self, random: &mut Random) {
         let mut ops = core::mem::take(&mut self.dirty);
         self.dirty_bytes = 0;
@@ -351,7 +353,7 @@ fn surviving_prefix(mut ops: Vec<StoreOp>, random: &mut Random) -> Vec<StoreOp> 
     ops
 }
 
-/// Cuts off the end of half of the appends. Returns whether this one was cut.
+/// Simulates a torn write: truncates an append with a probability of 50%. Returns whether it did.
 fn tear(op: &mut StoreOp, random: &mut Random) -> bool {
     match op {
         StoreOp::Append { bytes, .. } if random.percent(50) => {
@@ -382,7 +384,7 @@ mod tests {
 
     fn content(disk: &mut ModelDisk) -> Bytes {
         let read = ReadRange { file: "n1/d0/f".into(), position: 0, len: 1_000 };
-        match disk.seen.carry_out(StoreCall::Load { token: Token(0), reads: vec![read] }) {
+        match disk.seen.execute(StoreCall::Load { token: Token(0), reads: vec![read] }) {
             StoreReply::Loaded { result: Ok(found), .. } => found[0].clone(),
             _ => Bytes::new(),
         }
@@ -423,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn a_power_loss_takes_only_unsynced_writes() {
+    fn a_power_loss_drops_only_unsynced_writes() {
         let mut lost = 0;
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
@@ -441,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn a_power_loss_takes_different_parts_of_each_file() {
+    fn a_power_loss_drops_different_parts_of_each_file() {
         let mut seen = std::collections::BTreeSet::new();
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());

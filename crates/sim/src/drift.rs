@@ -4,11 +4,11 @@ use shore_base::{Duration, Instant};
 
 use crate::action::Speed;
 
-/// A clock that has had the same speed since a moment. It never jumps.
+/// A clock that has had a constant speed since a point in time. It never jumps.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NodeClock {
     speed: Speed,
-    /// The moment on the clock of the world, and what this clock read then.
+    /// The world's time at the last speed change, and this clock's reading then.
     since: Instant,
     reading: Instant,
 }

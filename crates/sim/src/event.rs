@@ -118,7 +118,7 @@ pub enum EventKind {
         actor: ActorId,
         event: ActorEvent,
     },
-    /// The actor that was just added is the stand-in for a consumer of a program.
+    /// The actor that was just added is the proxy for a program's consumer.
     ProgramConsumerAdded {
         name: String,
         group: String,
@@ -194,7 +194,7 @@ pub enum ActorEvent {
     },
     /// A problem that the client reports to its application.
     Problem(String),
-    /// Something has reached a stand-in. The host passes it on to the program.
+    /// A network event has reached a proxy. The host forwards it to the program.
     Arrived {
         program: ProgramId,
         client: u32,

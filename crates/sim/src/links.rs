@@ -1,7 +1,7 @@
 //! Connections and the links they run over.
 //!
-//! Messages within the world are delayed by the latency of their link and stay in order. Connections from outside have no
-//! link: their requests reach the node at once.
+//! Messages within the world are delayed by the latency of their link and stay in order. Connections from outside have
+//! no link: their requests reach the node at once.
 
 use std::collections::BTreeMap;
 
@@ -44,11 +44,11 @@ pub(crate) struct Connection {
 /// The client's end of a connection.
 #[derive(Clone, Debug)]
 pub(crate) enum Client {
-    /// The host asks for itself. It has no link, so no fault reaches it.
+    /// The host's own connection. It has no link, so link faults do not affect it.
     Host,
     /// A client outside the world.
     Outside { address: String },
-    /// `own` is the number that the client gave to the connection. It runs over the links of `link_owner`.
+    /// `own` is the client's local id for the connection, which runs over the links of `link_owner`.
     Inside { endpoint: Endpoint, own: ConnId, link_owner: Endpoint },
 }
 
@@ -62,7 +62,7 @@ pub(crate) struct Link {
 }
 
 /// Sender and receiver of messages.
-type Way = (Endpoint, Endpoint);
+type Route = (Endpoint, Endpoint);
 type Held = (Direction, Pending, Option<EventId>);
 
 #[derive(Clone)]
@@ -71,13 +71,14 @@ pub(crate) struct Links {
     next_conn: u64,
     /// Latency and jitter of links without settings of their own.
     default: (Duration, Duration),
-    links: BTreeMap<Way, Link>,
+    links: BTreeMap<Route, Link>,
     /// Messages sent over a cut link, in order. They are delivered when the link is healed.
-    held: BTreeMap<Way, Vec<Held>>,
+    held: BTreeMap<Route, Vec<Held>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
     /// responses of all nodes.
     responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
-    /// Some link has had a fault. Until then, messages of outside clients skip the queue, which saves a copy of each response.
+    /// Some link has had a fault. Until then, messages of outside clients skip the queue, which saves a copy of each
+    /// response.
     pub has_had_faults: bool,
     random: Random,
 }
@@ -160,17 +161,18 @@ impl Links {
     ) {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
         let Some((client, node)) = connection.endpoints() else { return };
-        let (way, last) = match direction {
+        let (route, last) = match direction {
             Direction::ToNode => ((client, node), &mut connection.last_to_node),
             Direction::ToClient => ((node, client), &mut connection.last_to_client),
         };
         let (mut latency, mut jitter) = self.default;
-        if let Some(link) = self.links.get(&way) {
+        if let Some(link) = self.links.get(&route) {
             if link.cut {
-                self.held.entry(way).or_default().push((direction, pending, cause));
+                self.held.entry(route).or_default().push((direction, pending, cause));
                 return;
             }
-            (latency, jitter) = (link.latency, link.jitter);
+            latency = link.latency;
+            jitter = link.jitter;
         }
         let extra = Duration::from_micros(self.random.below(jitter.as_micros() as u64 + 1));
         let due = (now + latency + extra).max(*last);
@@ -184,21 +186,22 @@ impl Links {
     }
 
     pub fn set_latency(&mut self, one: Endpoint, other: Endpoint, latency: Duration, jitter: Duration) {
-        for way in [(one, other), (other, one)] {
-            let link = self.link(way);
-            (link.latency, link.jitter) = (latency, jitter);
+        for route in [(one, other), (other, one)] {
+            let link = self.link(route);
+            link.latency = latency;
+            link.jitter = jitter;
         }
     }
 
     /// Holds back the messages from one endpoint to another.
-    pub fn cut(&mut self, way: Way) {
-        self.link(way).cut = true;
+    pub fn cut(&mut self, route: Route) {
+        self.link(route).cut = true;
     }
 
-    /// Ends a cut and delivers the messages that were held back, as TCP sends lost packets again.
-    pub fn heal(&mut self, queue: &mut Queue, now: Instant, way: Way) {
-        self.link(way).cut = false;
-        for (direction, pending, cause) in self.held.remove(&way).unwrap_or_default() {
+    /// Ends a cut and delivers the messages that were held back, as TCP retransmits lost packets.
+    pub fn heal(&mut self, queue: &mut Queue, now: Instant, route: Route) {
+        self.link(route).cut = false;
+        for (direction, pending, cause) in self.held.remove(&route).unwrap_or_default() {
             if let Some(conn) = pending.conn() {
                 self.send(queue, now, conn, direction, pending, cause);
             }
@@ -242,9 +245,9 @@ impl Links {
         known.cloned().unwrap_or_else(|| self.default_link())
     }
 
-    fn link(&mut self, way: Way) -> &mut Link {
+    fn link(&mut self, route: Route) -> &mut Link {
         let default = self.default_link();
-        self.links.entry(way).or_insert(default)
+        self.links.entry(route).or_insert(default)
     }
 
     fn default_link(&self) -> Link {

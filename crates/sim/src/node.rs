@@ -13,20 +13,20 @@ use crate::drift::NodeClock;
 #[derive(Clone)]
 pub(crate) struct NodeSlot {
     pub config: NodeConfig,
-    pub run: Run,
-    /// The number of starts. Store calls of an earlier life are ignored.
-    pub life: u32,
+    pub lifecycle: Lifecycle,
+    /// The number of starts. Store calls of an earlier incarnation are ignored.
+    pub incarnation: u32,
     pub disk: NodeDisk,
     pub clock: NodeClock,
-    /// The connections to other nodes: the node's numbers and those of the world.
+    /// The connections to other nodes: a map from the node's local ids to the world's ids.
     pub conns: BTreeMap<ConnId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
-    pub crash_takes_power: bool,
+    pub crash_is_power_loss: bool,
 }
 
 /// Down -> Up -> Stopping -> Down; a kill goes from any of them to Down.
 #[derive(Clone)]
-pub(crate) enum Run {
+pub(crate) enum Lifecycle {
     Down,
     Up { node: Box<Node>, ready: bool },
     Stopping { node: Box<Node> },
@@ -47,12 +47,12 @@ impl NodeSlot {
         };
         Self {
             config,
-            run: Run::Down,
-            life: 0,
+            lifecycle: Lifecycle::Down,
+            incarnation: 0,
             disk,
             clock: NodeClock::EXACT,
             conns: BTreeMap::new(),
-            crash_takes_power: false,
+            crash_is_power_loss: false,
         }
     }
 
@@ -70,31 +70,31 @@ impl NodeSlot {
         ((&*voter.host, voter.port) == (host, port)).then_some(Role::Controller)
     }
 
-    /// Starts the node. Each start has a seed of its own, so it draws other ids than the one before. Fails if the config
+    /// Starts the node. Each start has a seed of its own, so it generates new ids. Fails if the config
     /// is invalid.
     pub fn start(&mut self, now: Instant, wall: Wall, observed: bool) -> Result<(), String> {
-        self.life += 1;
+        self.incarnation += 1;
         let mut config = self.config.clone();
-        if self.life > 1 {
-            config.seed = Random::stream(config.seed ^ u64::from(self.life), "life").next_u64();
+        if self.incarnation > 1 {
+            config.seed = Random::stream(config.seed ^ u64::from(self.incarnation), "life").next_u64();
         }
         let mut node = Box::new(Node::new(config, self.clock.read(now), wall)?);
         node.observe(observed);
-        self.run = Run::Up { node, ready: false };
+        self.lifecycle = Lifecycle::Up { node, ready: false };
         Ok(())
     }
 
     pub fn node(&self) -> Option<&Node> {
-        match &self.run {
-            Run::Down => None,
-            Run::Up { node, .. } | Run::Stopping { node } => Some(node),
+        match &self.lifecycle {
+            Lifecycle::Down => None,
+            Lifecycle::Up { node, .. } | Lifecycle::Stopping { node } => Some(node),
         }
     }
 
     pub fn node_mut(&mut self) -> Option<&mut Node> {
-        match &mut self.run {
-            Run::Down => None,
-            Run::Up { node, .. } | Run::Stopping { node } => Some(node),
+        match &mut self.lifecycle {
+            Lifecycle::Down => None,
+            Lifecycle::Up { node, .. } | Lifecycle::Stopping { node } => Some(node),
         }
     }
 
@@ -128,12 +128,12 @@ impl NodeSlot {
     }
 
     pub fn is_down(&self) -> bool {
-        matches!(self.run, Run::Down)
+        matches!(self.lifecycle, Lifecycle::Down)
     }
 
     /// Kills the node. The disk keeps what the kill or the power loss leaves.
     pub fn kill(&mut self, random: &mut Random, power: bool) {
-        self.run = Run::Down;
+        self.lifecycle = Lifecycle::Down;
         match &mut self.disk {
             NodeDisk::Model(disk) if power => disk.lose_power(random),
             NodeDisk::Model(disk) => disk.kill(random),
@@ -148,11 +148,11 @@ impl NodeSlot {
         }
     }
 
-    /// Counts a reply of the host. Returns false if the reply belongs to an earlier life.
-    pub fn takes_reply(&mut self) -> bool {
+    /// Counts a reply of the host. Returns false if the reply belongs to an earlier incarnation.
+    pub fn accept_reply(&mut self) -> bool {
         match &mut self.disk {
             NodeDisk::Model(_) => false,
-            NodeDisk::External(disk) => disk.takes_reply(),
+            NodeDisk::External(disk) => disk.accept_reply(),
         }
     }
 

@@ -23,13 +23,13 @@ pub(crate) enum Pending {
     ClosedForClient { conn: ConnId },
     /// The node learns that the connection is closed.
     ClosedForNode { conn: ConnId },
-    /// A disk completes its oldest store call. Ignored if the node was killed since (`life`).
-    Disk { node: NodeId, life: u32 },
+    /// A disk completes its oldest store call. Ignored if the node was killed since (`incarnation`).
+    Disk { node: NodeId, incarnation: u32 },
     /// A scheduled action.
     Act(Action),
 }
 
-/// A machine that asked to be woken at some time.
+/// A state machine that asked to be woken at some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sleeper {
     Node(NodeId),
@@ -44,7 +44,7 @@ pub(crate) enum Due {
     Wake(Sleeper, &'static str),
 }
 
-/// Pending things by time and then in the order in which they were sent, and the next wake-up of each machine.
+/// The pending items, ordered by time and then by insertion, and the next wake-up of each state machine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
     pending: BTreeMap<(Instant, u64), (Pending, Option<EventId>)>,
@@ -91,7 +91,7 @@ impl Queue {
         }
     }
 
-    /// Takes the next thing that is due at `until` or before. At the same time, messages come before wake-ups.
+    /// Takes the next item that is due at `until` or before. At the same time, messages come before wake-ups.
     pub fn pop(&mut self, until: Instant) -> Option<(Instant, Due)> {
         let pending = self.pending.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
         let wake = self.wakes.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);

@@ -24,7 +24,7 @@ pub struct ScriptLine {
     pub action: Action,
 }
 
-/// A mistake in a script.
+/// An error in a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScriptError {
     /// The first line is 1.

@@ -7,7 +7,7 @@ use shore_client::{Consumer, Producer, TopicPartition, TransactionState};
 use crate::action::{ClientSpec, Rate, Speed};
 use crate::actor::{Actor, ActorId, Role, TransactionDriver};
 use crate::disk::DiskFault;
-use crate::node::{NodeSlot, Run};
+use crate::node::{Lifecycle, NodeSlot};
 use crate::world::World;
 
 #[derive(Clone, Debug)]
@@ -91,7 +91,7 @@ pub enum ActorState {
     },
     Admin {
         /// The number of calls without a result.
-        unanswered: u64,
+        pending_calls: u64,
     },
     /// The client of a program outside of the world.
     Program,
@@ -139,11 +139,11 @@ impl World {
             id,
             is_broker: slot.is_broker(),
             is_controller: slot.config.has_role(NodeRole::Controller),
-            state: match slot.run {
-                Run::Down => NodeState::Down,
-                Run::Up { ready: false, .. } => NodeState::Starting,
-                Run::Up { ready: true, .. } => NodeState::Ready,
-                Run::Stopping { .. } => NodeState::Stopping,
+            state: match slot.lifecycle {
+                Lifecycle::Down => NodeState::Down,
+                Lifecycle::Up { ready: false, .. } => NodeState::Starting,
+                Lifecycle::Up { ready: true, .. } => NodeState::Ready,
+                Lifecycle::Stopping { .. } => NodeState::Stopping,
             },
             disk_fault: slot.disk_fault(),
             cut_off: others.clone().filter(|&other| link(other).cut).collect(),
@@ -184,9 +184,9 @@ fn actor_state(role: &Role) -> ActorState {
             transactions: transactions(&actor.transactions, &actor.producer),
             partitions: partitions(&actor.consumer),
         },
-        Role::Admin(actor) => ActorState::Admin { unanswered: actor.admin.pending_calls() as u64 },
+        Role::Admin(actor) => ActorState::Admin { pending_calls: actor.admin.pending_calls() as u64 },
         Role::Program(_) => ActorState::Program,
-        Role::StandIn(actor) => actor.state(),
+        Role::Proxy(actor) => actor.state(),
     }
 }
 

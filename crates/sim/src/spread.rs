@@ -46,16 +46,16 @@ fn spread_replicas(partitions: &mut [&mut Vec<i32>], totals: &BTreeMap<i32, usiz
     }
 }
 
-/// Lets other replicas lead while that makes the numbers of leaders more even.
+/// Changes preferred leaders for as long as that improves the leader balance.
 fn spread_leaders(partitions: &mut [&mut Vec<i32>]) {
     loop {
         let leads = |broker: i32| partitions.iter().filter(|replicas| replicas.first() == Some(&broker)).count();
         let better = partitions.iter().enumerate().find_map(|(partition, replicas)| {
-            let place = (1..replicas.len()).min_by_key(|&place| leads(replicas[place]))?;
-            (leads(replicas[0]) > leads(replicas[place]) + 1).then_some((partition, place))
+            let index = (1..replicas.len()).min_by_key(|&index| leads(replicas[index]))?;
+            (leads(replicas[0]) > leads(replicas[index]) + 1).then_some((partition, index))
         });
-        let Some((partition, place)) = better else { return };
-        partitions[partition].swap(0, place);
+        let Some((partition, index)) = better else { return };
+        partitions[partition].swap(0, index);
     }
 }
 

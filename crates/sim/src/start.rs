@@ -1,4 +1,4 @@
-//! Brings a new world to the point where someone may use it.
+//! Starts a new world: waits for its nodes, and runs a setup script.
 
 use core::time::Duration;
 
@@ -7,36 +7,36 @@ use crate::event::{ActorEvent, Event, EventKind};
 use crate::script::ScriptLine;
 use crate::world::{World, WorldOutput};
 
-/// How much time passes between two looks at the world.
+/// The virtual time between two checks of the world's state.
 const STEP: Duration = Duration::from_millis(10);
-/// Nodes that need longer to get ready, and actions that need longer to end, are not awaited.
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+/// The timeout for the nodes to get ready, and for each action. The start continues after a timeout.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl World {
-    /// Lets time pass until the nodes are ready, and then plays a script. Each action has ended before the next one begins.
+    /// Advances until the nodes are ready, and then runs a script. Each action completes before the next one begins.
     /// `watch` gets all events.
     pub fn start(&mut self, script: &[ScriptLine], mut watch: impl FnMut(&Self, &[Event])) -> Result<(), String> {
-        let end = self.now() + LONGEST_WAIT;
+        let end = self.now() + TIMEOUT;
         while !self.is_ready() && self.now() < end {
-            self.pass(STEP, &mut watch)?;
+            self.run_for(STEP, &mut watch)?;
         }
         let begin = self.now();
         for ScriptLine { at, action } in script {
-            self.pass((begin + *at).since(self.now()), &mut watch)?;
+            self.run_for((begin + *at).since(self.now()), &mut watch)?;
             let fail = |why: String| format!("{action}: {why}");
             let Some(id) = self.act(action.clone()).map_err(fail)? else { continue };
-            let end = self.now() + LONGEST_WAIT;
+            let end = self.now() + TIMEOUT;
             while self.now() < end && !self.is_paused() {
-                if let Some(result) = outcome(&self.pass(STEP, &mut watch)?, id) {
+                if let Some(result) = outcome(&self.run_for(STEP, &mut watch)?, id) {
                     result.map_err(fail)?;
                     break;
                 }
             }
         }
-        self.pass(Duration::ZERO, &mut watch).map(drop)
+        self.run_for(Duration::ZERO, &mut watch).map(drop)
     }
 
-    fn pass(&mut self, time: Duration, watch: &mut impl FnMut(&Self, &[Event])) -> Result<Vec<Event>, String> {
+    fn run_for(&mut self, time: Duration, watch: &mut impl FnMut(&Self, &[Event])) -> Result<Vec<Event>, String> {
         let end = self.now() + time;
         let mut all = Vec::new();
         loop {

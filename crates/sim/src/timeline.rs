@@ -1,7 +1,8 @@
-//! A world whose past can be visited.
+//! A world with a history that can be rewound and replayed.
 //!
-//! A world is determined by its seed and its inputs. A timeline records the inputs, each with its place in the order of
-//! events, and keeps clones of the world. Any moment is reached again from the nearest earlier clone, by repeating the inputs.
+//! A world is determined by its seed and its inputs. A timeline records the inputs, each with its position in the order
+//! of events, and keeps clones of the world as checkpoints. To reach a point in time, it restores the nearest earlier
+//! checkpoint and replays the inputs.
 
 use std::rc::Rc;
 
@@ -24,14 +25,14 @@ pub enum Input {
     EndProgram(ProgramId),
 }
 
-/// Follows a world. It belongs to each moment, so it is always as it was then.
+/// Observes a world. Checkpoints include the watcher, so it rewinds together with the world.
 pub trait Watcher: Clone {
     /// Called before an input.
     fn prepare(&mut self, _world: &World, _input: &Input) {}
 
     fn note(&mut self, world: &World, events: &[Event]);
 
-    /// Called once in [`CHECK_INTERVAL`] of virtual time, always at the same times.
+    /// Called once per [`CHECK_INTERVAL`] of virtual time, always at the same times.
     fn check(&mut self, world: &World);
 }
 
@@ -42,304 +43,321 @@ impl Watcher for () {
 
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A place in the order of events: the number of things that were done, and the time.
+/// A position in the order of events: the number of simulation steps so far, and the time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     steps: u64,
     pub at: Instant,
 }
 
-/// A clone is kept after this many steps. It takes about 50 ms to repeat them.
-const STEPS_BETWEEN_CLONES: u64 = 5_000;
-/// This many clones are kept even without memory for them, so that the past can still be visited.
-const MIN_CLONES: usize = 10;
+/// Replaying this many steps takes about 50 ms.
+const STEPS_BETWEEN_CHECKPOINTS: u64 = 5_000;
+/// This many checkpoints are kept even above the memory budget, so that rewinding still works.
+const MIN_CHECKPOINTS: usize = 10;
 
 pub struct Timeline<W> {
-    now: Moment<W>,
-    runs: Vec<Run<W>>,
+    state: State<W>,
+    branches: Vec<Branch<W>>,
     current: usize,
-    /// The bytes that may be in use beside the files of the disks. Clones share most of what they have with each other, so
-    /// nobody can say how much a single one takes.
+    /// The memory limit in bytes, not counting the files on the disks. It applies to the whole heap: checkpoints share
+    /// most of their data, so the size of a single one is unknown.
     budget: u64,
     /// Returns the memory in use, in bytes.
     memory_in_use: fn() -> u64,
 }
 
-/// One course of events. A change in the past begins another one.
+/// One sequence of events. An input before the live end forks a new branch.
 #[derive(Clone)]
-struct Run<W> {
+struct Branch<W> {
     number: u32,
-    /// The run that it left, and when.
-    left: Option<(u32, Instant)>,
+    /// The parent branch and the time of the fork.
+    forked_from: Option<(u32, Instant)>,
     inputs: Vec<(Position, Input)>,
-    /// Oldest first. The run cannot be visited before the first one.
-    kept: Vec<Rc<Moment<W>>>,
+    /// Oldest first. The history of the branch begins at the first one.
+    checkpoints: Vec<Rc<State<W>>>,
     end: Position,
 }
 
 #[derive(Clone)]
-struct Moment<W> {
+struct State<W> {
     world: World,
     watcher: W,
     next_check: Instant,
-    /// The number of the run's inputs that have happened.
+    /// The number of the branch's inputs that were applied.
     inputs: usize,
 }
 
-/// A run, as the page lists it.
+/// A branch, as the page lists it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RunSummary {
+pub struct BranchSummary {
     pub number: u32,
-    /// The run that it left, and when.
-    pub left: Option<(u32, Instant)>,
+    /// The parent branch and the time of the fork.
+    pub forked_from: Option<(u32, Instant)>,
     pub end: Instant,
 }
 
 impl<W: Watcher> Timeline<W> {
-    /// The past begins with `world`. Its nodes must have modelled disks, because others cannot be taken back.
+    /// The history begins with `world`. Its nodes must have modelled disks, because external ones cannot be rolled
+    /// back.
     pub fn new(world: World, watcher: W, budget: u64, memory_in_use: fn() -> u64) -> Self {
         let next_check = world.now() + CHECK_INTERVAL;
-        let now = Moment { world, watcher, next_check, inputs: 0 };
-        let run = Run { number: 1, left: None, inputs: Vec::new(), kept: Vec::new(), end: now.position() };
-        let mut timeline = Self { now, runs: vec![run], current: 0, budget, memory_in_use };
-        timeline.keep();
+        let state = State { world, watcher, next_check, inputs: 0 };
+        let branch =
+            Branch { number: 1, forked_from: None, inputs: Vec::new(), checkpoints: Vec::new(), end: state.position() };
+        let mut timeline = Self { state, branches: vec![branch], current: 0, budget, memory_in_use };
+        timeline.add_checkpoint();
         timeline
     }
 
     pub fn world(&self) -> &World {
-        &self.now.world
+        &self.state.world
     }
 
     pub fn watcher(&self) -> &W {
-        &self.now.watcher
+        &self.state.watcher
     }
 
-    /// The world at the end of the current run.
+    /// The world at the end of the current branch.
     pub fn last_world(&self) -> &World {
-        // `leave_end` has kept a clone of the end.
-        match self.run().kept.last() {
-            Some(kept) if !self.is_live() => &kept.world,
-            _ => &self.now.world,
+        // `checkpoint_end` has saved the end.
+        match self.branch().checkpoints.last() {
+            Some(checkpoint) if !self.is_live() => &checkpoint.world,
+            _ => &self.state.world,
         }
     }
 
     pub fn position(&self) -> Position {
-        self.now.position()
+        self.state.position()
     }
 
-    /// The end of the current run.
+    /// The end of the current branch.
     pub fn end(&self) -> Position {
-        self.run().end
+        self.branch().end
     }
 
-    /// The first moment that can be visited.
+    /// The earliest point in time in the history.
     pub fn beginning(&self) -> Instant {
-        self.run().kept.first().map_or(Instant::ZERO, |kept| kept.world.now())
+        self.branch().checkpoints.first().map_or(Instant::ZERO, |checkpoint| checkpoint.world.now())
     }
 
-    /// Whether what happens now happens for the first time.
+    /// Whether the world is at the end of its branch, rather than replaying history.
     pub fn is_live(&self) -> bool {
-        self.now.position() == self.end() && self.now.inputs == self.run().inputs.len()
+        self.state.position() == self.end() && self.state.inputs == self.branch().inputs.len()
     }
 
-    pub fn runs(&self) -> Vec<RunSummary> {
-        let summary = |run: &Run<W>| RunSummary { number: run.number, left: run.left, end: run.end.at };
-        self.runs.iter().map(summary).collect()
+    pub fn branches(&self) -> Vec<BranchSummary> {
+        let summary = |branch: &Branch<W>| BranchSummary {
+            number: branch.number,
+            forked_from: branch.forked_from,
+            end: branch.end.at,
+        };
+        self.branches.iter().map(summary).collect()
     }
 
-    /// The number of the current run.
-    pub fn run_number(&self) -> u32 {
-        self.run().number
+    /// The number of the current branch.
+    pub fn branch_number(&self) -> u32 {
+        self.branch().number
     }
 
-    fn run(&self) -> &Run<W> {
-        &self.runs[self.current]
+    fn branch(&self) -> &Branch<W> {
+        &self.branches[self.current]
     }
 
-    /// Lets time pass, in the past until its end at most. Returns what has happened.
+    /// Advances the clock and returns the events. A replay stops at the end of the branch.
     pub fn advance(&mut self, until: Instant) -> Vec<Event> {
         if !self.is_live() {
             let end = self.end();
-            return self.repeat(if until < end.at { Position { steps: u64::MAX, at: until } } else { end });
+            return self.replay(if until < end.at { Position { steps: u64::MAX, at: until } } else { end });
         }
-        let events = self.now.advance(Position { steps: u64::MAX, at: until });
+        let events = self.state.advance(Position { steps: u64::MAX, at: until });
         self.extend();
         events
     }
 
-    /// Does the next thing that is due. Returns `None` if there is none.
+    /// Runs one simulation step. Returns `None` if nothing is scheduled.
     pub fn step(&mut self) -> Option<Vec<Event>> {
         let is_live = self.is_live();
         let mut events = Vec::new();
-        while let Some((position, _)) = self.run().inputs.get(self.now.inputs)
-            && position.steps <= self.now.world.steps()
+        while let Some((position, _)) = self.branch().inputs.get(self.state.inputs)
+            && position.steps <= self.state.world.steps()
         {
-            events.append(&mut self.repeat(*position));
+            events.append(&mut self.replay(*position));
         }
-        let next = self.now.next();
+        let next = self.state.next();
         if is_live {
-            events.append(&mut self.now.advance(next?));
+            events.append(&mut self.state.advance(next?));
             self.extend();
         } else {
             let end = self.end();
-            events.append(&mut self.now.advance(next.map_or(end, |next| next.min(end))));
+            events.append(&mut self.state.advance(next.map_or(end, |next| next.min(end))));
         }
         Some(events)
     }
 
-    /// The end of the run has moved.
+    /// Moves the end of the branch to the current position, and adds a checkpoint if one is due.
     fn extend(&mut self) {
-        self.runs[self.current].end = self.now.position();
-        let last = self.run().kept.last().map_or(0, |kept| kept.world.steps());
-        if self.now.world.steps() >= last + STEPS_BETWEEN_CLONES {
-            self.keep();
+        self.branches[self.current].end = self.state.position();
+        let last = self.branch().checkpoints.last().map_or(0, |checkpoint| checkpoint.world.steps());
+        if self.state.world.steps() >= last + STEPS_BETWEEN_CHECKPOINTS {
+            self.add_checkpoint();
         }
     }
 
-    /// Changes the world. In the past, this begins a new run.
+    /// Changes the world. Before the live end, this forks a new branch.
     pub fn input(&mut self, input: Input) -> Result<Option<ActionId>, String> {
         self.fork();
-        let position = self.now.position();
-        let result = self.now.apply(input.clone());
-        self.runs[self.current].inputs.push((position, input));
+        let position = self.state.position();
+        let result = self.state.apply(input.clone());
+        self.branches[self.current].inputs.push((position, input));
         result
     }
 
-    /// Begins a new run here, unless this is the end of one. Returns whether it has.
+    /// Forks a new branch here, unless the world is at the live end. Returns whether it forked.
     pub fn fork(&mut self) -> bool {
         if self.is_live() {
             return false;
         }
-        let mut run = self.run().clone();
-        run.left = Some((run.number, self.now.world.now()));
-        run.number = self.runs.iter().map(|run| run.number).max().unwrap_or(0) + 1;
-        run.cut(&self.now);
-        self.runs.push(run);
-        self.current = self.runs.len() - 1;
+        let mut branch = self.branch().clone();
+        branch.forked_from = Some((branch.number, self.state.world.now()));
+        branch.number = self.branches.iter().map(|branch| branch.number).max().unwrap_or(0) + 1;
+        branch.truncate(&self.state);
+        self.branches.push(branch);
+        self.current = self.branches.len() - 1;
         true
     }
 
-    /// Goes back to a position and forgets what came after it.
-    pub fn take_back(&mut self, to: Position) {
-        self.travel(to);
-        self.runs[self.current].cut(&self.now);
+    /// Rewinds to a position and discards the history after it.
+    pub fn roll_back(&mut self, to: Position) {
+        self.seek(to);
+        self.branches[self.current].truncate(&self.state);
     }
 
-    /// Goes to a moment of the current run.
+    /// Goes to a point in time on the current branch.
     pub fn go_to(&mut self, at: Instant) {
         let end = self.end();
-        self.travel(if at < end.at { Position { steps: u64::MAX, at } } else { end });
+        self.seek(if at < end.at { Position { steps: u64::MAX, at } } else { end });
     }
 
-    /// Goes to the state before the last thing that has happened.
+    /// Goes to the state before the last step that emitted events.
     pub fn step_back(&mut self) {
-        let here = self.now.position();
-        self.leave_end();
-        let earlier: Vec<_> = self.run().kept.iter().filter(|kept| kept.position() < here).cloned().collect();
-        for kept in earlier.into_iter().rev() {
-            self.now = Moment::clone(&kept);
+        let here = self.state.position();
+        self.checkpoint_end();
+        let earlier: Vec<_> =
+            self.branch().checkpoints.iter().filter(|checkpoint| checkpoint.position() < here).cloned().collect();
+        for checkpoint in earlier.into_iter().rev() {
+            self.state = State::clone(&checkpoint);
             let mut last = None;
             while let Some(events) = self.step()
-                && self.now.position() < here
+                && self.state.position() < here
             {
                 if !events.is_empty() {
-                    last = Some(self.now.position());
+                    last = Some(self.state.position());
                 }
             }
             if let Some(last) = last {
-                return self.travel(last);
+                return self.seek(last);
             }
         }
         self.go_to(self.beginning());
     }
 
-    /// Shows another run, at the same time if it lasts as long.
-    pub fn show_run(&mut self, number: u32) {
-        let Some(index) = self.runs.iter().position(|run| run.number == number) else { return };
-        let at = self.now.world.now();
-        self.leave_end();
+    /// Switches to another branch, at the same point in time or else at its end.
+    pub fn switch_branch(&mut self, number: u32) {
+        let Some(index) = self.branches.iter().position(|branch| branch.number == number) else { return };
+        let at = self.state.world.now();
+        self.checkpoint_end();
         self.current = index;
-        let Some(first) = self.run().kept.first() else { return };
-        self.now = Moment::clone(first);
+        let Some(first) = self.branch().checkpoints.first() else { return };
+        self.state = State::clone(first);
         self.go_to(at);
     }
 
-    fn travel(&mut self, to: Position) {
-        self.leave_end();
-        let is_before = |moment: &Moment<W>| moment.position() <= to && moment.world.now() <= to.at;
-        let nearest = self.run().kept.iter().rfind(|kept| is_before(kept)).or(self.run().kept.first()).cloned();
+    fn seek(&mut self, to: Position) {
+        self.checkpoint_end();
+        let is_before = |state: &State<W>| state.position() <= to && state.world.now() <= to.at;
+        let nearest = self
+            .branch()
+            .checkpoints
+            .iter()
+            .rfind(|checkpoint| is_before(checkpoint))
+            .or(self.branch().checkpoints.first())
+            .cloned();
         if let Some(nearest) = nearest
-            && (!is_before(&self.now) || self.now.position() < nearest.position())
+            && (!is_before(&self.state) || self.state.position() < nearest.position())
         {
-            self.now = Moment::clone(&nearest);
+            self.state = State::clone(&nearest);
         }
-        self.repeat(to);
+        self.replay(to);
     }
 
-    /// Keeps the end of a run, to which a visitor of the past wants to return at once.
-    fn leave_end(&mut self) {
-        let is_kept = self.run().kept.last().is_some_and(|kept| kept.position() == self.end());
-        if self.is_live() && !is_kept {
-            self.keep();
+    /// Saves the live end before a rewind, so that returning there needs no replay.
+    fn checkpoint_end(&mut self) {
+        let has_checkpoint =
+            self.branch().checkpoints.last().is_some_and(|checkpoint| checkpoint.position() == self.end());
+        if self.is_live() && !has_checkpoint {
+            self.add_checkpoint();
         }
     }
 
-    /// Repeats everything between now and an end of the past.
-    fn repeat(&mut self, to: Position) -> Vec<Event> {
+    /// Replays the history from the current position to `to`.
+    fn replay(&mut self, to: Position) -> Vec<Event> {
         let mut events = Vec::new();
-        while let Some((position, input)) = self.runs[self.current].inputs.get(self.now.inputs)
+        while let Some((position, input)) = self.branches[self.current].inputs.get(self.state.inputs)
             && *position <= to
             && position.at <= to.at
         {
-            events.append(&mut self.now.advance(*position));
+            events.append(&mut self.state.advance(*position));
             // An input that was refused is refused again.
-            let _ = self.now.apply(input.clone());
+            let _ = self.state.apply(input.clone());
         }
-        events.append(&mut self.now.advance(to));
+        events.append(&mut self.state.advance(to));
         events
     }
 
-    fn keep(&mut self) {
-        let moment = Rc::new(self.now.clone());
-        self.runs[self.current].kept.push(moment);
-        let limit = self.budget.saturating_add(self.now.world.file_bytes());
-        while (self.memory_in_use)() > limit && self.runs.iter().map(|run| run.kept.len()).sum::<usize>() > MIN_CLONES {
-            self.forget_one();
+    fn add_checkpoint(&mut self) {
+        let state = Rc::new(self.state.clone());
+        self.branches[self.current].checkpoints.push(state);
+        let limit = self.budget.saturating_add(self.state.world.file_bytes());
+        while (self.memory_in_use)() > limit
+            && self.branches.iter().map(|branch| branch.checkpoints.len()).sum::<usize>() > MIN_CHECKPOINTS
+        {
+            self.evict_checkpoint();
         }
     }
 
-    /// Forgets the clone that leaves the shortest way between its neighbours, or else the oldest run.
-    fn forget_one(&mut self) {
-        let gaps = self.runs.iter().enumerate().flat_map(|(run, Run { kept, .. })| {
-            let steps = |index: usize| kept[index].world.steps();
-            (1..kept.len().saturating_sub(1)).map(move |index| (steps(index + 1) - steps(index - 1), run, index))
+    /// Evicts the checkpoint whose neighbours are closest together, or else the oldest branch.
+    fn evict_checkpoint(&mut self) {
+        let gaps = self.branches.iter().enumerate().flat_map(|(branch, Branch { checkpoints, .. })| {
+            let steps = |index: usize| checkpoints[index].world.steps();
+            (1..checkpoints.len().saturating_sub(1))
+                .map(move |index| (steps(index + 1) - steps(index - 1), branch, index))
         });
-        if let Some((_, run, index)) = gaps.min() {
-            self.runs[run].kept.remove(index);
+        if let Some((_, branch, index)) = gaps.min() {
+            self.branches[branch].checkpoints.remove(index);
         } else {
             let oldest = usize::from(self.current == 0);
-            self.runs.remove(oldest);
+            self.branches.remove(oldest);
             self.current -= usize::from(oldest < self.current);
         }
     }
 }
 
-impl<W: Watcher> Run<W> {
-    /// Ends the run at a moment of it.
-    fn cut(&mut self, end: &Moment<W>) {
+impl<W: Watcher> Branch<W> {
+    /// Discards everything after `end`, which must be on this branch.
+    fn truncate(&mut self, end: &State<W>) {
         self.inputs.truncate(end.inputs);
         self.end = end.position();
         let end = self.end;
-        self.kept.retain(|kept| kept.position() <= end);
+        self.checkpoints.retain(|checkpoint| checkpoint.position() <= end);
     }
 }
 
-impl<W: Watcher> Moment<W> {
+impl<W: Watcher> State<W> {
     fn position(&self) -> Position {
         Position { steps: self.world.steps(), at: self.world.now() }
     }
 
-    /// The position after the next thing that is due.
+    /// The position after the next simulation step.
     fn next(&self) -> Option<Position> {
         let (due, _) = self.world.next_due()?;
         Some(Position { steps: self.world.steps() + 1, at: due.max(self.world.now()) })
@@ -352,7 +370,7 @@ impl<W: Watcher> Moment<W> {
             Input::Act(action) => return self.world.act(action),
             Input::SetWall(wall) => self.world.set_wall(wall),
             Input::Boot(config, disk) => self.world.boot(*config, disk),
-            Input::Reports(program, reports) => self.world.repeat_reports(program, &reports)?,
+            Input::Reports(program, reports) => self.world.apply_reports(program, &reports)?,
             Input::EndProgram(program) => self.world.end_program(program),
         }
         Ok(None)
@@ -380,7 +398,7 @@ impl<W: Watcher> Moment<W> {
     }
 
     fn note_events(&mut self, events: &mut Vec<Event>) {
-        // The disks are modelled, so the nodes want nothing from outside.
+        // The disks are modelled, so no output needs handling.
         while self.world.poll().is_some() {}
         let mut new = self.world.events();
         self.watcher.note(&self.world, &new);

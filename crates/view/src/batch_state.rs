@@ -57,8 +57,12 @@ pub fn resolve(batches: &mut [Batch], open: &BTreeMap<i64, i64>) {
     let mut markers: BTreeMap<i64, BatchState> = BTreeMap::new();
     for batch in batches.iter_mut().rev() {
         match batch.state {
-            BatchState::CommitMarker => drop(markers.insert(batch.producer_id, BatchState::Committed)),
-            BatchState::AbortMarker => drop(markers.insert(batch.producer_id, BatchState::Aborted)),
+            BatchState::CommitMarker => {
+                markers.insert(batch.producer_id, BatchState::Committed);
+            }
+            BatchState::AbortMarker => {
+                markers.insert(batch.producer_id, BatchState::Aborted);
+            }
             BatchState::Open | BatchState::Committed | BatchState::Aborted => {
                 let is_open = open.get(&batch.producer_id).is_some_and(|first| batch.base_offset >= *first);
                 // Compaction may have removed the marker. It removes aborted records earlier, so the rest is committed.

@@ -6,9 +6,9 @@ pub enum Detail {
     Counts,
     /// One mark for each replica.
     Marks,
-    /// Batches without offsets. Only exceptions are said in words.
+    /// Batches without offsets. Only abnormal states get a status text.
     Batches,
-    /// Batches with offsets, words and readers.
+    /// Batches with offsets, status texts and consumer positions.
     Full,
 }
 
@@ -80,7 +80,7 @@ pub fn lay_out(partitions: &[usize], open: Option<usize>, width: f64) -> Vec<Col
     share(partitions, &details, width - used)
 }
 
-/// Adds the spare width to the partitions that show most.
+/// Distributes the spare width among the partitions with the most detail.
 fn share(partitions: &[usize], details: &[Detail], spare: f64) -> Vec<Columns> {
     let most = details.iter().copied().max().filter(|detail| *detail > Detail::Counts);
     let wide: usize =
@@ -94,7 +94,8 @@ fn share(partitions: &[usize], details: &[Detail], spare: f64) -> Vec<Columns> {
     partitions.iter().zip(details).map(column).collect()
 }
 
-/// On a phone, the partitions of a broker stand below each other. More than this many would bury the next broker.
+/// On a phone, a broker's partitions are stacked vertically. More than this many would push the next broker too far
+/// down.
 const MAX_STACKED: usize = 12;
 
 /// Lays out the partitions below each other, each `width` wide. Topics that would make the list too long show counts.
@@ -104,7 +105,8 @@ pub fn stack(partitions: &[usize], open: Option<usize>, width: f64) -> Vec<Colum
     for topic in open.into_iter().chain((0..partitions.len()).filter(|topic| Some(*topic) != open)) {
         if partitions[topic] <= room || (Some(topic) == open && partitions[topic] <= 4 * MAX_STACKED) {
             room = room.saturating_sub(partitions[topic]);
-            (stacked[topic].detail, stacked[topic].count) = (Detail::Full, partitions[topic]);
+            stacked[topic].detail = Detail::Full;
+            stacked[topic].count = partitions[topic];
         }
     }
     stacked

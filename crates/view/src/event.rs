@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_broker::event::Event;
-use shore_broker::group::{Departure, GroupEvent, StateName};
+use shore_broker::group::{GroupEvent, RemovalReason, StateName};
 use shore_broker::txn::TxnEvent;
 use shore_wire::records::metadata::MetadataRecord;
 
@@ -123,9 +123,9 @@ pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
         Event::Group(event) => group_event(event)?,
         Event::Transaction(event) => transaction_event(event),
         Event::StoreFailed { reason } => (node.clone(), format!("Storage failed: {reason}"), None),
-        Event::StoreHealed => (node.clone(), "Storage works again".into(), None),
+        Event::StoreRecovered => (node.clone(), "Storage works again".into(), None),
         Event::RequestReceived { .. }
-        | Event::RequestAnswered { .. }
+        | Event::ResponseSent { .. }
         | Event::Appended { .. }
         | Event::HighWatermarkMoved { .. }
         | Event::TopicCreated { .. }
@@ -207,10 +207,10 @@ fn leadership(before: &Partition, after: &Partition) -> Option<String> {
 /// Whether an event is important enough to announce, and rare enough.
 fn is_important(event: &Event) -> bool {
     match event {
-        Event::StoreFailed { .. } | Event::StoreHealed => true,
+        Event::StoreFailed { .. } | Event::StoreRecovered => true,
         Event::Group(GroupEvent::StateChanged { to, .. }) => *to == StateName::PreparingRebalance,
         Event::Group(event) => {
-            matches!(event, GroupEvent::GenerationStarted { .. } | GroupEvent::MemberGone { .. })
+            matches!(event, GroupEvent::GenerationStarted { .. } | GroupEvent::MemberRemoved { .. })
         }
         Event::Transaction(event) => matches!(event, TxnEvent::TimedOut { .. }),
         _ => false,
@@ -242,7 +242,7 @@ fn group_event(event: &GroupEvent) -> Option<Description> {
         GroupEvent::MemberReplaced { group, instance, .. } => {
             (group, format!("Static member {instance} rejoined with a new member id"))
         }
-        GroupEvent::MemberGone { group, member, why } => (group, departure(member, *why)),
+        GroupEvent::MemberRemoved { group, member, why } => (group, departure(member, *why)),
         GroupEvent::GenerationStarted { group, generation, protocol, members, .. } => {
             let protocol = protocol.as_deref().unwrap_or("no protocol");
             (group, format!("Generation {generation} started with {}, {protocol}", count(*members, "member")))
@@ -267,13 +267,13 @@ fn group_event(event: &GroupEvent) -> Option<Description> {
     Some((Subject::Group(group.as_ref().into()), text, None))
 }
 
-fn departure(member: &str, why: Departure) -> String {
+fn departure(member: &str, why: RemovalReason) -> String {
     let reason = match why {
-        Departure::Left => return format!("{member} left"),
-        Departure::SessionTimeout => "no heartbeat within session.timeout.ms",
-        Departure::RebalanceTimeout => "did not rejoin in time",
-        Departure::SyncTimeout => "did not sync in time",
-        Departure::GroupTooLarge => "the group is too large",
+        RemovalReason::Left => return format!("{member} left"),
+        RemovalReason::SessionTimeout => "no heartbeat within session.timeout.ms",
+        RemovalReason::RebalanceTimeout => "did not rejoin in time",
+        RemovalReason::SyncTimeout => "did not sync in time",
+        RemovalReason::GroupTooLarge => "the group is too large",
     };
     format!("{member} was removed: {reason}")
 }
@@ -339,10 +339,10 @@ mod tests {
                 "orders-0 Cleaned up to offset 2,000: kept 20 of 1,900 records, 900 B of 4.0 kB, 1 of 4 segments",
             ),
             (
-                Event::Group(GroupEvent::MemberGone {
+                Event::Group(GroupEvent::MemberRemoved {
                     group: group.clone(),
                     member: "m-1".into(),
-                    why: Departure::SessionTimeout,
+                    why: RemovalReason::SessionTimeout,
                 }),
                 "billing m-1 was removed: no heartbeat within session.timeout.ms",
             ),

@@ -155,7 +155,7 @@ impl<'a> Parser<'a> {
 
     /// The position of the first field, if a struct comes next.
     fn struct_body(&self) -> Option<usize> {
-        let name = self.rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_')?;
+        let name = self.rest.find(|character: char| !character.is_alphanumeric() && character != '_')?;
         (name > 0 && self.rest[name..].starts_with(" { ")).then_some(name + 3)
     }
 
@@ -188,7 +188,7 @@ impl<'a> Parser<'a> {
             self.line(depth, name, "[]");
             return;
         }
-        let place = self.lines.len();
+        let index = self.lines.len();
         self.line(depth, name, "");
         let mut entries = 0;
         loop {
@@ -200,7 +200,7 @@ impl<'a> Parser<'a> {
             }
         }
         self.take("]");
-        if let Some(head) = self.lines.get_mut(place) {
+        if let Some(head) = self.lines.get_mut(index) {
             head.value = format!("{entries} {}", if entries == 1 { "entry" } else { "entries" }).into();
         }
     }
@@ -208,13 +208,13 @@ impl<'a> Parser<'a> {
     /// Reads a scalar up to the comma or bracket behind it. Quoted text and nested brackets may contain these too.
     fn scalar(&mut self) -> &'a str {
         let (mut quoted, mut escaped, mut depth) = (false, false, 0);
-        let end = self.rest.char_indices().find(|&(_, letter)| {
+        let end = self.rest.char_indices().find(|&(_, character)| {
             if quoted {
-                quoted = escaped || letter != '"';
-                escaped = !escaped && letter == '\\';
+                quoted = escaped || character != '"';
+                escaped = !escaped && character == '\\';
                 return false;
             }
-            match letter {
+            match character {
                 '"' => quoted = true,
                 '(' | '{' | '[' => depth += 1,
                 ')' | '}' | ']' if depth > 0 => depth -= 1,
@@ -260,8 +260,8 @@ fn kafka_name(name: &str) -> String {
         return name.into();
     }
     let words = name.split('_').map(|word| {
-        let mut letters = word.chars();
-        letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
+        let mut characters = word.chars();
+        characters.next().map_or(String::new(), |first| first.to_uppercase().chain(characters).collect())
     });
     words.collect()
 }

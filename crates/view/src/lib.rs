@@ -14,7 +14,6 @@ pub mod message;
 pub mod model;
 pub mod nodes;
 pub mod observer;
-pub mod past;
 pub mod rebalance;
 pub mod records;
 pub mod replica;
@@ -23,6 +22,7 @@ pub mod segment_bar;
 pub mod share;
 pub mod state;
 pub mod state_diagram;
+pub mod stored_batches;
 pub mod tape;
 #[cfg(test)]
 mod test_node;

@@ -24,9 +24,9 @@ pub enum ToWorker {
         id: u32,
         command: Command,
     },
-    Ask {
+    Query {
         id: u32,
-        question: Question,
+        query: Query,
     },
     /// The browser's storage limits for this site.
     Space {
@@ -45,7 +45,7 @@ pub enum Start {
     InMemory,
     /// Runs the cluster of a lesson in memory. The store stays as it is.
     Lesson(Rc<str>),
-    /// Runs the cluster of a link in memory. The store stays as it is.
+    /// Runs the cluster of a shared link in memory. The store stays as it is.
     Shared { brokers: i32, script: Rc<str> },
     /// Runs no cluster. The worker can only save a copy of the store or delete it.
     WithoutCluster,
@@ -58,14 +58,14 @@ pub enum FromWorker {
         build: Rc<str>,
     },
     Opened,
-    Refused(Refusal),
+    Refused(StartError),
     Delta(Box<Delta>),
     /// A lesson begins.
     Lesson(Lesson),
-    /// How far the learner has come.
+    /// The learner's progress in the lesson.
     Progress(Progress),
-    /// This cluster is in the store now, in the state after a kill.
-    Kept,
+    /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
+    SavedToSandbox,
     /// The outcome of a command.
     Done {
         id: u32,
@@ -81,7 +81,7 @@ pub enum FromWorker {
         bytes: Vec<u8>,
     },
     /// The store was deleted. The page starts a new worker.
-    Gone,
+    StoreDeleted,
     /// The worker panicked and has stopped.
     Crashed {
         trace: Rc<str>,
@@ -102,12 +102,12 @@ pub struct Lesson {
 pub struct LessonStep {
     /// Paragraphs.
     pub text: Vec<Rc<str>>,
-    pub guess: Option<Guess>,
+    pub prediction: Option<Prediction>,
 }
 
-/// A question about what will happen.
+/// A multiple-choice question that asks the learner to predict what will happen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Guess {
+pub struct Prediction {
     pub question: Rc<str>,
     pub answers: Vec<Rc<str>>,
     /// The index of the right answer.
@@ -124,7 +124,7 @@ pub struct Progress {
 
 /// Why no cluster runs in this tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Refusal {
+pub enum StartError {
     /// Another tab runs it, since this time (milliseconds since 1970) if known.
     Held {
         since_millis: Option<i64>,
@@ -141,28 +141,28 @@ pub enum Refusal {
 /// What a button or a dialog asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Carries out an action, given in its text form ([`Action`]).
+    /// Executes an action, given in its text form ([`Action`]).
     Act(Rc<str>),
-    /// While the clock is paused: does the next thing that is due.
+    /// While the clock is paused: runs to the next visible event.
     Step,
-    /// Lets time pass as fast as it can until a condition holds, in the words of the lessons' goals.
+    /// Runs as fast as possible until a condition holds. The condition has the syntax of lesson goals.
     RunUntil(Rc<str>),
-    /// Goes to the state before the last thing that has happened.
+    /// Rewinds to just before the last event.
     StepBack,
-    /// Goes to a moment of the past, and pauses there.
+    /// Seeks to a point in the history, and pauses there.
     GoTo { micros: u64 },
-    /// Leaves the past.
+    /// Returns to the live end.
     GoToEnd,
-    /// Begins a new run at this moment of the past.
+    /// Starts a new branch at the point in time that is shown.
     Fork,
-    /// Goes back to the start of a lesson's step, and begins another run there.
+    /// Rewinds to the start of the lesson step, and starts a new branch there.
     ResetStep,
-    /// Shows another run, at the same time.
-    ShowRun(u32),
+    /// Switches to another branch, at the same point in time.
+    ShowBranch(u32),
     /// Adds a broker to the cluster.
     AddBroker,
-    /// Stores this cluster, which is in memory, in place of the one in the store.
-    Keep,
+    /// Replaces the stored sandbox with this in-memory cluster.
+    SaveToSandbox,
     /// Saves a copy of the store.
     Export,
     /// Deletes the store and starts a new cluster.
@@ -176,7 +176,7 @@ impl From<Action> for Command {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Question {
+pub enum Query {
     Batch {
         topic: Rc<str>,
         partition: i32,
@@ -221,8 +221,8 @@ pub enum Details {
         brokers: i32,
         script: Rc<str>,
     },
-    /// There are no details any more.
-    Gone {
+    /// The requested details are no longer available.
+    Unavailable {
         why: Rc<str>,
     },
 }

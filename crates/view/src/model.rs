@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use shore_sim::{Action, ClientSpec};
 
 use crate::event::EventEntry;
-use crate::past::Past;
+use crate::history::History;
 use crate::rebalance::Rebalance;
 use crate::text;
 
-/// Everything that is always drawn. The page asks for details with a [`crate::message::Question`].
+/// Everything that is always drawn. The page asks for details with a [`crate::message::Query`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Screen {
     pub clock: Clock,
@@ -24,7 +24,7 @@ pub struct Screen {
     /// The last rebalances of each group, oldest first.
     pub rebalances: Vec<Rc<Rebalance>>,
     pub storage: Rc<Storage>,
-    pub past: Rc<Past>,
+    pub history: Rc<History>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ pub struct Node {
     pub is_active: bool,
     pub epoch: i32,
     pub metadata_end: i64,
-    /// The controller does not count on the broker: it has missed its heartbeats, or it has just started.
+    /// The controller has fenced the broker: it has missed its heartbeats, or it has just started.
     pub is_fenced: bool,
     pub down_since_micros: Option<u64>,
     /// Connections and requests of clients.
@@ -165,10 +165,10 @@ pub struct Partition {
     pub leader_epoch: i32,
     /// The newest batches, oldest first.
     pub batches: Vec<Batch>,
-    /// Batches behind the end of the leader's log, from a replica that has to truncate them.
+    /// Batches past the end of the leader's log, from a diverged replica that has to truncate them.
     pub beyond: Vec<Batch>,
-    /// The committed offsets that an unclean election has lost: the first one, and the one after the last. Known as long as
-    /// the disk of an earlier leader has them.
+    /// The offsets below the old high watermark that an unclean election has lost, as a half-open range. Known only
+    /// while the disk of an earlier leader has them.
     pub lost: Option<(i64, i64)>,
     /// The producer and the first offset of each open transaction.
     pub open: Vec<(i64, i64)>,
@@ -176,7 +176,7 @@ pub struct Partition {
     pub cleaning: Option<Cleaning>,
 }
 
-/// A broker's copy of a partition.
+/// The state of one replica of a partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replica {
     pub broker: i32,
@@ -185,8 +185,8 @@ pub struct Replica {
     /// From this offset on, the replica has other records than the leader. It truncates them when it follows.
     pub diverges_at: Option<i64>,
     pub is_in_sync: bool,
-    /// It has not had all records for a moment.
-    pub is_late: bool,
+    /// The replica has not caught up with the leader recently.
+    pub is_lagging: bool,
 }
 
 /// The progress of the log cleaner in a compacted log.
@@ -198,7 +198,7 @@ pub struct Cleaning {
     pub first_uncleanable: i64,
     pub clean_bytes: u64,
     pub dirty_bytes: u64,
-    pub under_way: bool,
+    pub is_running: bool,
 }
 
 impl Cleaning {
@@ -253,7 +253,7 @@ pub struct Producer {
 }
 
 impl Producer {
-    pub fn is_of_program(&self) -> bool {
+    pub fn belongs_to_program(&self) -> bool {
         self.settings.is_empty()
     }
 }
@@ -304,7 +304,7 @@ pub struct Member {
 }
 
 impl Member {
-    pub fn is_of_program(&self) -> bool {
+    pub fn belongs_to_program(&self) -> bool {
         self.actor.is_some() && self.settings.is_empty()
     }
 
@@ -334,18 +334,18 @@ pub struct Assigned {
     /// The next offset that the member reads, if known.
     pub position: Option<i64>,
     pub lag: Option<i64>,
-    pub hold: Hold,
+    pub ownership: Ownership,
 }
 
-/// The relation between a member and a partition during and after rebalances.
+/// A member's ownership of a partition, during and after rebalances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Hold {
+pub enum Ownership {
     #[default]
-    Reads,
-    /// The member still reads the partition, but has to give it up.
-    ToGiveUp,
-    /// The member read the partition until this rebalance. `to` is the new reader.
-    GivenUp { to: Option<Rc<str>> },
+    Owned,
+    /// The member still reads the partition, but has to revoke it.
+    Revoking,
+    /// The member read the partition until this rebalance. `to` is the new owner.
+    Revoked { to: Option<Rc<str>> },
     /// The partition is assigned to the member, which does not know yet.
     Pending,
 }
@@ -400,7 +400,7 @@ pub struct Exchange {
     pub version: i16,
     pub correlation: i32,
     pub request_bytes: u32,
-    pub answer: Option<Answer>,
+    pub response: Option<Response>,
     /// A short summary: partitions, a group or a topic.
     pub summary: Rc<str>,
     /// The size of the records in the request or the response.
@@ -408,7 +408,7 @@ pub struct Exchange {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Answer {
+pub struct Response {
     pub micros: u64,
     pub bytes: u32,
     /// The name of the first error code.
@@ -420,15 +420,15 @@ pub struct Answer {
 pub struct Delta {
     pub clock: Clock,
     pub cluster_id: Option<Rc<str>>,
-    pub nodes: Option<Listed<Node>>,
+    pub nodes: Option<ListDelta<Node>>,
     pub topics: Option<Vec<TopicChange>>,
-    pub producers: Option<Listed<Producer>>,
-    pub groups: Option<Listed<Group>>,
-    pub transactions: Option<Listed<Transaction>>,
-    pub rebalances: Option<Listed<Rebalance>>,
+    pub producers: Option<ListDelta<Producer>>,
+    pub groups: Option<ListDelta<Group>>,
+    pub transactions: Option<ListDelta<Transaction>>,
+    pub rebalances: Option<ListDelta<Rebalance>>,
     pub storage: Option<Rc<Storage>>,
-    pub past: Option<Rc<Past>>,
-    /// The time has jumped: the page forgets its requests and events, and gets those of this moment.
+    pub history: Option<Rc<History>>,
+    /// The cluster has jumped in time. The page must replace its requests and events with those in this delta.
     pub has_jumped: bool,
     /// New exchanges, and known ones that got a response.
     pub exchanges: Vec<Exchange>,
@@ -466,7 +466,7 @@ impl PartitionChange {
         Some(Self { partition, known_batches: known as u32 })
     }
 
-    fn onto(mut self, old: &Partition) -> Partition {
+    fn apply_to(mut self, old: &Partition) -> Partition {
         let forgotten = old.batches.len().saturating_sub(self.known_batches as usize);
         self.partition.batches.splice(..0, old.batches[forgotten..].iter().copied());
         self.partition
@@ -477,14 +477,14 @@ impl TopicChange {
     /// Returns the changes between two lists of topics. `None` if there are none.
     fn between(old: &[Rc<Topic>], new: &[Rc<Topic>]) -> Option<Vec<Self>> {
         let change = |topic: &Rc<Topic>| {
-            let place = old.iter().position(|known| known.has_changed_only_partitions(topic));
-            let Some(place) = place else { return Self::New(topic.clone()) };
-            let pairs = old[place].partitions.iter().zip(&topic.partitions);
+            let index = old.iter().position(|known| known.has_changed_only_partitions(topic));
+            let Some(index) = index else { return Self::New(topic.clone()) };
+            let pairs = old[index].partitions.iter().zip(&topic.partitions);
             let changed: Vec<_> = pairs.filter_map(|(old, new)| PartitionChange::between(old, new)).collect();
-            if changed.is_empty() { Self::Kept(place as u32) } else { Self::Partitions(topic.name.clone(), changed) }
+            if changed.is_empty() { Self::Kept(index as u32) } else { Self::Partitions(topic.name.clone(), changed) }
         };
         let changes: Vec<_> = new.iter().map(change).collect();
-        let is_kept = |(place, change): (usize, &Self)| *change == Self::Kept(place as u32);
+        let is_kept = |(index, change): (usize, &Self)| *change == Self::Kept(index as u32);
         let is_same = old.len() == new.len() && changes.iter().enumerate().all(is_kept);
         (!is_same).then_some(changes)
     }
@@ -495,14 +495,14 @@ impl TopicChange {
         Some((name, changes.iter().map(|change| &change.partition)))
     }
 
-    fn onto(self, old: &[Rc<Topic>]) -> Option<Rc<Topic>> {
+    fn apply_to(self, old: &[Rc<Topic>]) -> Option<Rc<Topic>> {
         match self {
-            Self::Kept(place) => old.get(place as usize).cloned(),
+            Self::Kept(index) => old.get(index as usize).cloned(),
             Self::Partitions(name, changes) => {
                 let mut topic = Topic::clone(old.iter().find(|known| known.name == name)?);
                 for change in changes {
                     let known = topic.partitions.iter_mut().find(|known| known.index == change.partition.index)?;
-                    *known = Rc::new(change.onto(known));
+                    *known = Rc::new(change.apply_to(known));
                 }
                 Some(Rc::new(topic))
             }
@@ -513,7 +513,7 @@ impl TopicChange {
 
 /// The changes of a list in which most entries stay the same.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Listed<T> {
+pub struct ListDelta<T> {
     entries: Vec<Entry<T>>,
 }
 
@@ -524,23 +524,23 @@ enum Entry<T> {
     New(Rc<T>),
 }
 
-impl<T: PartialEq> Listed<T> {
+impl<T: PartialEq> ListDelta<T> {
     fn between(old: &[Rc<T>], new: &[Rc<T>]) -> Option<Self> {
         if old == new {
             return None;
         }
         let entry = |item: &Rc<T>| match old.iter().position(|known| known == item) {
-            Some(place) => Entry::Kept(place as u32),
+            Some(index) => Entry::Kept(index as u32),
             None => Entry::New(item.clone()),
         };
         Some(Self { entries: new.iter().map(entry).collect() })
     }
 
-    fn onto(self, old: &[Rc<T>]) -> Vec<Rc<T>> {
+    fn apply_to(self, old: &[Rc<T>]) -> Vec<Rc<T>> {
         let entries = self.entries.into_iter();
         entries
             .filter_map(|entry| match entry {
-                Entry::Kept(place) => old.get(place as usize).cloned(),
+                Entry::Kept(index) => old.get(index as usize).cloned(),
                 Entry::New(item) => Some(item),
             })
             .collect()
@@ -552,14 +552,14 @@ impl Screen {
         Delta {
             clock: next.clock,
             cluster_id: (self.cluster_id != next.cluster_id).then(|| next.cluster_id.clone()),
-            nodes: Listed::between(&self.nodes, &next.nodes),
+            nodes: ListDelta::between(&self.nodes, &next.nodes),
             topics: TopicChange::between(&self.topics, &next.topics),
-            producers: Listed::between(&self.producers, &next.producers),
-            groups: Listed::between(&self.groups, &next.groups),
-            transactions: Listed::between(&self.transactions, &next.transactions),
-            rebalances: Listed::between(&self.rebalances, &next.rebalances),
+            producers: ListDelta::between(&self.producers, &next.producers),
+            groups: ListDelta::between(&self.groups, &next.groups),
+            transactions: ListDelta::between(&self.transactions, &next.transactions),
+            rebalances: ListDelta::between(&self.rebalances, &next.rebalances),
             storage: (self.storage != next.storage).then(|| next.storage.clone()),
-            past: (self.past != next.past).then(|| next.past.clone()),
+            history: (self.history != next.history).then(|| next.history.clone()),
             has_jumped: false,
             exchanges: Vec::new(),
             events: Vec::new(),
@@ -572,28 +572,28 @@ impl Screen {
             self.cluster_id = id;
         }
         if let Some(nodes) = delta.nodes {
-            self.nodes = nodes.onto(&self.nodes);
+            self.nodes = nodes.apply_to(&self.nodes);
         }
         if let Some(topics) = delta.topics {
-            self.topics = topics.into_iter().filter_map(|change| change.onto(&self.topics)).collect();
+            self.topics = topics.into_iter().filter_map(|change| change.apply_to(&self.topics)).collect();
         }
         if let Some(producers) = delta.producers {
-            self.producers = producers.onto(&self.producers);
+            self.producers = producers.apply_to(&self.producers);
         }
         if let Some(groups) = delta.groups {
-            self.groups = groups.onto(&self.groups);
+            self.groups = groups.apply_to(&self.groups);
         }
         if let Some(transactions) = delta.transactions {
-            self.transactions = transactions.onto(&self.transactions);
+            self.transactions = transactions.apply_to(&self.transactions);
         }
         if let Some(rebalances) = delta.rebalances {
-            self.rebalances = rebalances.onto(&self.rebalances);
+            self.rebalances = rebalances.apply_to(&self.rebalances);
         }
         if let Some(storage) = delta.storage {
             self.storage = storage;
         }
-        if let Some(past) = delta.past {
-            self.past = past;
+        if let Some(history) = delta.history {
+            self.history = history;
         }
     }
 

@@ -13,10 +13,10 @@ use shore_sim::snapshot::{NodeSnapshot, NodeState, Snapshot};
 
 /// Clones are cheap.
 #[derive(Clone, Debug, Default)]
-pub struct Nodes(BTreeMap<NodeId, Rc<Known>>);
+pub struct Nodes(BTreeMap<NodeId, Rc<NodeEntry>>);
 
 #[derive(Clone, Debug)]
-struct Known {
+struct NodeEntry {
     node: NodeSnapshot,
     view: NodeView,
 }
@@ -28,9 +28,9 @@ impl Nodes {
         for node in &snapshot.nodes {
             let view = world.node(node.id).map(|node| node.view_with(internal_partitions));
             let new = match (self.0.get(&node.id), view) {
-                (Some(_), Some(view)) if view.is_ready => Known { node: node.clone(), view },
-                (Some(known), _) => Known { node: node.clone(), view: known.view.clone() },
-                (None, Some(view)) => Known { node: node.clone(), view },
+                (Some(_), Some(view)) if view.is_ready => NodeEntry { node: node.clone(), view },
+                (Some(known), _) => NodeEntry { node: node.clone(), view: known.view.clone() },
+                (None, Some(view)) => NodeEntry { node: node.clone(), view },
                 (None, None) => continue,
             };
             self.0.insert(node.id, Rc::new(new));
@@ -57,8 +57,8 @@ impl Nodes {
     /// What a broker knows about a partition.
     fn partition(&self, broker: i32, topic: &TopicView, partition: i32) -> Option<&PartitionView> {
         let topics = &self.0.get(&NodeId(broker))?.view.topics;
-        let place = topics.binary_search_by(|known| known.name.cmp(&topic.name)).ok()?;
-        let known = topics.get(place).filter(|known| known.id == topic.id)?;
+        let index = topics.binary_search_by(|known| known.name.cmp(&topic.name)).ok()?;
+        let known = topics.get(index).filter(|known| known.id == topic.id)?;
         known.partitions.get(partition as usize)
     }
 
@@ -96,7 +96,8 @@ impl Nodes {
         self.coordinated(|view| &view.transactions, |transaction| &transaction.transactional_id)
     }
 
-    /// What the coordinators know. A broker that is down remains the coordinator until it is fenced.
+    /// Collects groups or transactions from their coordinators. A broker that is down remains a coordinator until it is
+    /// fenced.
     fn coordinated<T>(&self, of: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
@@ -110,7 +111,7 @@ impl Nodes {
     }
 }
 
-impl Known {
+impl NodeEntry {
     fn is_running(&self) -> bool {
         matches!(self.node.state, NodeState::Ready | NodeState::Stopping)
     }

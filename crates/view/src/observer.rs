@@ -1,4 +1,4 @@
-//! Follows a world for the page: pairs requests with their responses, and keeps recent frames and events.
+//! Observes a world for the page: pairs requests with their responses, and keeps recent frames and events.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -15,13 +15,13 @@ use crate::decode::{
     RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
 };
 use crate::event::{EventEntry, Subject, changes, describe};
-use crate::history::History;
 use crate::message::{Details, ExchangeDetails};
-use crate::model::{Answer, Exchange, Screen};
+use crate::model::{Exchange, Response, Screen};
 use crate::nodes::Nodes;
 use crate::rebalance::Rebalances;
 use crate::screen::{self, Errors};
 use crate::state::LOG_LENGTH;
+use crate::stored_batches::StoredBatches;
 use crate::text;
 
 /// The total size of the frames that are kept.
@@ -29,8 +29,8 @@ const KEPT_BYTES: usize = 8 * 1024 * 1024;
 
 const METADATA: i16 = 3;
 
-/// Remembers what has happened, such as the last requests: a world only knows its state. Each clone of the world has its own
-/// observer, so the past looks as it did.
+/// Records recent requests and events, because a world only holds its current state. The observer is cloned with the
+/// world, so rewinding restores these lists too.
 #[derive(Clone, Default)]
 pub struct Observer {
     /// The brokers at the other end of the clients' connections.
@@ -39,7 +39,7 @@ pub struct Observer {
     requests: BTreeMap<NodeId, u64>,
     down_since: BTreeMap<NodeId, Instant>,
     /// The newest exchanges, oldest first.
-    exchanges: VecDeque<Rc<Kept>>,
+    exchanges: VecDeque<Rc<RecordedExchange>>,
     exchange_bytes: usize,
     next_exchange: u64,
     /// Requests without a response, by connection and correlation id.
@@ -51,20 +51,20 @@ pub struct Observer {
     topic_names: BTreeMap<[u8; 16], Rc<str>>,
     rebalances: Rebalances,
     errors: Errors,
-    history: Rc<History>,
+    stored_batches: Rc<StoredBatches>,
     nodes: Nodes,
     /// The screen at the last check. What has changed since then becomes events.
     screen: Screen,
 }
 
 #[derive(Clone)]
-struct Kept {
+struct RecordedExchange {
     exchange: Exchange,
     request: Bytes,
     response: Option<Bytes>,
 }
 
-impl Kept {
+impl RecordedExchange {
     fn bytes(&self) -> usize {
         self.request.len() + self.response.as_ref().map_or(0, |frame| frame.len())
     }
@@ -73,41 +73,42 @@ impl Kept {
 impl Watcher for Observer {
     fn prepare(&mut self, world: &World, input: &Input) {
         if matches!(input, Input::Act(Action::Node(..))) {
-            // A node that goes down is shown as it was.
+            // Save the node's view first, so that the page can show it while the node is down.
             self.nodes.update(&world.snapshot(), world, true);
         }
     }
 
     fn note(&mut self, world: &World, events: &[Event]) {
-        events.iter().for_each(|event| self.note_event(event, world));
+        events.iter().for_each(|event| self.handle_event(event, world));
     }
 
     fn check(&mut self, world: &World) {
-        self.rebalances.end_late_ones(world.now().as_micros());
-        let (nodes, screen) = self.look(world, false);
+        self.rebalances.end_timed_out(world.now().as_micros());
+        let (nodes, screen) = self.capture(world, false);
         for change in changes(&self.screen, &screen) {
             self.add_event(world.now(), change);
         }
-        (self.nodes, self.screen) = (nodes, screen);
+        self.nodes = nodes;
+        self.screen = screen;
     }
 }
 
 impl Observer {
-    /// Follows a cluster that has run before, whose disks hold older batches.
-    pub fn of_cluster(world: &World) -> Self {
+    /// Creates an observer for a restarted cluster, whose disks hold older batches.
+    pub fn for_existing_cluster(world: &World) -> Self {
         let mut observer = Self::default();
         observer.nodes.update(&world.snapshot(), world, true);
-        observer.history = Rc::new(History::read(&observer.nodes, world));
+        observer.stored_batches = Rc::new(StoredBatches::read(&observer.nodes, world));
         observer
     }
 
-    /// The cluster now. `internal_partitions` are those of internal topics.
-    pub fn look(&self, world: &World, internal_partitions: bool) -> (Nodes, Screen) {
+    /// Captures the cluster's current state. `internal_partitions` includes the partitions of internal topics.
+    pub fn capture(&self, world: &World, internal_partitions: bool) -> (Nodes, Screen) {
         let snapshot = world.snapshot();
         let mut nodes = self.nodes.clone();
         nodes.update(&snapshot, world, internal_partitions);
         let mut screen = screen::screen(&snapshot, &nodes, &self.errors);
-        self.history.complete(&mut screen);
+        self.stored_batches.complete(&mut screen);
         self.rebalances.complete(&mut screen);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
@@ -124,11 +125,13 @@ impl Observer {
         self.events.iter()
     }
 
-    fn note_event(&mut self, event: &Event, world: &World) {
-        self.rebalances.note(event);
+    fn handle_event(&mut self, event: &Event, world: &World) {
+        self.rebalances.handle_event(event);
         match &event.kind {
-            // What nodes say to each other would hide the requests of clients.
-            EventKind::Connected { conn, node, from: None } => drop(self.connections.insert(*conn, *node)),
+            // Ignore connections between nodes. Their traffic would drown out the requests of clients.
+            EventKind::Connected { conn, node, from: None } => {
+                self.connections.insert(*conn, *node);
+            }
             EventKind::RequestSent { conn, frame } => self.request(event.at, *conn, frame, world),
             EventKind::Request { conn, .. } => {
                 if let Some(node) = self.connections.get(conn) {
@@ -142,26 +145,26 @@ impl Observer {
             }
             EventKind::Node { node, event: inner } => {
                 if let NodeEvent::TopicDeleted { topic, .. } = inner {
-                    Rc::make_mut(&mut self.history).forget(topic);
+                    Rc::make_mut(&mut self.stored_batches).forget(topic);
                 }
-                if !repeats(inner, *node, &self.screen)
+                if !is_follower_duplicate(inner, *node, &self.screen)
                     && let Some(entry) = describe(inner, &self.subject(*node))
                 {
                     self.add_event(event.at, entry);
                 }
             }
-            EventKind::NodeKilled { node, .. } => self.note_down(event.at, *node, "Killed"),
-            EventKind::NodeStopped { node } => self.note_down(event.at, *node, "Stopped"),
+            EventKind::NodeKilled { node, .. } => self.mark_down(event.at, *node, "Killed"),
+            EventKind::NodeStopped { node } => self.mark_down(event.at, *node, "Stopped"),
             EventKind::NodeStarted { node } if self.down_since.remove(node).is_some() => {
                 self.add_event(event.at, EventEntry::new(self.subject(*node), "Started".into(), true));
             }
-            EventKind::Actor { actor, event } => self.note_error(*actor, event, world),
+            EventKind::Actor { actor, event } => self.track_error(*actor, event, world),
             _ => {}
         }
     }
 
-    /// A client shows its last error until it succeeds with something.
-    fn note_error(&mut self, actor: ActorId, event: &ActorEvent, world: &World) {
+    /// A client shows its last error until its next success.
+    fn track_error(&mut self, actor: ActorId, event: &ActorEvent, world: &World) {
         let error = match event {
             ActorEvent::Failed { error, .. } | ActorEvent::CommitFailed { error } | ActorEvent::Problem(error) => {
                 Some(error)
@@ -179,12 +182,16 @@ impl Observer {
         let actors = world.snapshot().actors;
         let Some(name) = actors.into_iter().find(|known| known.id == actor).map(|known| known.name) else { return };
         match error {
-            Some(error) => drop(self.errors.insert(name, error.as_str().into())),
-            None => drop(self.errors.remove(&name)),
+            Some(error) => {
+                self.errors.insert(name, error.as_str().into());
+            }
+            None => {
+                self.errors.remove(&name);
+            }
         }
     }
 
-    fn note_down(&mut self, at: Instant, node: NodeId, text: &str) {
+    fn mark_down(&mut self, at: Instant, node: NodeId, text: &str) {
         self.down_since.insert(node, at);
         self.add_event(at, EventEntry::new(self.subject(node), text.into(), true));
     }
@@ -203,18 +210,19 @@ impl Observer {
     }
 
     pub fn details(&self, id: u64) -> Details {
-        let Some(kept) = self.place(id).map(|place| &self.exchanges[place]) else {
-            return Details::Gone { why: "Only the bytes of recent requests are kept.".into() };
+        let Some(recorded) = self.index_of(id).map(|index| &self.exchanges[index]) else {
+            return Details::Unavailable { why: "Only the bytes of recent requests are kept.".into() };
         };
-        let response = kept.response.as_ref();
+        let response = recorded.response.as_ref();
         Details::Exchange(ExchangeDetails {
-            request: request_details(&kept.request),
-            response: response.map(|frame| response_details(kept.exchange.api_key, kept.exchange.version, frame)),
+            request: request_details(&recorded.request),
+            response: response
+                .map(|frame| response_details(recorded.exchange.api_key, recorded.exchange.version, frame)),
         })
     }
 
-    fn place(&self, exchange: u64) -> Option<usize> {
-        self.exchanges.binary_search_by_key(&exchange, |kept| kept.exchange.id).ok()
+    fn index_of(&self, exchange: u64) -> Option<usize> {
+        self.exchanges.binary_search_by_key(&exchange, |recorded| recorded.exchange.id).ok()
     }
 
     fn request(&mut self, at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
@@ -226,54 +234,55 @@ impl Observer {
             id: self.next_exchange,
             sent_micros: at.as_micros(),
             broker: broker.0,
-            client: world.stand_in_name(conn).unwrap_or(head.client_id.as_ref().map_or("", |id| id.as_str())).into(),
+            client: world.proxy_name(conn).unwrap_or(head.client_id.as_ref().map_or("", |id| id.as_str())).into(),
             api_key: head.api_key,
             version: head.api_version,
             correlation: head.correlation_id,
             request_bytes: frame.len() as u32,
-            answer: None,
-            summary: self.words(&summary),
+            response: None,
+            summary: self.summary_text(&summary),
             record_bytes: record_bytes(&summary.record_sets),
         };
         self.open.insert((conn, head.correlation_id), exchange.id);
         self.exchange_bytes += frame.len();
-        self.exchanges.push_back(Rc::new(Kept { exchange, request: frame.clone(), response: None }));
-        self.forget_old();
+        self.exchanges.push_back(Rc::new(RecordedExchange { exchange, request: frame.clone(), response: None }));
+        self.evict_old_exchanges();
     }
 
     fn response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
         let Some(correlation) = response_correlation_id(frame) else { return };
         let Some(id) = self.open.remove(&(conn, correlation)) else { return };
-        let Some(place) = self.place(id) else { return };
-        let Exchange { api_key, version, .. } = self.exchanges[place].exchange;
+        let Some(index) = self.index_of(id) else { return };
+        let Exchange { api_key, version, .. } = self.exchanges[index].exchange;
         let summary = summarize_response(api_key, version, frame);
         if api_key == METADATA {
             self.topic_names.extend(topic_names(version, frame));
         }
-        let words = (!summary.record_sets.is_empty()).then(|| self.words(&summary));
-        let kept = Rc::make_mut(&mut self.exchanges[place]);
-        let exchange = &mut kept.exchange;
-        if let Some(words) = words {
-            (exchange.summary, exchange.record_bytes) = (words, record_bytes(&summary.record_sets));
+        let description = (!summary.record_sets.is_empty()).then(|| self.summary_text(&summary));
+        let recorded = Rc::make_mut(&mut self.exchanges[index]);
+        let exchange = &mut recorded.exchange;
+        if let Some(description) = description {
+            exchange.summary = description;
+            exchange.record_bytes = record_bytes(&summary.record_sets);
         }
-        exchange.answer = Some(Answer {
+        exchange.response = Some(Response {
             micros: at.as_micros().saturating_sub(exchange.sent_micros),
             bytes: frame.len() as u32,
             error: summary.error,
         });
-        kept.response = Some(frame.clone());
+        recorded.response = Some(frame.clone());
         self.exchange_bytes += frame.len();
-        self.forget_old();
+        self.evict_old_exchanges();
     }
 
-    fn forget_old(&mut self) {
+    fn evict_old_exchanges(&mut self) {
         while self.exchanges.len() > LOG_LENGTH || (self.exchange_bytes > KEPT_BYTES && self.exchanges.len() > 1) {
             let Some(oldest) = self.exchanges.pop_front() else { return };
             self.exchange_bytes -= oldest.bytes();
         }
     }
 
-    fn words(&self, summary: &Summary) -> Rc<str> {
+    fn summary_text(&self, summary: &Summary) -> Rc<str> {
         if let Some(name) = &summary.name {
             return name.clone();
         }
@@ -286,8 +295,8 @@ impl Observer {
                 text::count(set.records, "record")
             )
         });
-        let words: Vec<String> = carried.chain(requested).take(6).collect();
-        words.join(", ").into()
+        let description: Vec<String> = carried.chain(requested).take(6).collect();
+        description.join(", ").into()
     }
 
     fn name(&self, topic: &TopicRef) -> Rc<str> {
@@ -316,24 +325,24 @@ pub struct SentLog {
 impl SentLog {
     /// Takes the exchanges that are new to the page or got a response, oldest first.
     pub fn take_exchanges(&mut self, observer: &Observer) -> Vec<Exchange> {
-        let mut news = Vec::new();
-        let first = observer.exchanges.front().map_or(0, |kept| kept.exchange.id);
-        // The page has received newer ones for all places of its list.
+        let mut updates = Vec::new();
+        let first = observer.exchanges.front().map_or(0, |recorded| recorded.exchange.id);
+        // Older requests have scrolled out of the page's list.
         self.open = self.open.split_off(&first);
-        for kept in &observer.exchanges {
-            let exchange = &kept.exchange;
+        for recorded in &observer.exchanges {
+            let exchange = &recorded.exchange;
             let is_new = exchange.id > self.last_exchange;
-            if exchange.answer.is_none() {
+            if exchange.response.is_none() {
                 self.open.insert(exchange.id);
             } else if !self.open.remove(&exchange.id) && !is_new {
                 continue;
             }
-            if is_new || exchange.answer.is_some() {
-                news.push(exchange.clone());
+            if is_new || exchange.response.is_some() {
+                updates.push(exchange.clone());
             }
         }
         self.last_exchange = observer.next_exchange;
-        news
+        updates
     }
 
     /// Takes the events that are new to the page, oldest first.
@@ -345,8 +354,8 @@ impl SentLog {
     }
 }
 
-/// Whether a follower did what its leader does too.
-fn repeats(event: &NodeEvent, node: NodeId, screen: &Screen) -> bool {
+/// Whether this is a follower's event that duplicates one of its leader.
+fn is_follower_duplicate(event: &NodeEvent, node: NodeId, screen: &Screen) -> bool {
     let (NodeEvent::LogStartMoved { topic, partition, .. }
     | NodeEvent::CleaningBegan { topic, partition, .. }
     | NodeEvent::LogCleaned { topic, partition, .. }) = event
@@ -368,7 +377,7 @@ mod tests {
         world.act(action.parse().expect("an action")).expect("a valid action");
     }
 
-    fn news_after(observer: &mut Observer, log: &mut SentLog, world: &mut World, time: Duration) -> Vec<Exchange> {
+    fn updates_after(observer: &mut Observer, log: &mut SentLog, world: &mut World, time: Duration) -> Vec<Exchange> {
         world.advance(world.now() + time);
         let events = world.events();
         observer.note(world, &events);
@@ -378,13 +387,13 @@ mod tests {
     #[test]
     fn requests_show_topic_names_from_the_start() {
         let (mut world, mut observer, mut log) = (test_node::world(), Observer::default(), SentLog::default());
-        news_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
+        updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
         act(&mut world, "create-topic name=orders partitions=1 replication=1");
         act(&mut world, "add-producer name=shop topic=orders rate=5");
         act(&mut world, "add-consumer name=a group=billing topics=orders");
-        let news = news_after(&mut observer, &mut log, &mut world, Duration::from_secs(10));
+        let updates = updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(10));
         let summary = |api_key: i16| {
-            let of_api = news.iter().filter(move |exchange| exchange.api_key == api_key);
+            let of_api = updates.iter().filter(move |exchange| exchange.api_key == api_key);
             of_api.map(|exchange| &*exchange.summary).collect::<Vec<_>>()
         };
         let (produced, fetched) = (summary(0), summary(1));
@@ -396,24 +405,24 @@ mod tests {
     #[test]
     fn every_request_on_the_page_gets_its_response() {
         let (mut world, mut observer, mut log) = (test_node::world(), Observer::default(), SentLog::default());
-        news_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
+        updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
         act(&mut world, "create-topic name=orders partitions=1 replication=1");
         act(&mut world, "add-producer name=shop topic=orders rate=100");
         act(&mut world, "add-consumer name=a group=billing topics=orders");
         // More requests than the page keeps.
-        let sent = news_after(&mut observer, &mut log, &mut world, Duration::from_secs(30));
+        let sent = updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(30));
         assert_eq!(sent.len(), LOG_LENGTH);
-        let mut waiting: BTreeSet<u64> = sent.iter().filter(|one| one.answer.is_none()).map(|one| one.id).collect();
+        let mut waiting: BTreeSet<u64> = sent.iter().filter(|one| one.response.is_none()).map(|one| one.id).collect();
         assert!(!waiting.is_empty());
         let mut page: VecDeque<u64> = sent.iter().map(|one| one.id).collect();
         for _ in 0..100 {
-            for one in news_after(&mut observer, &mut log, &mut world, Duration::from_millis(50)) {
+            for one in updates_after(&mut observer, &mut log, &mut world, Duration::from_millis(50)) {
                 let is_new = page.back().is_some_and(|last| *last < one.id);
                 assert!(is_new || waiting.contains(&one.id), "exchange {} is sent again", one.id);
                 if is_new {
                     page.push_back(one.id);
                 }
-                if one.answer.is_some() {
+                if one.response.is_some() {
                     waiting.remove(&one.id)
                 } else {
                     waiting.insert(one.id)

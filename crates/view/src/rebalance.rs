@@ -1,5 +1,5 @@
-//! Records which member read which partition during a rebalance. Eager members give up all partitions before new ones
-//! are assigned. Cooperative members continue, and only the partitions that move pause.
+//! Records which member owned which partition during a rebalance. Eager members revoke all partitions before new ones
+//! are assigned. Cooperative members keep consuming, and only the partitions that move pause.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -9,11 +9,11 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind};
 
-use crate::model::{Assigned, Hold, Screen};
+use crate::model::{Assigned, Ownership, Screen};
 
 /// The number of rebalances kept for each group.
-const KEPT: usize = 3;
-/// A rebalance ends at most this long after the group became stable, even if a partition has no reader.
+const MAX_KEPT: usize = 3;
+/// A rebalance ends at most this long after the group became stable, even if a partition has no consumer.
 const MAX_WAIT_MICROS: u64 = 10_000_000;
 
 /// A rebalance of a group. A cooperative one takes several generations.
@@ -23,7 +23,7 @@ pub struct Rebalance {
     pub group: Rc<str>,
     pub assignor: Rc<str>,
     pub began_micros: u64,
-    /// The time at which every partition had a reader again.
+    /// The time at which every partition had a consumer again.
     pub ended_micros: Option<u64>,
     /// The start and the number of each generation.
     pub generations: Vec<(u64, i32)>,
@@ -31,7 +31,7 @@ pub struct Rebalance {
     pub lanes: Vec<Lane>,
 }
 
-/// The readers of one partition.
+/// The consumers of one partition over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lane {
     pub topic: Rc<str>,
@@ -43,7 +43,7 @@ pub struct Lane {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Span {
     /// The client's name.
-    pub reader: Rc<str>,
+    pub consumer: Rc<str>,
     pub from_micros: u64,
     pub until_micros: Option<u64>,
 }
@@ -57,7 +57,7 @@ impl Rebalance {
         self.ended_micros.unwrap_or(now_micros).max(self.began_micros)
     }
 
-    /// The times during the rebalance at which a partition had no reader.
+    /// The intervals during the rebalance in which a partition had no consumer.
     pub fn gaps(&self, lane: &Lane, now_micros: u64) -> Vec<(u64, u64)> {
         let end = self.end(now_micros);
         let mut gaps = Vec::new();
@@ -74,18 +74,18 @@ impl Rebalance {
         gaps
     }
 
-    /// The number of partitions that had no reader for some time, and the longest of these times.
+    /// The number of partitions that had no consumer for some time, and the longest of these times.
     pub fn interruptions(&self, now_micros: u64) -> (usize, u64) {
-        let still = |lane| self.gaps(lane, now_micros).iter().map(|(from, to)| to - from).sum::<u64>();
-        let stills = self.lanes.iter().map(still).filter(|still| *still > 0);
-        stills.fold((0, 0), |(count, longest), still| (count + 1, longest.max(still)))
+        let downtime = |lane| self.gaps(lane, now_micros).iter().map(|(from, to)| to - from).sum::<u64>();
+        let downtimes = self.lanes.iter().map(downtime).filter(|downtime| *downtime > 0);
+        downtimes.fold((0, 0), |(count, longest), downtime| (count + 1, longest.max(downtime)))
     }
 
-    /// The partitions that a member has given up in this rebalance, with their new readers.
-    fn given_up<'a>(&'a self, reader: &'a str) -> impl Iterator<Item = (&'a Lane, Option<&'a Span>)> {
+    /// The partitions that a member has revoked in this rebalance, with their new consumers.
+    fn revoked<'a>(&'a self, consumer: &'a str) -> impl Iterator<Item = (&'a Lane, Option<&'a Span>)> {
         self.lanes.iter().filter_map(move |lane| {
             let last = lane.spans.last()?;
-            let reads = |span: &Span| *span.reader == *reader;
+            let reads = |span: &Span| *span.consumer == *consumer;
             let has_read = lane.spans.iter().any(|span| reads(span) && span.until_micros.is_some());
             let now = Some(last).filter(|span| span.until_micros.is_none());
             (has_read && !now.is_some_and(reads)).then_some((lane, now))
@@ -93,18 +93,18 @@ impl Rebalance {
     }
 }
 
-/// Follows the rebalances of all groups.
+/// Tracks the rebalances of all groups.
 #[derive(Clone, Default)]
 pub struct Rebalances {
     next_id: u64,
     names: BTreeMap<ActorId, Rc<str>>,
     /// The group of each client, by the client's name.
     groups_of: BTreeMap<Rc<str>, Rc<str>>,
-    groups: BTreeMap<Rc<str>, Followed>,
+    groups: BTreeMap<Rc<str>, GroupTracker>,
 }
 
 #[derive(Clone, Default)]
-struct Followed {
+struct GroupTracker {
     assignor: Rc<str>,
     generation: i32,
     members: u32,
@@ -118,13 +118,15 @@ struct Followed {
 }
 
 impl Rebalances {
-    pub fn note(&mut self, event: &Event) {
+    pub fn handle_event(&mut self, event: &Event) {
         let now = event.at.as_micros();
         match &event.kind {
             EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) => self.add_to_group(&spec.name, &spec.group),
             EventKind::Acted(Action::Add(ClientSpec::Processor(spec))) => self.add_to_group(&spec.name, &spec.group),
             EventKind::ProgramConsumerAdded { name, group } => self.add_to_group(name, group),
-            EventKind::ActorAdded { actor, name } => drop(self.names.insert(*actor, name.as_str().into())),
+            EventKind::ActorAdded { actor, name } => {
+                self.names.insert(*actor, name.as_str().into());
+            }
             EventKind::Actor { actor, event } => self.member_event(now, *actor, event),
             EventKind::Node { event: NodeEvent::Group(event), .. } => self.group_event(now, event),
             _ => {}
@@ -132,8 +134,8 @@ impl Rebalances {
     }
 
     /// Ends the rebalances that wait for partitions which no longer exist.
-    pub fn end_late_ones(&mut self, now_micros: u64) {
-        self.groups.values_mut().for_each(|followed| followed.end_if_late(now_micros));
+    pub fn end_timed_out(&mut self, now_micros: u64) {
+        self.groups.values_mut().for_each(|tracker| tracker.end_if_timed_out(now_micros));
     }
 
     fn add_to_group(&mut self, name: &str, group: &str) {
@@ -141,74 +143,78 @@ impl Rebalances {
     }
 
     fn member_event(&mut self, now: u64, actor: ActorId, event: &ActorEvent) {
-        let (taken, given, is_gone) = match event {
+        let (assigned, revoked, is_gone) = match event {
             ActorEvent::Assigned { partitions, .. } => (Some(partitions), None, false),
             ActorEvent::Revoked { partitions } | ActorEvent::Lost { partitions } => (None, Some(partitions), false),
             ActorEvent::Gone => (None, None, true),
             _ => return,
         };
-        let Some(reader) = self.names.get(&actor).cloned() else { return };
-        let Some(group) = self.groups_of.get(&reader) else { return };
-        let followed = self.groups.entry(group.clone()).or_default();
+        let Some(consumer) = self.names.get(&actor).cloned() else { return };
+        let Some(group) = self.groups_of.get(&consumer) else { return };
+        let tracker = self.groups.entry(group.clone()).or_default();
         if let ActorEvent::Assigned { generation, .. } = event
-            && *generation == followed.generation
+            && *generation == tracker.generation
         {
-            followed.assigned += 1;
+            tracker.assigned += 1;
         }
-        for (topic, partition) in taken.into_iter().flatten() {
-            followed.take(now, (topic.as_str().into(), *partition), &reader);
+        for (topic, partition) in assigned.into_iter().flatten() {
+            tracker.assign(now, (topic.as_str().into(), *partition), &consumer);
         }
-        for (topic, partition) in given.into_iter().flatten() {
-            followed.leave(now, &(topic.as_str().into(), *partition), &reader);
+        for (topic, partition) in revoked.into_iter().flatten() {
+            tracker.revoke(now, &(topic.as_str().into(), *partition), &consumer);
         }
         if is_gone {
-            let all: Vec<_> = followed.lanes.keys().cloned().collect();
-            all.iter().for_each(|at| followed.leave(now, at, &reader));
+            let all: Vec<_> = tracker.lanes.keys().cloned().collect();
+            all.iter().for_each(|at| tracker.revoke(now, at, &consumer));
             self.names.remove(&actor);
-            self.groups_of.remove(&reader);
+            self.groups_of.remove(&consumer);
         }
-        followed.settle(now);
+        tracker.end_if_complete(now);
     }
 
     fn group_event(&mut self, now: u64, event: &GroupEvent) {
         match event {
             GroupEvent::StateChanged { group, to, .. } => {
                 let group: Rc<str> = group.as_ref().into();
-                let followed = self.groups.entry(group.clone()).or_default();
-                followed.stable_since = (*to == StateName::Stable).then_some(now);
+                let tracker = self.groups.entry(group.clone()).or_default();
+                tracker.stable_since = (*to == StateName::Stable).then_some(now);
                 match to {
-                    StateName::PreparingRebalance => followed.begin(now, group, &mut self.next_id),
-                    StateName::Empty | StateName::Dead => followed.end(now),
-                    StateName::CompletingRebalance | StateName::Stable => followed.settle(now),
+                    StateName::PreparingRebalance => tracker.begin(now, group, &mut self.next_id),
+                    StateName::Empty | StateName::Dead => tracker.end(now),
+                    StateName::CompletingRebalance | StateName::Stable => tracker.end_if_complete(now),
                 }
             }
             GroupEvent::GenerationStarted { group, generation, protocol, members, .. } => {
-                let followed = self.groups.entry(group.as_ref().into()).or_default();
-                followed.assignor = protocol.as_deref().unwrap_or_default().into();
-                (followed.generation, followed.members, followed.assigned) = (*generation, *members, 0);
-                let assignor = followed.assignor.clone();
-                followed.change(|rebalance| {
+                let tracker = self.groups.entry(group.as_ref().into()).or_default();
+                tracker.assignor = protocol.as_deref().unwrap_or_default().into();
+                tracker.generation = *generation;
+                tracker.members = *members;
+                tracker.assigned = 0;
+                let assignor = tracker.assignor.clone();
+                tracker.change(|rebalance| {
                     rebalance.assignor = assignor;
                     rebalance.generations.push((now, *generation));
                 });
             }
-            GroupEvent::GroupDeleted { group } => drop(self.groups.remove(&Rc::<str>::from(group.as_ref()))),
+            GroupEvent::GroupDeleted { group } => {
+                self.groups.remove(&Rc::<str>::from(group.as_ref()));
+            }
             _ => {}
         }
     }
 
-    /// Adds the rebalances to the screen, and to each member the partitions that it has given up in a current one.
+    /// Adds the rebalances to the screen, and to each member the partitions that it has revoked in an ongoing one.
     pub fn complete(&self, screen: &mut Screen) {
-        screen.rebalances = self.groups.values().flat_map(|followed| followed.rebalances.iter().cloned()).collect();
+        screen.rebalances = self.groups.values().flat_map(|tracker| tracker.rebalances.iter().cloned()).collect();
         for group in &mut screen.groups {
-            let Some(rebalance) = self.groups.get(&group.id).and_then(Followed::current) else { continue };
+            let Some(rebalance) = self.groups.get(&group.id).and_then(GroupTracker::current) else { continue };
             let group = Rc::make_mut(group);
             for member in &mut group.members {
-                let Some(reader) = member.actor.clone() else { continue };
-                let gone = rebalance.given_up(&reader).map(|(lane, now)| Assigned {
+                let Some(consumer) = member.actor.clone() else { continue };
+                let gone = rebalance.revoked(&consumer).map(|(lane, now)| Assigned {
                     topic: lane.topic.clone(),
                     partition: lane.partition,
-                    hold: Hold::GivenUp { to: now.map(|span| span.reader.clone()) },
+                    ownership: Ownership::Revoked { to: now.map(|span| span.consumer.clone()) },
                     ..Assigned::default()
                 });
                 let gone: Vec<_> = gone.collect();
@@ -224,7 +230,7 @@ impl Rebalances {
     }
 }
 
-impl Followed {
+impl GroupTracker {
     fn current(&self) -> Option<&Rc<Rebalance>> {
         self.rebalances.back().filter(|rebalance| rebalance.ended_micros.is_none())
     }
@@ -242,10 +248,10 @@ impl Followed {
             return;
         }
         *next_id += 1;
-        // A leaving member gives up its partitions before it notifies the coordinator.
+        // A leaving member revokes its partitions before it notifies the coordinator.
         let left = self.lanes.values().filter_map(|spans| spans.last()?.until_micros);
         let began_micros = left.min().unwrap_or(now).min(now);
-        if self.rebalances.len() == KEPT {
+        if self.rebalances.len() == MAX_KEPT {
             self.rebalances.pop_front();
         }
         self.rebalances.push_back(Rc::new(Rebalance {
@@ -255,10 +261,10 @@ impl Followed {
             began_micros,
             ..Rebalance::default()
         }));
-        self.redraw();
+        self.update_lanes();
     }
 
-    fn redraw(&mut self) {
+    fn update_lanes(&mut self) {
         let lane = |((topic, partition), spans): (&(Rc<str>, i32), &Vec<Span>)| Lane {
             topic: topic.clone(),
             partition: *partition,
@@ -268,36 +274,36 @@ impl Followed {
         self.change(|rebalance| rebalance.lanes = lanes);
     }
 
-    fn take(&mut self, now: u64, at: (Rc<str>, i32), reader: &Rc<str>) {
+    fn assign(&mut self, now: u64, at: (Rc<str>, i32), consumer: &Rc<str>) {
         let spans = self.lanes.entry(at).or_default();
         if let Some(last) = spans.last_mut().filter(|last| last.until_micros.is_none()) {
-            if last.reader == *reader {
+            if last.consumer == *consumer {
                 return;
             }
             last.until_micros = Some(now);
         }
-        spans.push(Span { reader: reader.clone(), from_micros: now, until_micros: None });
-        self.redraw();
+        spans.push(Span { consumer: consumer.clone(), from_micros: now, until_micros: None });
+        self.update_lanes();
     }
 
-    fn leave(&mut self, now: u64, at: &(Rc<str>, i32), reader: &str) {
+    fn revoke(&mut self, now: u64, at: &(Rc<str>, i32), consumer: &str) {
         let last = self.lanes.get_mut(at).and_then(|spans| spans.last_mut());
-        if let Some(last) = last.filter(|last| last.until_micros.is_none() && *last.reader == *reader) {
+        if let Some(last) = last.filter(|last| last.until_micros.is_none() && *last.consumer == *consumer) {
             last.until_micros = Some(now);
-            self.redraw();
+            self.update_lanes();
         }
     }
 
-    /// Ends the rebalance once all members know their assignment and every partition has a reader.
-    fn settle(&mut self, now: u64) {
+    /// Ends the rebalance once all members know their assignment and every partition has a consumer.
+    fn end_if_complete(&mut self, now: u64) {
         let is_read = |spans: &Vec<Span>| spans.last().is_some_and(|last| last.until_micros.is_none());
         if self.stable_since.is_some() && self.assigned >= self.members && self.lanes.values().all(is_read) {
             self.end(now);
         }
     }
 
-    /// Ends the rebalance after a while, because deleted partitions never get a reader.
-    fn end_if_late(&mut self, now: u64) {
+    /// Ends the rebalance after a timeout, because deleted partitions never get a consumer.
+    fn end_if_timed_out(&mut self, now: u64) {
         if self.current().is_some() && self.stable_since.is_some_and(|since| since + MAX_WAIT_MICROS < now) {
             self.end(self.stable_since.unwrap_or(now));
         }
@@ -305,7 +311,7 @@ impl Followed {
 
     fn end(&mut self, now: u64) {
         self.change(|rebalance| rebalance.ended_micros = Some(now));
-        // The next rebalance starts with the current readers.
+        // The next rebalance starts with the current consumers.
         self.lanes.retain(|_, spans| {
             spans.retain(|span| span.until_micros.is_none());
             !spans.is_empty()
@@ -328,10 +334,10 @@ mod tests {
         let mut rebalances = Rebalances::default();
         let mut pass = |world: &mut World, seconds: u64| {
             world.advance(world.now() + Duration::from_secs(seconds));
-            world.events().iter().for_each(|event| rebalances.note(event));
+            world.events().iter().for_each(|event| rebalances.handle_event(event));
             let clock = Clock { now_micros: world.now().as_micros(), ..Clock::default() };
             let mut screen = Screen { clock, ..Screen::default() };
-            rebalances.end_late_ones(screen.clock.now_micros);
+            rebalances.end_timed_out(screen.clock.now_micros);
             rebalances.complete(&mut screen);
             screen.rebalances
         };
@@ -355,22 +361,22 @@ mod tests {
         (**rebalance).clone()
     }
 
-    /// The names of the readers of each partition, in order.
-    fn readers(rebalance: &Rebalance) -> Vec<String> {
-        let names = |lane: &Lane| lane.spans.iter().map(|span| &*span.reader).collect::<Vec<_>>().join(" ");
+    /// The names of the consumers of each partition, in order.
+    fn consumers(rebalance: &Rebalance) -> Vec<String> {
+        let names = |lane: &Lane| lane.spans.iter().map(|span| &*span.consumer).collect::<Vec<_>>().join(" ");
         rebalance.lanes.iter().map(names).collect()
     }
 
     #[test]
-    fn eager_members_give_up_all_partitions() {
+    fn eager_members_revoke_all_partitions() {
         let rebalance = add_third_member("range");
         let end = rebalance.ended_micros.expect("the rebalance ended");
         assert!(!rebalance.is_cooperative() && rebalance.generations.len() == 1);
-        assert_eq!(readers(&rebalance), ["a a", "a a", "b b", "b c"], "partitions that stay are given up too");
+        assert_eq!(consumers(&rebalance), ["a a", "a a", "b b", "b c"], "partitions that stay are revoked too");
         assert_eq!(rebalance.interruptions(end).0, 4);
         let gaps = rebalance.lanes.iter().flat_map(|lane| rebalance.gaps(lane, end));
         let (from, to) = gaps.fold((0, u64::MAX), |(from, to), gap| (from.max(gap.0), to.min(gap.1)));
-        assert!(from < to, "for some time no partition has a reader");
+        assert!(from < to, "for some time no partition has a consumer");
     }
 
     #[test]
@@ -378,14 +384,15 @@ mod tests {
         let rebalance = add_third_member("cooperative-sticky");
         let end = rebalance.ended_micros.expect("the rebalance ended");
         assert!(rebalance.is_cooperative());
-        assert_eq!(rebalance.generations.len(), 2, "one to give up partitions, one to assign them");
-        let changed = readers(&rebalance).iter().filter(|readers| readers.contains(' ')).count();
+        assert_eq!(rebalance.generations.len(), 2, "one to revoke partitions, one to assign them");
+        let changed = consumers(&rebalance).iter().filter(|consumers| consumers.contains(' ')).count();
         assert_eq!((changed, rebalance.interruptions(end).0), (1, 1), "only the partition that moves pauses");
     }
 
     #[test]
-    fn a_gap_is_the_time_between_two_readers() {
-        let span = |reader: &str, from_micros, until_micros| Span { reader: reader.into(), from_micros, until_micros };
+    fn a_gap_is_the_time_between_two_consumers() {
+        let span =
+            |consumer: &str, from_micros, until_micros| Span { consumer: consumer.into(), from_micros, until_micros };
         let lane = Lane { spans: vec![span("a", 0, Some(120)), span("b", 150, None)], ..Lane::default() };
         let mut rebalance = Rebalance { began_micros: 100, lanes: vec![lane.clone()], ..Rebalance::default() };
         assert_eq!(rebalance.gaps(&lane, 200), [(120, 150)]);

@@ -42,7 +42,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
         transactions: nodes.transactions().into_iter().map(|view| Rc::new(transaction(view))).collect(),
         rebalances: Vec::new(),
         storage: Rc::default(),
-        past: Rc::default(),
+        history: Rc::default(),
     }
 }
 
@@ -99,8 +99,8 @@ fn topic(view: &TopicView, nodes: &Nodes, now: Instant) -> Topic {
 /// How many batches of a partition the page shows.
 pub const MAX_BATCHES: usize = 64;
 
-/// A replica without all records is late after this time. Most copies take a few milliseconds.
-const LATE: Duration = Duration::from_millis(500);
+/// A replica counts as lagging if it has not caught up for this long. Replication usually takes a few milliseconds.
+const LAG_THRESHOLD: Duration = Duration::from_millis(500);
 
 fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instant) -> Partition {
     let log_of = |broker: i32| nodes.log(broker, topic, view.partition);
@@ -111,7 +111,7 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
         log_end: log_of(broker).map(|log| log.end_offset),
         diverges_at: diverges_at(broker),
         is_in_sync: view.isr.contains(&broker),
-        is_late: nodes.caught_up_at(topic, view, broker).is_none_or(|at| at + LATE < now),
+        is_lagging: nodes.caught_up_at(topic, view, broker).is_none_or(|at| at + LAG_THRESHOLD < now),
     };
     let empty = Partition {
         index: view.partition,
@@ -125,7 +125,7 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
     let longest = diverged().map(|(_, replica)| replica).max_by_key(|replica| replica.end_offset);
     let beyond = longest.map_or(&[][..], |replica| &replica.batches);
     let beyond = beyond.iter().filter(|header| header.base_offset >= log.end_offset);
-    // What an old leader had appended without the others was never committed, so it is not lost.
+    // Records that an old leader had not replicated were above its high watermark, so they do not count as lost.
     let lost = diverged().map(|(at, replica)| (at, replica.high_watermark.min(replica.end_offset)));
     // A leader that has started again has not read its old batches yet. Other replicas have the same ones.
     let first = log.batches.first().map_or(log.end_offset, |header| header.base_offset);
@@ -162,7 +162,7 @@ fn cleaning(log: &LogView) -> Option<Cleaning> {
         first_uncleanable: cleaning.range.first_uncleanable,
         clean_bytes: cleaning.range.clean_bytes,
         dirty_bytes: cleaning.range.dirty_bytes,
-        under_way: cleaning.is_under_way,
+        is_running: cleaning.is_in_progress,
     })
 }
 
@@ -224,11 +224,11 @@ fn groups(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Vec<Rc<Group>>
         let (ActorState::Consumer { group: id, .. } | ActorState::Processor { group: id, .. }) = &actor.state else {
             continue;
         };
-        let place = groups.iter().position(|group| *group.id == **id).unwrap_or_else(|| {
+        let index = groups.iter().position(|group| *group.id == **id).unwrap_or_else(|| {
             groups.push(Group { id: id.as_str().into(), state: "Empty".into(), ..Group::default() });
             groups.len() - 1
         });
-        let members = &mut groups[place].members;
+        let members = &mut groups[index].members;
         if !members.iter().any(|member| member.actor.as_deref() == Some(&actor.name)) {
             members.push(Rc::new(simulated_member(actor)));
         }
@@ -243,8 +243,8 @@ fn groups(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Vec<Rc<Group>>
             set_lag(Rc::make_mut(member), nodes);
         }
         // The order must not change when a member gets its id.
-        let place = |member: &Rc<Member>| (member.client_id.clone(), member.actor.is_none(), member.name().clone());
-        group.members.sort_by_key(|a| place(a));
+        let sort_key = |member: &Rc<Member>| (member.client_id.clone(), member.actor.is_none(), member.name().clone());
+        group.members.sort_by_key(|member| sort_key(member));
     }
     groups.sort_by(|a, b| a.id.cmp(&b.id));
     groups.into_iter().map(Rc::new).collect()
@@ -288,7 +288,7 @@ fn is_cooperative(member: &MemberView) -> bool {
 }
 
 fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
-    let actor = snapshot.actors.iter().find(|actor| is_behind(actor, view, group));
+    let actor = snapshot.actors.iter().find(|actor| is_member(actor, view, group));
     let assigned = view.assignment.iter().map(|(topic, partition)| Assigned {
         topic: topic.as_ref().into(),
         partition: *partition,
@@ -315,7 +315,7 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
 }
 
 /// Whether a simulated client is this member. A static member can be in its group before it knows its member id.
-fn is_behind(actor: &ActorSnapshot, view: &MemberView, of: &GroupView) -> bool {
+fn is_member(actor: &ActorSnapshot, view: &MemberView, of: &GroupView) -> bool {
     match &actor.state {
         ActorState::Consumer { member_id, group, instance, .. } if member_id.is_empty() => {
             instance.is_some() && instance.as_deref() == view.instance.as_deref() && **group == *of.group
@@ -325,19 +325,19 @@ fn is_behind(actor: &ActorSnapshot, view: &MemberView, of: &GroupView) -> bool {
     }
 }
 
-/// Marks partitions that the member has to give up, and adds those that it does not know about yet.
+/// Marks the partitions that the member has to revoke, and adds those that it does not know about yet.
 fn mark_changes(own: &mut Vec<Assigned>, assigned: Vec<Assigned>, view: &MemberView, state: StateName) {
     let is_in = |one: &Assigned, all: &[Assigned]| {
         all.iter().any(|other| other.topic == one.topic && other.partition == one.partition)
     };
     match state {
         StateName::PreparingRebalance if !is_cooperative(view) && !view.awaits_join => {
-            own.iter_mut().for_each(|one| one.hold = Hold::ToGiveUp);
+            own.iter_mut().for_each(|one| one.ownership = Ownership::Revoking);
         }
         StateName::Stable => {
-            own.iter_mut().filter(|one| !is_in(one, &assigned)).for_each(|one| one.hold = Hold::ToGiveUp);
+            own.iter_mut().filter(|one| !is_in(one, &assigned)).for_each(|one| one.ownership = Ownership::Revoking);
             let awaited: Vec<_> = assigned.into_iter().filter(|one| !is_in(one, own)).collect();
-            own.extend(awaited.into_iter().map(|one| Assigned { hold: Hold::Pending, ..one }));
+            own.extend(awaited.into_iter().map(|one| Assigned { ownership: Ownership::Pending, ..one }));
         }
         _ => {}
     }
@@ -349,11 +349,13 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
     let mut member = Member { actor: Some(name.clone()), client_id: name, ..Member::default() };
     let (state, member_id, partitions) = match &actor.state {
         ActorState::Consumer { state, member_id, consumed, paused, partitions, .. } => {
-            (member.running, member.read) = (!paused, *consumed);
+            member.running = !paused;
+            member.read = *consumed;
             (state, member_id, partitions)
         }
         ActorState::Processor { from, to, state, member_id, processed, transactions, partitions, .. } => {
-            (member.running, member.read) = (true, *processed);
+            member.running = true;
+            member.read = *processed;
             member.processing = Some(Processing {
                 from: from.as_str().into(),
                 to: to.as_str().into(),
@@ -378,14 +380,14 @@ fn assigned(at: &PartitionSnapshot) -> Assigned {
         partition: at.partition,
         position: at.position,
         lag: at.lag,
-        hold: Hold::Reads,
+        ownership: Ownership::Owned,
     }
 }
 
 /// The segments of a partition with their files, and its idempotent producers.
 pub fn partition_details(directory: &str, log: &LogView, files: &[(String, u64)]) -> PartitionDetails {
     let last = log.segments.len().saturating_sub(1);
-    let segment = |(place, segment): (usize, &shore_log::SegmentInfo)| {
+    let segment = |(index, segment): (usize, &shore_log::SegmentInfo)| {
         let prefix = format!("{:020}", segment.base_offset);
         let own = files.iter().filter(|(name, _)| name.starts_with(&prefix));
         SegmentDetails {
@@ -393,7 +395,7 @@ pub fn partition_details(directory: &str, log: &LogView, files: &[(String, u64)]
             end_offset: segment.end_offset,
             bytes: segment.size,
             newest_millis: (segment.max_timestamp >= 0).then_some(segment.max_timestamp),
-            active: place == last,
+            active: index == last,
             files: own.map(|(name, len)| format!("{name}, {}", crate::text::size(*len)).into()).collect(),
         }
     };
@@ -416,7 +418,7 @@ pub fn config(view: &TopicConfigView) -> Config {
     Config {
         name: view.name.into(),
         value: view.value.as_str().into(),
-        own: view.is_own,
+        own: view.is_override,
         choices: view.choices.iter().map(|&choice| choice.into()).collect(),
         documentation: view.documentation.into(),
     }

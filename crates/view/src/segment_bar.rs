@@ -109,11 +109,11 @@ mod tests {
 
     fn segments(bytes: &[u64]) -> Vec<SegmentDetails> {
         let bytes_count = bytes.len();
-        let segment = |(place, &bytes): (usize, &u64)| SegmentDetails {
-            base_offset: place as i64 * 100,
-            end_offset: place as i64 * 100 + 100,
+        let segment = |(index, &bytes): (usize, &u64)| SegmentDetails {
+            base_offset: index as i64 * 100,
+            end_offset: index as i64 * 100 + 100,
             bytes,
-            active: place + 1 == bytes_count,
+            active: index + 1 == bytes_count,
             ..SegmentDetails::default()
         };
         bytes.iter().enumerate().map(segment).collect()

@@ -69,7 +69,7 @@ mod tests {
             world.start(&parse_script(text).expect("a script"), |_, _| {}).expect("the script runs");
             world
         };
-        let script_of = |world: &World| script(world, &Observer::of_cluster(world).look(world, true).1);
+        let script_of = |world: &World| script(world, &Observer::for_existing_cluster(world).capture(world, true).1);
         let script = script_of(&started(text));
         let lines: Vec<&str> = script.lines().map(|line| line.split(" rate").next().unwrap_or_default()).collect();
         assert!(lines[1].starts_with("@0s create-topic name=orders partitions=2 replication=1"), "{script}");

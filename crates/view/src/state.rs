@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use crate::api::Kind;
 use crate::event::{EventEntry, Subject};
-use crate::message::{Config, Details, FromWorker, Lesson, Progress, Refusal};
+use crate::message::{Config, Details, FromWorker, Lesson, Progress, StartError};
 use crate::model::{Exchange, Screen};
 use crate::records::RecordPage;
 use crate::records::format::Format;
@@ -15,7 +15,7 @@ pub const LOG_LENGTH: usize = 500;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct App {
-    pub link: Link,
+    pub worker_state: WorkerState,
     pub screen: Screen,
     /// Newest last.
     pub log: VecDeque<Rc<Exchange>>,
@@ -34,18 +34,18 @@ pub struct App {
     pub script: Option<(i32, Rc<str>)>,
     /// The topic whose configs were requested last, and these configs.
     pub configs: Option<(Rc<str>, Rc<Vec<Config>>)>,
-    /// The last records that the worker has sent, and the id of the question.
+    /// The last records that the worker has sent, and the id of the query.
     pub records: Option<(u32, Rc<RecordPage>)>,
     /// How the content of records is shown.
     pub format: Format,
-    /// Increases when the cluster jumps to another moment, or starts again. Records that were read before may be wrong.
+    /// Increases when the cluster jumps in time or restarts. Records that were read before may be stale.
     pub jumps: u32,
     pub dialog: Option<Dialog>,
     /// The command of the open dialog. The dialog stays open until it succeeds.
     pub command: Option<SentCommand>,
     pub notice: Option<Notice>,
     pub internal_shown: bool,
-    /// The lesson that is being played, and how far the learner has come.
+    /// The current lesson, and the learner's progress in it.
     pub lesson: Option<Rc<Lesson>>,
     pub progress: Progress,
     /// The last crash of the worker, until it is dismissed.
@@ -77,11 +77,11 @@ pub enum Tab {
 
 /// The state of the worker.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum Link {
+pub enum WorkerState {
     #[default]
     Starting,
     Running,
-    Refused(Refusal),
+    Refused(StartError),
     /// The worker is from another build than the page.
     Outdated,
     /// The worker could not be loaded.
@@ -145,8 +145,8 @@ impl Selection {
         }
     }
 
-    /// The selection as a part of an address. `None` for a request, which nobody finds after a reload.
-    pub fn to_address(&self) -> Option<String> {
+    /// The selection as a URL parameter. `None` for a request, because requests do not survive a reload.
+    pub fn to_url_param(&self) -> Option<String> {
         Some(match self {
             Self::Quorum => "controllers".to_owned(),
             Self::Node { id } => format!("node/{id}"),
@@ -162,8 +162,8 @@ impl Selection {
         })
     }
 
-    /// Reads what [`Selection::to_address`] has written.
-    pub fn from_address(text: &str) -> Option<Self> {
+    /// Parses the output of [`Selection::to_url_param`].
+    pub fn from_url_param(text: &str) -> Option<Self> {
         let (kind, name) = text.split_once('/').unwrap_or((text, ""));
         let mut parts = name.split('/');
         let topic: Rc<str> = parts.next()?.into();
@@ -223,7 +223,7 @@ pub enum Dialog {
     },
     RunUntil,
     Share,
-    Keep,
+    SaveToSandbox,
     Reset,
     Help,
 }
@@ -264,18 +264,20 @@ impl Filter {
 
     fn toggle(&mut self, kind: Kind) {
         match self.hidden.iter().position(|&hidden| hidden == kind) {
-            Some(place) => drop(self.hidden.remove(place)),
+            Some(index) => {
+                self.hidden.remove(index);
+            }
             None => self.hidden.push(kind),
         }
     }
 
-    fn takes(&self, exchange: &Exchange) -> bool {
-        self.shows(Kind::of(exchange.api_key)) && (self.text.is_empty() || self.finds(exchange))
+    fn matches(&self, exchange: &Exchange) -> bool {
+        self.shows(Kind::of(exchange.api_key)) && (self.text.is_empty() || self.matches_text(exchange))
     }
 
-    fn finds(&self, exchange: &Exchange) -> bool {
+    fn matches_text(&self, exchange: &Exchange) -> bool {
         let wanted = self.text.to_lowercase();
-        let error = exchange.answer.as_ref().and_then(|answer| answer.error.as_deref()).unwrap_or_default();
+        let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
         [&crate::api::name(exchange.api_key), &*exchange.client, &*exchange.summary, error]
             .iter()
             .any(|text| text.to_lowercase().contains(&wanted))
@@ -303,7 +305,7 @@ pub enum Msg {
     },
     Dismiss,
     DismissCrash,
-    Link(Link),
+    WorkerState(WorkerState),
 }
 
 impl App {
@@ -319,7 +321,10 @@ impl App {
                 }
                 next.selection = selection;
             }
-            Msg::Open(dialog) => (next.dialog, next.command) = (dialog, None),
+            Msg::Open(dialog) => {
+                next.dialog = dialog;
+                next.command = None;
+            }
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
             Msg::Show(tab) => next.tab = tab,
             Msg::Filter(kind) => next.filter.toggle(kind),
@@ -330,7 +335,7 @@ impl App {
             Msg::Notify { text, bad } => next.notify(text, bad),
             Msg::Dismiss => next.notice = None,
             Msg::DismissCrash => next.crash = None,
-            Msg::Link(link) => next.link = link,
+            Msg::WorkerState(worker_state) => next.worker_state = worker_state,
         }
         next
     }
@@ -338,15 +343,18 @@ impl App {
     fn handle_message(&mut self, message: FromWorker) {
         match message {
             FromWorker::Ready { .. } | FromWorker::Exported { .. } => {}
-            FromWorker::Kept | FromWorker::Gone => (self.dialog, self.command) = (None, None),
+            FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
+                self.dialog = None;
+                self.command = None;
+            }
             FromWorker::Opened => {
-                self.link = Link::Running;
+                self.worker_state = WorkerState::Running;
                 self.screen = Screen::default();
                 self.log.clear();
                 self.events.clear();
                 self.jumps += 1;
             }
-            FromWorker::Refused(refusal) => self.link = Link::Refused(refusal),
+            FromWorker::Refused(error) => self.worker_state = WorkerState::Refused(error),
             FromWorker::Delta(mut delta) => {
                 if delta.has_jumped {
                     self.log.clear();
@@ -363,7 +371,10 @@ impl App {
                 self.drop_stale_selection();
                 self.drop_stale_dialog();
             }
-            FromWorker::Lesson(lesson) => (self.lesson, self.progress) = (Some(Rc::new(lesson)), Progress::default()),
+            FromWorker::Lesson(lesson) => {
+                self.lesson = Some(Rc::new(lesson));
+                self.progress = Progress::default();
+            }
             FromWorker::Progress(progress) => self.progress = progress,
             FromWorker::Done { id, result } => self.done(id, result),
             FromWorker::Details { details: Details::Configs { topic, configs }, .. } => match topic {
@@ -377,7 +388,7 @@ impl App {
             FromWorker::Details { details, .. } => self.details = Some(Rc::new(details)),
             FromWorker::Crashed { trace } => {
                 self.crash = Some(Crash { trace, lost: self.screen.storage.memory_only.is_some() });
-                self.link = Link::Starting;
+                self.worker_state = WorkerState::Starting;
                 if let Some(command) = self.command.as_mut().filter(|command| command.error.is_none()) {
                     command.error = Some("The cluster crashed before the command was done.".into());
                 }
@@ -393,7 +404,8 @@ impl App {
             (None, Err(why)) => self.notify(why, true),
             (command, Ok(text)) => {
                 if command.is_some() {
-                    (self.dialog, self.command) = (None, None);
+                    self.dialog = None;
+                    self.command = None;
                 }
                 if !text.is_empty() {
                     self.notify(text, false);
@@ -445,7 +457,7 @@ impl App {
         self.notice = Some(Notice { text, bad, number });
     }
 
-    /// Whether the cluster has what is selected.
+    /// Whether the selected item exists in the cluster.
     pub fn has(&self, selection: &Selection) -> bool {
         match selection {
             Selection::Partition { topic, partition }
@@ -471,20 +483,21 @@ impl App {
         // A starting broker does not know its topics yet.
         let topic = self.dialog.as_ref().and_then(Dialog::topic).filter(|_| self.screen.is_ready());
         if topic.is_some_and(|topic| self.screen.topic(topic).is_none()) {
-            (self.dialog, self.command) = (None, None);
+            self.dialog = None;
+            self.command = None;
         }
     }
 
     /// The requests that match the filter, newest first.
     pub fn shown_log(&self) -> impl Iterator<Item = &Rc<Exchange>> {
-        self.log.iter().rev().filter(|exchange| self.filter.takes(exchange))
+        self.log.iter().rev().filter(|exchange| self.filter.matches(exchange))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Answer, Delta, Group, Member, Node, NodeState};
+    use crate::model::{Delta, Group, Member, Node, NodeState, Response};
 
     fn delta(exchanges: Vec<Exchange>) -> Msg {
         Msg::FromWorker(FromWorker::Delta(Box::new(Delta { exchanges, ..Delta::default() })))
@@ -497,9 +510,9 @@ mod tests {
     #[test]
     fn a_response_is_added_to_its_request() {
         let app = App::default().reduce(delta(vec![exchange(1, 0), exchange(2, 1)]));
-        let answered = Exchange { answer: Some(Answer { bytes: 9, ..Answer::default() }), ..exchange(1, 0) };
-        let app = app.reduce(delta(vec![answered]));
-        let log: Vec<_> = app.shown_log().map(|exchange| (exchange.id, exchange.answer.is_some())).collect();
+        let completed = Exchange { response: Some(Response { bytes: 9, ..Response::default() }), ..exchange(1, 0) };
+        let app = app.reduce(delta(vec![completed]));
+        let log: Vec<_> = app.shown_log().map(|exchange| (exchange.id, exchange.response.is_some())).collect();
         assert_eq!(log, [(2, false), (1, true)]);
     }
 
@@ -515,10 +528,10 @@ mod tests {
         let app = App::default().reduce(delta(vec![exchange(1, 1)]));
         let app = app.reduce(Msg::Select(Some(Selection::Exchange { id: 1 })));
         let app = app.reduce(delta((2..LOG_LENGTH as u64 + 5).map(|id| exchange(id, 0)).collect()));
-        let answered = Exchange { answer: Some(Answer::default()), ..exchange(1, 1) };
-        let app = app.reduce(delta(vec![answered.clone()]));
+        let completed = Exchange { response: Some(Response::default()), ..exchange(1, 1) };
+        let app = app.reduce(delta(vec![completed.clone()]));
         assert!(app.log.iter().all(|exchange| exchange.id != 1), "it does not come back as the newest");
-        assert_eq!(app.exchange.as_deref(), Some(&answered));
+        assert_eq!(app.exchange.as_deref(), Some(&completed));
         assert_eq!(app.reduce(Msg::Select(None)).exchange, None);
     }
 
@@ -534,9 +547,9 @@ mod tests {
     }
 
     #[test]
-    fn addresses_name_what_is_selected() {
+    fn selections_round_trip_through_url_params() {
         let record = Selection::Record { topic: "orders".into(), partition: 2, offset: 70 };
-        for (address, selection) in [
+        for (param, selection) in [
             ("controllers", Selection::Quorum),
             ("node/2", Selection::Node { id: 2 }),
             ("topic/orders", Selection::Topic { name: "orders".into() }),
@@ -548,11 +561,11 @@ mod tests {
             ("member/eu/billing/billing-1", Selection::Member { group: "eu/billing".into(), name: "billing-1".into() }),
             ("transaction/bank", Selection::Transaction { id: "bank".into() }),
         ] {
-            assert_eq!(selection.to_address().as_deref(), Some(address));
-            assert_eq!(Selection::from_address(address), Some(selection));
+            assert_eq!(selection.to_url_param().as_deref(), Some(param));
+            assert_eq!(Selection::from_url_param(param), Some(selection));
         }
         for wrong in ["", "node/one", "partition/orders", "record/orders/2/x", "member/billing", "something/else"] {
-            assert_eq!(Selection::from_address(wrong), None, "{wrong}");
+            assert_eq!(Selection::from_url_param(wrong), None, "{wrong}");
         }
     }
 
@@ -598,9 +611,9 @@ mod tests {
         let app = App::default().reduce(delta(vec![exchange(9, 0)]));
         let app = app.reduce(Msg::FromWorker(FromWorker::Crashed { trace: "it broke".into() }));
         let crash = Crash { trace: "it broke".into(), lost: false };
-        assert_eq!((app.link.clone(), app.crash.clone()), (Link::Starting, Some(crash)));
+        assert_eq!((app.worker_state.clone(), app.crash.clone()), (WorkerState::Starting, Some(crash)));
         let app = app.reduce(Msg::FromWorker(FromWorker::Opened));
-        assert!(app.log.is_empty() && app.link == Link::Running && app.crash.is_some());
+        assert!(app.log.is_empty() && app.worker_state == WorkerState::Running && app.crash.is_some());
     }
 
     #[test]

@@ -5,15 +5,15 @@
 pub fn shown(bytes: &[u8], cap: usize) -> String {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
-        for letter in chunk.valid().chars() {
+        for character in chunk.valid().chars() {
             if text.len() >= cap {
                 text.push('…');
                 return text;
             }
-            if is_invisible(letter) {
-                text.extend(letter.escape_unicode());
+            if is_invisible(character) {
+                text.extend(character.escape_unicode());
             } else {
-                text.push(letter);
+                text.push(character);
             }
         }
         for byte in chunk.invalid() {
@@ -24,9 +24,9 @@ pub fn shown(bytes: &[u8], cap: usize) -> String {
 }
 
 /// Control characters, characters that change the direction of text, and characters without width.
-fn is_invisible(letter: char) -> bool {
-    letter.is_control()
-        || matches!(letter, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+fn is_invisible(character: char) -> bool {
+    character.is_control()
+        || matches!(character, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
             | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 

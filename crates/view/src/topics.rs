@@ -1,4 +1,4 @@
-//! The retention, the readers and the size of a topic, as the page shows them.
+//! The retention, the consumer groups and the size of a topic, as the page shows them.
 
 use std::rc::Rc;
 
@@ -37,7 +37,7 @@ fn period(millis: u64) -> String {
 }
 
 /// The groups that read a topic now, or have committed an offset in it.
-pub fn readers(screen: &Screen, topic: &str) -> Vec<Rc<str>> {
+pub fn consumer_groups(screen: &Screen, topic: &str) -> Vec<Rc<str>> {
     let reads = |group: &&Rc<crate::model::Group>| {
         let mut assigned = group.members.iter().flat_map(|member| &member.assignment);
         assigned.any(|one| &*one.topic == topic) || group.committed.iter().any(|one| &*one.topic == topic)

@@ -1,10 +1,10 @@
-//! The files of an IndexedDB store, and which keys a transaction writes for an operation on them. Needs no browser.
+//! The file table of an IndexedDB store, which translates file operations into key-value writes. Needs no browser.
 //!
 //! Layout, format 1, one database per store:
 //! - `names`: a file's name to its id. A rename writes one key and moves no bytes.
 //! - `chunks`: `[id, position]` to bytes. The chunks of an id are the bytes of its file, without gaps. An append
-//!   writes a new key, so its cost does not grow with the file. From time to time an append replaces a run of small
-//!   chunks at the file's end with one chunk.
+//!   writes a new key, so its cost does not grow with the file. From time to time an append merges the file's *tail*,
+//!   the small chunks at its end, into one chunk.
 //! - `meta`: `format`, `epoch`, and notes of the host such as the cluster id.
 
 use std::collections::BTreeMap;
@@ -16,12 +16,11 @@ use shore_log::storage::{FileEntry, FileName, ReadRange, StoreError, StoreOp};
 const MAX_CHUNK: usize = 1024 * 1024;
 /// Chunks smaller than this many bytes are merged with their neighbours.
 const SMALL_CHUNK: u32 = 256 * 1024;
-/// A run of small chunks is merged when it has this many bytes or this many chunks.
+/// A tail is merged when it has this many bytes or this many chunks.
 const MERGE_BYTES: u32 = 256 * 1024;
 const MERGE_CHUNKS: usize = 256;
-/// The most bytes that the runs of all files keep in memory. Beyond it all runs start again, and their chunks stay
-/// small.
-const MAX_RUN_BYTES: usize = 16 * 1024 * 1024;
+/// The memory limit for the tails of all files. Above it, all tails are reset, and their chunks stay unmerged.
+const MAX_TAIL_BYTES: usize = 16 * 1024 * 1024;
 
 /// The id of a chunk's file, and the chunk's position in that file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,7 +44,7 @@ pub enum Change {
         parts: Vec<Bytes>,
     },
     /// Keeps the first `len` bytes of a chunk. The transaction reads the chunk first.
-    CutChunk {
+    TruncateChunk {
         key: ChunkKey,
         len: u32,
     },
@@ -68,8 +67,8 @@ pub struct WriteSet {
 pub struct FileTable {
     by_name: BTreeMap<FileName, File>,
     next_id: u64,
-    /// Bytes added to runs since all runs last started again. An upper bound of what the runs keep.
-    run_bytes: usize,
+    /// Bytes appended since all tails were last reset. An upper bound on their memory use.
+    tail_bytes: usize,
 }
 
 /// Invariant: chunks are in order, without gaps, the first at position 0, none empty.
@@ -77,12 +76,12 @@ pub struct FileTable {
 struct File {
     id: u64,
     chunks: Vec<Chunk>,
-    run: Run,
+    tail: Tail,
 }
 
 /// Small chunks at a file's end. Their bytes are kept, so that merging does not have to read them.
 #[derive(Clone, Debug, Default)]
-struct Run {
+struct Tail {
     chunks: usize,
     len: u32,
     parts: Vec<Bytes>,
@@ -124,7 +123,7 @@ impl FileTable {
         self.by_name.values().map(File::len).sum()
     }
 
-    /// The chunks that contain a range, in order. The range is cut at the file's end.
+    /// The chunks that contain a range, in order. The range is clamped to the file's end.
     pub fn locate(&self, range: &ReadRange) -> Result<Vec<ChunkKey>, StoreError> {
         let file = self.by_name.get(&range.file).ok_or_else(|| StoreError::NotFound(range.file.clone()))?;
         let end = range.position.saturating_add(range.len).min(file.len());
@@ -174,11 +173,11 @@ impl FileTable {
         if position != len {
             return Err(StoreError::Failed(format!("{name} ends at {len}, not at {position}")));
         }
-        if self.run_bytes + bytes.len() > MAX_RUN_BYTES {
-            self.run_bytes = 0;
-            self.by_name.values_mut().for_each(|file| file.run = Run::default());
+        if self.tail_bytes + bytes.len() > MAX_TAIL_BYTES {
+            self.tail_bytes = 0;
+            self.by_name.values_mut().for_each(|file| file.tail = Tail::default());
         }
-        self.run_bytes += bytes.len();
+        self.tail_bytes += bytes.len();
         let file = self.create(&name, set);
         if bytes.is_empty() {
             return Ok(());
@@ -220,12 +219,12 @@ impl FileTable {
             let kept = (len - crossing.position) as u32;
             let next = ChunkKey { file: file.id, position: crossing.position + 1 };
             set.changes.push(Change::DeleteChunksFrom { key: next });
-            set.changes.push(cut(&set.changes, key, kept));
+            set.changes.push(truncate_chunk(&set.changes, key, kept));
             file.chunks.push(Chunk { position: crossing.position, len: kept });
         } else {
             set.changes.push(Change::DeleteChunksFrom { key: ChunkKey { file: file.id, position: len } });
         }
-        file.run = Run::default();
+        file.tail = Tail::default();
     }
 
     fn replace(&mut self, name: FileName, bytes: Bytes, set: &mut WriteSet) {
@@ -239,7 +238,7 @@ impl FileTable {
             file.chunks.push(Chunk { position, len: part.len() as u32 });
             set.changes.push(Change::PutChunk { key: ChunkKey { file: file.id, position }, parts: vec![part] });
         }
-        file.run = Run::default();
+        file.tail = Tail::default();
     }
 
     fn rename(&mut self, from: &FileName, to: FileName, set: &mut WriteSet) {
@@ -277,12 +276,12 @@ impl FileTable {
 }
 
 /// Shortens a chunk. If this transaction writes the chunk, the shorter one is written instead.
-fn cut(changes: &[Change], key: ChunkKey, len: u32) -> Change {
+fn truncate_chunk(changes: &[Change], key: ChunkKey, len: u32) -> Change {
     let written = changes.iter().rev().find_map(|change| match change {
         Change::PutChunk { key: put, parts } if *put == key => Some(parts),
         _ => None,
     });
-    let Some(parts) = written else { return Change::CutChunk { key, len } };
+    let Some(parts) = written else { return Change::TruncateChunk { key, len } };
     let mut left = len as usize;
     let mut kept = Vec::new();
     for part in parts {
@@ -306,42 +305,42 @@ impl File {
 
     fn push(&mut self, chunk: Chunk, bytes: Bytes) {
         self.chunks.push(chunk);
-        self.run.chunks += 1;
-        self.extend_run(chunk.len, bytes);
+        self.tail.chunks += 1;
+        self.extend_tail(chunk.len, bytes);
     }
 
-    /// Adds bytes to the last chunk, and to the run if that chunk is part of it.
+    /// Adds bytes to the last chunk, and to the tail if that chunk is part of it.
     fn grow_last_chunk(&mut self, bytes: Bytes) {
-        if self.run.chunks > 0 {
+        if self.tail.chunks > 0 {
             let len = self.chunks.last().map_or(0, |chunk| chunk.len);
-            self.extend_run(len, bytes);
+            self.extend_tail(len, bytes);
         }
     }
 
-    /// Adds bytes to the run, or starts a new run if the last chunk is no longer small.
-    fn extend_run(&mut self, last_chunk: u32, bytes: Bytes) {
+    /// Adds bytes to the tail, or starts a new tail if the last chunk is no longer small.
+    fn extend_tail(&mut self, last_chunk: u32, bytes: Bytes) {
         if last_chunk < SMALL_CHUNK {
-            self.run.len += bytes.len() as u32;
-            self.run.parts.push(bytes);
+            self.tail.len += bytes.len() as u32;
+            self.tail.parts.push(bytes);
         } else {
-            self.run = Run::default();
+            self.tail = Tail::default();
         }
     }
 
-    /// Merges a run that is long enough into one chunk. Returns the chunk's key and bytes.
+    /// Merges a tail that is long enough into one chunk. Returns the chunk's key and bytes.
     fn merge(&mut self) -> Option<(ChunkKey, Vec<Bytes>)> {
-        let run = &self.run;
-        if run.chunks < 2 || (run.len < MERGE_BYTES && run.chunks < MERGE_CHUNKS) {
+        let tail = &self.tail;
+        if tail.chunks < 2 || (tail.len < MERGE_BYTES && tail.chunks < MERGE_CHUNKS) {
             return None;
         }
-        let first = self.chunks.len() - run.chunks;
-        let merged = Chunk { position: self.chunks[first].position, len: run.len };
-        let parts = run.parts.clone();
+        let first = self.chunks.len() - tail.chunks;
+        let merged = Chunk { position: self.chunks[first].position, len: tail.len };
+        let parts = tail.parts.clone();
         self.chunks.truncate(first);
         self.chunks.push(merged);
-        self.run.chunks = 1;
+        self.tail.chunks = 1;
         if merged.len >= SMALL_CHUNK {
-            self.run = Run::default();
+            self.tail = Tail::default();
         }
         Some((ChunkKey { file: self.id, position: merged.position }, parts))
     }
@@ -400,7 +399,7 @@ mod tests {
         let mut files = FileTable::default();
         plan(&mut files, vec![append("n1/a", 0, "abcdef")]);
         let next = Change::DeleteChunksFrom { key: ChunkKey { file: 0, position: 1 } };
-        let cut = Change::CutChunk { key: ChunkKey { file: 0, position: 0 }, len: 4 };
+        let cut = Change::TruncateChunk { key: ChunkKey { file: 0, position: 0 }, len: 4 };
         assert_eq!(plan(&mut files, vec![StoreOp::Truncate { file: "n1/a".into(), len: 4 }]), [next, cut]);
         let truncated =
             plan(&mut files, vec![append("n1/a", 4, "gh"), StoreOp::Truncate { file: "n1/a".into(), len: 5 }]);
@@ -460,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn an_append_merges_a_run_that_is_long_enough() {
+    fn an_append_merges_a_tail_that_is_long_enough() {
         let mut files = FileTable::default();
         append_repeatedly(&mut files, MERGE_CHUNKS - 1);
         let merging = append_repeatedly(&mut files, 1);
@@ -473,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_merged_chunk_starts_the_next_run() {
+    fn a_small_merged_chunk_starts_the_next_tail() {
         let mut files = FileTable::default();
         append_repeatedly(&mut files, MERGE_CHUNKS);
         let merging = append_repeatedly(&mut files, MERGE_CHUNKS - 1);
@@ -490,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_restarts_after_a_large_chunk_a_truncation_and_a_reopening() {
+    fn a_tail_restarts_after_a_large_chunk_a_truncation_and_a_reopening() {
         const LARGE: &str = match str::from_utf8(&[b'l'; SMALL_CHUNK as usize]) {
             Ok(text) => text,
             Err(_) => unreachable!(),
@@ -517,7 +516,7 @@ mod tests {
         const MIB: &[u8] = &[0; 1 << 20];
         let mut files = FileTable::default();
         append_repeatedly(&mut files, MERGE_CHUNKS - 1);
-        for mib in 0..=(MAX_RUN_BYTES / MIB.len()) as u64 {
+        for mib in 0..=(MAX_TAIL_BYTES / MIB.len()) as u64 {
             let op = StoreOp::Append {
                 file: "n1/b".into(),
                 position: mib * MIB.len() as u64,

@@ -1,96 +1,66 @@
-//! The loop that runs a cluster of the npm package. Its clients are outside, and its disks are the store.
+//! The loop that runs a cluster of the npm package. Its clients are external, and a store backs its disks.
 //!
-//! The program around a [`Host`] owns the timers. One turn is:
-//! 1. [`Host::pass_time`]: the real time since the last turn passes in the world.
-//! 2. Requests of outside clients and actions go into [`Host::world`].
-//! 3. [`Host::poll`] returns what leaves the world, until it returns `None`.
-//! 4. [`Host::rest`] starts pending store calls and returns when the next turn is due.
+//! The caller of a [`Host`] owns the timers. One iteration of the loop is:
+//! 1. [`Host::pass_time`]: advances the world by the real time since the last iteration.
+//! 2. Requests of external clients and actions go into [`Host::world`].
+//! 3. [`Host::poll`] returns the world's outputs, until it returns `None`.
+//! 4. [`Host::prepare_sleep`] starts pending store calls and returns when the next iteration is due.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 use shore_base::{Duration, Instant, NodeId, Wall};
-use shore_broker::{CONTROLLERS, Durability, NodeConfig, default_configs, node_directory};
+use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_log::storage::{StoreCall, StoreReply};
+use shore_sim::layout::{Layout, base_config};
+use shore_sim::pace::Pace;
 use shore_sim::{Disk, World, WorldOutput};
 
 use crate::browser::{entropy, now_micros};
-use crate::pace::Pace;
 use crate::store::Store;
 
-/// The first broker.
-const NODE: NodeId = NodeId(1);
-
-/// The virtual time that each turn of a repeatable cluster takes. A program that is never idle lets time pass, too.
-const TURN_TIME: Duration = Duration::from_micros(50);
-/// The virtual time that a store call takes at most while time runs as fast as it can.
+/// The virtual time per iteration of a deterministic cluster, so that time also advances if the program is never idle.
+const ITERATION_TIME: Duration = Duration::from_micros(50);
+/// How much virtual time a store call may take during a fast-forward.
 const MAX_STORE_TIME: Duration = Duration::from_millis(500);
-/// The longest turn while time runs as fast as it can, in microseconds. Others need the thread, too.
-const MAX_TURN_MICROS: u64 = 10_000;
+/// How long one iteration of a fast-forward may block the thread, in microseconds.
+const MAX_ITERATION_MICROS: u64 = 10_000;
 
-/// The limits for logs in memory, in bytes: for a store in memory, and for the cache of any other store.
+/// The memory limits for logs: for an in-memory store, and for the cache of any other store.
 const MAX_MEMORY_BYTES: u64 = 1 << 30;
 const MAX_CACHE_BYTES: u64 = 256 << 20;
 
-/// The brokers and the controllers of a cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Layout {
-    /// Their ids are 1 to this number.
-    pub brokers: i32,
-    pub controllers: &'static [NodeId],
+/// Returns the layout of the cluster in a store. `wanted` is the number of brokers, by default those that the store
+/// has.
+pub async fn stored_layout(store: &Store, wanted: Option<i32>) -> Result<Layout, String> {
+    let mut stored = 0;
+    while store.has_node(NodeId(stored + 1)).await? {
+        stored += 1;
+    }
+    let brokers = wanted.unwrap_or(stored.max(1));
+    if brokers < stored {
+        return Err(format!("the store has {stored} brokers, so at least as many must start, not {brokers}"));
+    }
+    let mut nodes: Vec<NodeId> = (1..=stored).map(NodeId).collect();
+    for controller in CONTROLLERS {
+        if stored == 0 || !store.has_node(controller).await? {
+            break;
+        }
+        nodes.push(controller);
+    }
+    Ok(Layout::restore(brokers, &nodes))
 }
-
-impl Layout {
-    /// The nodes of a new cluster.
-    pub const fn new(brokers: i32) -> Self {
-        Self { brokers, controllers: if brokers == 1 { &[NODE] } else { &CONTROLLERS } }
-    }
-
-    /// Returns the nodes of the cluster in a store, with as many brokers as `wanted`. A cluster keeps its controllers. If it
-    /// began with one broker, that is the controller.
-    pub async fn of(store: &Store, wanted: Option<i32>) -> Result<Self, String> {
-        let mut stored = 0;
-        while store.has_node(NodeId(stored + 1)).await? {
-            stored += 1;
-        }
-        let brokers = wanted.unwrap_or(stored.max(1));
-        if brokers < stored {
-            return Err(format!("the store has {stored} brokers, so at least as many must start, not {brokers}"));
-        }
-        if stored == 0 {
-            return Ok(Self::new(brokers));
-        }
-        let mut controllers = 0;
-        while controllers < CONTROLLERS.len() && store.has_node(CONTROLLERS[controllers]).await? {
-            controllers += 1;
-        }
-        Ok(Self { brokers, controllers: if controllers == 0 { &[NODE] } else { &CONTROLLERS[..controllers] } })
-    }
-
-    pub fn nodes(self) -> impl Iterator<Item = NodeId> {
-        (1..=self.brokers).map(NodeId).chain(CONTROLLERS)
-    }
-}
-
-/// The port of the first broker.
-const FIRST_PORT: u16 = 9092;
 
 /// A node with the defaults of `shore serve`, in a cluster with this many brokers.
 pub fn node_config(store: &Store, brokers: usize) -> NodeConfig {
     let is_in_memory = store.is_in_memory();
     let memory_bytes = if is_in_memory { MAX_MEMORY_BYTES } else { MAX_CACHE_BYTES };
     NodeConfig {
-        node_id: NODE,
-        cluster_id: store.cluster_id(),
-        directory: node_directory(NODE),
-        advertised_host: "localhost".into(),
-        advertised_port: FIRST_PORT,
-        static_configs: default_configs(brokers),
         durability: if is_in_memory { Durability::Memory } else { Durability::Written },
         cache_bytes: memory_bytes,
         memory_ceiling_bytes: is_in_memory.then_some(memory_bytes),
-        seed: entropy(),
+        ..base_config(store.cluster_id(), brokers, entropy())
     }
 }
 
@@ -100,24 +70,24 @@ pub struct Host {
     pace: Pace,
     store: Rc<Store>,
     calls: Vec<(NodeId, StoreCall)>,
-    /// The nodes whose calls the store is carrying out.
+    /// The nodes whose calls the store is executing.
     running: Vec<NodeId>,
     replies: Rc<RefCell<Vec<StoreReply>>>,
     /// Since when calls are pending.
     busy_since: Option<Instant>,
     on_reply: Rc<dyn Fn()>,
-    /// What left the world and was not polled yet.
+    /// World outputs that have not been polled yet.
     outputs: VecDeque<WorldOutput>,
-    /// Until then, time runs as fast as it can.
+    /// The end of the current fast-forward.
     fast_forward_to: Option<Instant>,
-    /// Neither time passes nor messages move. Only a fast-forward and single steps change the world.
+    /// The clock and message delivery are stopped. Only a fast-forward and single steps change the world.
     is_paused: bool,
-    /// Set if the cluster is repeatable: the real time since its clock has last jumped.
+    /// Set if the cluster is deterministic: the real time since the last jump of its clock.
     since_jump: Option<Duration>,
 }
 
 impl Host {
-    /// Boots the nodes of a cluster in a new world. `on_reply` is called when the store has answered and a turn is due.
+    /// Boots the nodes of a cluster in a new world. `on_reply` is called when the store has replied.
     pub fn boot(mut world: World, nodes: Vec<NodeConfig>, store: Rc<Store>, on_reply: Rc<dyn Fn()>) -> Self {
         nodes.into_iter().for_each(|node| world.boot(node, Disk::External));
         Self {
@@ -140,9 +110,9 @@ impl Host {
         &mut self.world
     }
 
-    /// Makes the run independent of the machine's speed. While the program is busy, the clock moves by a fixed time in each turn.
-    /// While it is idle, the clock jumps from one due thing to the next, at the pace of real time.
-    pub fn make_repeatable(&mut self) {
+    /// Makes the run independent of the machine's speed. While the program is busy, the clock advances by a fixed
+    /// step per iteration. While it is idle, the clock jumps from one scheduled event to the next, paced by real time.
+    pub fn make_deterministic(&mut self) {
         self.since_jump = Some(Duration::ZERO);
     }
 
@@ -161,7 +131,7 @@ impl Host {
         !(self.is_paused || self.world.is_paused() || self.is_fast_forwarding() || self.since_jump.is_some())
     }
 
-    /// Lets this much virtual time pass as fast as the core and the store can, over as many turns as it takes.
+    /// Advances virtual time by this much as fast as possible, over as many iterations as it takes.
     pub fn fast_forward(&mut self, by: Duration) {
         self.catch_up();
         self.fast_forward_to = Some(self.world.now() + by);
@@ -171,12 +141,13 @@ impl Host {
         self.fast_forward_to.is_some()
     }
 
-    /// Delivers the store's replies and lets time pass. `has_slept`: nothing has happened since [`Host::rest`].
+    /// Delivers the store's replies and advances time. `has_slept` is true if nothing has happened since
+    /// [`Host::prepare_sleep`].
     pub fn pass_time(&mut self, has_slept: bool) {
         self.deliver_replies();
         self.catch_up();
         if let Some(end) = self.fast_forward_to {
-            self.hurry(end);
+            self.run_until(end);
             self.fast_forward_to = Some(end).filter(|end| self.world.now() < *end);
         } else if let Some(since_jump) = self.since_jump.as_mut().filter(|_| !self.is_paused) {
             match self.world.next_due() {
@@ -184,12 +155,12 @@ impl Host {
                     *since_jump = Duration::ZERO;
                     self.world.advance(due);
                 }
-                _ => self.world.advance(self.world.now() + TURN_TIME),
+                _ => self.world.advance(self.world.now() + ITERATION_TIME),
             }
         }
     }
 
-    /// Lets the real time since the last call pass, if the clock follows it.
+    /// Advances the world by the real time since the last call, if its clock follows real time.
     pub fn catch_up(&mut self) {
         let step = self.pace.step(now_micros());
         if let Some(since_jump) = &mut self.since_jump {
@@ -200,14 +171,14 @@ impl Host {
         }
         self.world.advance(self.world.now() + step.passed);
         if step.lost > Duration::ZERO {
-            // Records carry the time of day, whatever the cluster missed.
+            // Record timestamps must follow the real wall clock, even if the cluster was suspended.
             self.world.set_wall(later(self.world.wall(), step.lost));
         }
     }
 
-    /// Lets time pass from one due event to the next. Returns early if the store is busy, if the turn takes too long, or if the
-    /// program has to answer a client.
-    fn hurry(&mut self, until: Instant) {
+    /// Runs scheduled events without waiting. Returns early if the store is busy, if the iteration takes too long, or
+    /// if JavaScript has to handle a client event or a timer.
+    fn run_until(&mut self, until: Instant) {
         let start = now_micros();
         loop {
             self.collect();
@@ -217,7 +188,7 @@ impl Host {
             let until = self.busy_since.map_or(until, |since| until.min(since + MAX_STORE_TIME));
             match self.world.next_due() {
                 Some((due, _)) if due <= until => {
-                    if now_micros() - start > MAX_TURN_MICROS {
+                    if now_micros() - start > MAX_ITERATION_MICROS {
                         return;
                     }
                     self.world.step();
@@ -227,7 +198,7 @@ impl Host {
         }
     }
 
-    /// What leaves the world next, except for store calls.
+    /// Returns the world's next output, except for store calls.
     pub fn poll(&mut self) -> Option<WorldOutput> {
         self.collect();
         self.outputs.pop_front()
@@ -236,12 +207,12 @@ impl Host {
     fn collect(&mut self) {
         loop {
             if !self.is_paused {
-                // Delivers messages that take no time.
+                // Delivers messages without latency.
                 self.world.advance(self.world.now());
             }
             let Some(output) = self.world.poll() else { return };
             match output {
-                WorldOutput::Store { node, call } => match self.store.answer(call) {
+                WorldOutput::Store { node, call } => match self.store.try_execute_now(call) {
                     Ok(reply) => self.world.store_reply(node, reply),
                     Err(call) => {
                         self.busy_since.get_or_insert(self.world.now());
@@ -264,16 +235,16 @@ impl Host {
         }
     }
 
-    /// Starts pending store calls. Returns how long to sleep before the next turn, or `None` if only a reply of the
-    /// store or an action can make progress.
-    pub fn rest(&mut self, has_clients: bool) -> Option<Duration> {
+    /// Starts pending store calls. Returns how long to sleep before the next iteration, or `None` if only a store
+    /// reply or an action can make progress.
+    pub fn prepare_sleep(&mut self, has_clients: bool) -> Option<Duration> {
         self.collect();
         if self.running.is_empty() && !self.calls.is_empty() {
             let (nodes, calls) = std::mem::take(&mut self.calls).into_iter().unzip();
             self.running = nodes;
             let (replies, on_reply) = (self.replies.clone(), self.on_reply.clone());
-            self.store.start(calls, move |answered| {
-                replies.replace(answered);
+            self.store.start(calls, move |completed| {
+                replies.replace(completed);
                 on_reply();
             });
         }
@@ -286,7 +257,7 @@ impl Host {
         let wait = self.world.next_due().map_or(Duration::MAX, |(due, _)| due.since(self.world.now()));
         Some(match self.since_jump {
             // Only a sleep lets the clock jump, so there must be one.
-            Some(since_jump) => self.pace.sleep(wait.saturating_sub(since_jump).max(TURN_TIME), false),
+            Some(since_jump) => self.pace.sleep(wait.saturating_sub(since_jump).max(ITERATION_TIME), false),
             None => self.pace.sleep(wait, has_clients),
         })
     }

@@ -5,8 +5,6 @@
 pub mod archive;
 #[cfg(any(target_arch = "wasm32", test))]
 mod file_table;
-#[cfg(any(target_arch = "wasm32", test))]
-pub mod pace;
 
 #[cfg(target_arch = "wasm32")]
 pub mod browser;

@@ -22,7 +22,7 @@ async fn the_store_passes_the_suite() {
         for step in &case.steps {
             match step {
                 Step::Call { call, expected } => {
-                    let replies = store.carry_out(vec![call.clone()]).await;
+                    let replies = store.execute(vec![call.clone()]).await;
                     assert_eq!(check(&case, call, expected, &replies[0]), Ok(()));
                 }
                 Step::Reopen => {
@@ -37,10 +37,10 @@ async fn the_store_passes_the_suite() {
 }
 
 #[wasm_bindgen_test]
-async fn calls_are_answered_in_order_and_a_load_sees_earlier_stores() {
+async fn calls_complete_in_order_and_a_load_sees_earlier_stores() {
     let store = open(&fresh_name()).await;
     let replies =
-        store.carry_out(vec![append(1, 0, "one"), append(2, 3, "two"), load(3), append(4, 6, "three"), load(5)]).await;
+        store.execute(vec![append(1, 0, "one"), append(2, 3, "two"), load(3), append(4, 6, "three"), load(5)]).await;
     let texts: Vec<_> = replies.iter().map(shore_log::suite::reply_text).collect();
     assert_eq!(texts.len(), 5);
     assert_eq!(loaded(&replies[2]), "onetwo");
@@ -52,20 +52,20 @@ async fn merging_small_appends_loses_nothing() {
     let name = fresh_name();
     let store = open(&name).await;
     let mut expected = String::new();
-    for turn in 0..300_u64 {
-        let text = format!("{turn};");
+    for index in 0..300_u64 {
+        let text = format!("{index};");
         let position = expected.len() as u64;
         expected.push_str(&text);
         let op = StoreOp::Append { file: "n1/log".into(), position, bytes: Bytes::from(text) };
-        let replies = store.carry_out(vec![StoreCall::Store { token: Token(turn), ops: vec![op] }]).await;
-        assert_eq!(replies, [StoreReply::Stored { token: Token(turn), result: Ok(()) }]);
+        let replies = store.execute(vec![StoreCall::Store { token: Token(index), ops: vec![op] }]).await;
+        assert_eq!(replies, [StoreReply::Stored { token: Token(index), result: Ok(()) }]);
     }
-    assert_eq!(loaded(&store.carry_out(vec![load(1)]).await[0]), expected);
+    assert_eq!(loaded(&store.execute(vec![load(1)]).await[0]), expected);
     store.close();
     let chunks = count_chunks(&name).await;
     assert!(chunks < 100, "{chunks} chunks are left of 300 appends");
     let store = open(&name).await;
-    assert_eq!(loaded(&store.carry_out(vec![load(1)]).await[0]), expected);
+    assert_eq!(loaded(&store.execute(vec![load(1)]).await[0]), expected);
 }
 
 #[wasm_bindgen_test]
@@ -83,40 +83,40 @@ async fn a_second_owner_is_refused_and_learns_who_holds_the_store() {
 async fn an_owner_without_a_lock_cannot_write_after_another_has_opened_the_store() {
     let name = fresh_name();
     let store = open(&name).await;
-    store.carry_out(vec![append(1, 0, "before")]).await;
+    store.execute(vec![append(1, 0, "before")]).await;
     put_meta(&name, "epoch", 99).await;
-    let replies = store.carry_out(vec![append(2, 6, "after")]).await;
+    let replies = store.execute(vec![append(2, 6, "after")]).await;
     assert!(matches!(&replies[0], StoreReply::Stored { result: Err(StoreError::Failed(_)), .. }), "{replies:?}");
-    assert_eq!(loaded(&store.carry_out(vec![load(3)]).await[0]), "before");
+    assert_eq!(loaded(&store.execute(vec![load(3)]).await[0]), "before");
 }
 
 #[wasm_bindgen_test]
 async fn a_failed_append_fails_no_other_call() {
     let store = open(&fresh_name()).await;
-    let replies = store.carry_out(vec![append(1, 0, "a"), append(2, 9, "gap"), append(3, 1, "b")]).await;
+    let replies = store.execute(vec![append(1, 0, "a"), append(2, 9, "gap"), append(3, 1, "b")]).await;
     let results: Vec<_> =
         replies.iter().map(|reply| matches!(reply, StoreReply::Stored { result: Ok(()), .. })).collect();
     assert_eq!(results, [true, false, true]);
-    assert_eq!(loaded(&store.carry_out(vec![load(4)]).await[0]), "ab");
+    assert_eq!(loaded(&store.execute(vec![load(4)]).await[0]), "ab");
 }
 
 #[wasm_bindgen_test]
 async fn a_newer_store_is_refused_and_can_be_exported() {
     let name = fresh_name();
     let store = open(&name).await;
-    store.carry_out(vec![append(1, 0, "precious")]).await;
+    store.execute(vec![append(1, 0, "precious")]).await;
     store.close();
     put_meta(&name, "format", 99).await;
-    let refusal = IndexedStore::open(&name, Uuid::ZERO, "").await.err().expect("refused");
-    assert_eq!(refusal, OpenError::Newer { found: 99 });
-    assert!(refusal.to_string().contains("newer version"), "{refusal}");
+    let error = IndexedStore::open(&name, Uuid::ZERO, "").await.err().expect("refused");
+    assert_eq!(error, OpenError::Newer { found: 99 });
+    assert!(error.to_string().contains("newer version"), "{error}");
     let (cluster_id, files) = IndexedStore::export(&name).await.expect("exported");
     assert_eq!(cluster_id, Some(Uuid::ZERO));
     assert_eq!(files, BTreeMap::from([("n1/log".to_owned(), b"precious".to_vec())]));
 }
 
 #[wasm_bindgen_test]
-async fn notes_survive_a_reopening_and_are_no_files() {
+async fn notes_survive_a_reopening_and_are_not_files() {
     let name = fresh_name();
     let store = open(&name).await;
     assert_eq!(store.get_note("clients").await, Ok(None));
@@ -125,7 +125,7 @@ async fn notes_survive_a_reopening_and_are_no_files() {
     let store = open(&name).await;
     assert_eq!(store.get_note("clients").await, Ok(Some(b"two of them".to_vec())));
     let list = StoreCall::List { token: Token(1), directory: "n1".into() };
-    let listed = store.carry_out(vec![list]).await;
+    let listed = store.execute(vec![list]).await;
     assert_eq!(listed, [StoreReply::Listed { token: Token(1), result: Ok(Vec::<FileEntry>::new()) }]);
 }
 

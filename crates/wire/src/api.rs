@@ -137,7 +137,7 @@ api_keys! {
 }
 
 impl ApiKey {
-    /// The number that stands for this API in requests.
+    /// The API key as encoded in requests.
     pub const fn key(self) -> i16 {
         self as i16
     }

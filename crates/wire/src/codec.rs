@@ -14,7 +14,7 @@ pub enum DecodeError {
         api: &'static str,
         version: i16,
     },
-    /// The input is cut off within `what`.
+    /// The input is truncated within `what`.
     UnexpectedEnd {
         what: &'static str,
         needed: usize,
@@ -272,7 +272,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the tagged fields of a structure. Calls `read_field` with each tag and a reader for its value.
-    /// `read_field` returns false if the tag is unknown; the value is then skipped. It must read other values completely.
+    /// `read_field` returns false if the tag is unknown; the value is then skipped. It must read other values
+    /// completely.
     pub fn tagged_fields(&mut self, mut read_field: impl FnMut(u32, &mut Reader<'a>) -> Result<bool>) -> Result<()> {
         let count = self.unsigned_varint()?;
         let mut previous = None;
@@ -618,7 +619,7 @@ mod tests {
     }
 
     #[test]
-    fn varints_that_are_too_long_or_cut_off_are_rejected() {
+    fn varints_that_are_too_long_or_truncated_are_rejected() {
         assert!(Reader::new(&[0xff, 0xff, 0xff, 0xff, 0x1f]).unsigned_varint().is_err());
         assert!(Reader::new(&[0x80; 5]).unsigned_varint().is_err());
         assert!(Reader::new(&[0x80; 4]).unsigned_varint().is_err());

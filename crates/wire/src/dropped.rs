@@ -135,7 +135,7 @@ const DROPPED: &[Dropped] = &[
         ],
     ),
     // Requests: version 1 added include_synonyms. Responses: version 1 added synonyms and replaced is_default by the
-    // source of the config. Apache Kafka 3.9 always answers version 0 with is_default = false.
+    // source of the config. Apache Kafka 3.9 always returns is_default = false in version 0.
     dropped(
         ApiKey::DescribeConfigs,
         0,
@@ -230,7 +230,7 @@ fn run(steps: &[Step], reader: &mut Reader<'_>, writer: &mut Writer) -> Result<(
             Each(element) => {
                 let count = reader.i32()?;
                 writer.i32(count);
-                // A false count ends with an error, because every element takes at least one byte.
+                // A count that is too large causes an error, because every element takes at least one byte.
                 for _ in 0..count {
                     run(element, reader, writer)?;
                 }

@@ -187,7 +187,7 @@ error_codes! {
 }
 
 impl ErrorCode {
-    /// The number that stands for this error in responses.
+    /// The error code as encoded in responses.
     pub const fn code(self) -> i16 {
         self as i16
     }

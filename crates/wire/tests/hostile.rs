@@ -1,4 +1,4 @@
-//! Decodes damaged input: recorded frames, batches and compressed data that are cut off, have flipped bits or false
+//! Decodes damaged input: recorded frames, batches and compressed data that are truncated, have flipped bits or wrong
 //! lengths. Decoding must not panic, and its memory use must be in proportion to the input.
 //!
 //! This is a separate binary with a single test because it measures the memory of the whole process.
@@ -45,7 +45,7 @@ impl Visitor for DecodeDamagedFrames {
     fn api<Q: KafkaRequest, S: KafkaResponse>(&mut self, api: ApiKey, _: Versions) {
         for recorded in self.frames.iter().filter(|recorded| recorded.api == api) {
             for bytes in damage(&recorded.frame) {
-                limit_memory(&recorded.place, bytes.len() * MEMORY_PER_BYTE, || {
+                limit_memory(&recorded.location, bytes.len() * MEMORY_PER_BYTE, || {
                     if recorded.is_request {
                         if let Ok((head, body)) = decode_request_head(&bytes) {
                             let _ = decode_request::<Q>(body, head.api_version);
@@ -94,7 +94,7 @@ fn decompress_damaged_data() {
     }
 }
 
-/// Returns damaged copies of `bytes`: cut off at every position, and with a flipped bit or a huge length at up to 400
+/// Returns damaged copies of `bytes`: truncated at every position, and with a flipped bit or a huge length at up to 400
 /// positions.
 fn damage(bytes: &Bytes) -> impl Iterator<Item = Bytes> {
     let step = bytes.len() / 400 + 1;
@@ -123,11 +123,11 @@ fn damage(bytes: &Bytes) -> impl Iterator<Item = Bytes> {
 }
 
 /// Runs `work` and fails if it allocates more than `bytes` plus [`BASE_MEMORY`] at once.
-fn limit_memory(place: &str, bytes: usize, work: impl FnOnce()) {
+fn limit_memory(location: &str, bytes: usize, work: impl FnOnce()) {
     MEMORY.reset_peak_usage();
     let before = MEMORY.current_usage();
     work();
     let allocated = MEMORY.peak_usage().saturating_sub(before);
     let limit = BASE_MEMORY + bytes;
-    assert!(allocated <= limit, "{place}: allocated {allocated} bytes, the limit is {limit}");
+    assert!(allocated <= limit, "{location}: allocated {allocated} bytes, the limit is {limit}");
 }

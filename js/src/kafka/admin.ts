@@ -1,4 +1,4 @@
-import type { AdminCall, CallOutcome, ClusterDescription, GroupOffset, Place, Reassignment, ResourceConfigs, TopicDescription } from '../wasm/kafka_shore.js';
+import type { AdminCall, CallOutcome, ClusterDescription, GroupOffset, Reassignment, ResourceConfigs, TopicDescription } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber, readTopics } from './arguments.js';
 import { Client } from './client.js';
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ResourcePatternTypes } from './constants.js';
@@ -7,7 +7,8 @@ import { errorOf, notImplemented, throwFirst } from './failures.js';
 import { BEGINNING, END, byTopic, fromOffsets } from './offsets.js';
 import { afterRetries } from './retry.js';
 import type { Session } from './session.js';
-import type { AclFilter, Admin, GroupOffsets, GroupOverview, IResourceConfigEntry, ResourceConfigQuery } from './types/admin.js';
+import type { AclFilter, Admin, ConfigEntries, GroupOffsets, GroupOverview, IResourceConfigEntry, ResourceConfigQuery } from './types/admin.js';
+import type { TopicPartition } from './types/common.js';
 import type { AdminEvents } from './types/events.js';
 
 type Options<Method extends Exclude<keyof Admin, 'events'>> = NonNullable<Parameters<Admin[Method]>[0]>;
@@ -26,7 +27,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       name: topic,
       partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
       replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
-      replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(({ partition, replicas }) => [partition, readReplicas(replicas)] as const),
+      replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(
+        ({ partition, replicas }): [number, number[]] => [partition, readReplicas(replicas)],
+      ),
       configs: readConfigs(configEntries ?? []),
     }));
     const outcomes = await this.#change({ type: 'createTopics', topics: wanted, validateOnly: Boolean(validateOnly) }, timeout);
@@ -60,28 +63,29 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async fetchTopicOffsets(topic: string) {
-    const places = await this.#places(topic).catch(this.#wrapMissingTopic);
-    const [high, low] = await Promise.all([this.session.listOffsets(places, END), this.session.listOffsets(places, BEGINNING)]);
+    const partitions = await this.#partitionsOf(topic).catch(this.#wrapMissingTopic);
+    const [high, low] = await Promise.all([this.session.listOffsets(partitions, END), this.session.listOffsets(partitions, BEGINNING)]);
     return high.map(({ partition, offset }, index) => ({ partition, offset, high: offset, low: low[index]!.offset }));
   }
 
   async fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number) {
-    const [places, time] = [await this.#places(topic).catch(this.#wrapMissingTopic), Number(timestamp ?? END)];
+    const partitions = await this.#partitionsOf(topic).catch(this.#wrapMissingTopic);
+    const time = Number(timestamp ?? END);
     check(Number.isFinite(time), 'timestamp', timestamp, 'milliseconds since 1970');
-    const [end, found] = await Promise.all([this.session.listOffsets(places, END), this.session.listOffsets(places, time)]);
+    const [end, found] = await Promise.all([this.session.listOffsets(partitions, END), this.session.listOffsets(partitions, time)]);
     return found.map(({ partition, offset }, index) => ({ partition, offset: Number(offset) < 0 ? end[index]!.offset : offset }));
   }
 
   async deleteTopicRecords({ topic, partitions }: Options<'deleteTopicRecords'>) {
     const wanted = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, END);
-    const { length: count } = await this.#places(topic);
+    const { length: count } = await this.#partitionsOf(topic);
     const failureOf = ({ partition, offset }: (typeof wanted)[0], error: errors.KafkaJSError) => ({ partition, offset: String(offset), error });
     const missing = wanted.filter(({ partition }) => partition >= count);
     if (missing.length > 0) {
       const error = new errors.KafkaJSBrokerNotFound(`${topic} has only ${count} partitions.`, { retriable: false });
-      throw new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: missing.map((place) => failureOf(place, error)) });
+      throw new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: missing.map((entry) => failureOf(entry, error)) });
     }
-    const outcomes = await Promise.all(wanted.map((place) => this.#change({ type: 'deleteRecords', partition: place, offset: place.offset })));
+    const outcomes = await Promise.all(wanted.map((entry) => this.#change({ type: 'deleteRecords', partition: entry, offset: entry.offset })));
     const failures = outcomes.flat().flatMap(({ error }, index) => (error ? failureOf(wanted[index]!, errorOf(error)) : []));
     if (failures.length === 0) return;
     const cause = new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: failures });
@@ -104,8 +108,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async fetchOffsets({ groupId, topics, resolveOffsets }: Options<'fetchOffsets'>) {
-    const [group, names] = [readName('groupId', groupId), readNames('topic', topics ?? [])];
-    const partitions = names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#places(topic)))).flat();
+    const group = readName('groupId', groupId);
+    const names = readNames('topic', topics ?? []);
+    const partitions = names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#partitionsOf(topic)))).flat();
     const found = await this.session.call<GroupOffset[]>({ type: 'fetchGroupOffsets', group, partitions });
     throwFirst(found);
     const offsets = byTopic(found, ({ partition, offset, metadata }) => ({ partition, offset, metadata: metadata || null }));
@@ -115,7 +120,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async setOffsets({ groupId, topic, partitions }: Options<'setOffsets'>) {
     const group = readName('groupId', groupId);
     const offsets = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, BEGINNING);
-    const { length: count } = await this.#places(topic);
+    const { length: count } = await this.#partitionsOf(topic);
     for (const { partition } of offsets) check(partition < count, 'partition', partition, `one of the ${count} partitions of ${topic}`);
     const { state } = await this.session.describeGroup(group);
     if (state !== 'Empty' && state !== 'Dead') {
@@ -127,7 +132,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async resetOffsets({ groupId, topic, earliest }: Options<'resetOffsets'>) {
     readName('groupId', groupId);
     const offset = String(earliest ? BEGINNING : END);
-    await this.setOffsets({ groupId, topic, partitions: (await this.#places(topic)).map(({ partition }) => ({ partition, offset })) });
+    await this.setOffsets({ groupId, topic, partitions: (await this.#partitionsOf(topic)).map(({ partition }) => ({ partition, offset })) });
   }
 
   async describeConfigs({ resources, includeSynonyms }: Options<'describeConfigs'>) {
@@ -135,7 +140,9 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       const names = readArray('configNames', configNames ?? []);
       const found = await this.session.call<ResourceConfigs[]>({ type: 'describeConfigs', kind: type, name });
       throwFirst(found);
-      const wanted = found[0]!.configEntries.filter(({ configName }) => names.length === 0 || names.includes(configName));
+      // kafkajs declares `configValue` as a string, but it also returns null.
+      const entries = found[0]!.configEntries as ConfigEntries[];
+      const wanted = entries.filter(({ configName }) => names.length === 0 || names.includes(configName));
       const configEntries = includeSynonyms ? wanted : wanted.map((entry) => ({ ...entry, configSynonyms: [] }));
       return { errorCode: 0, errorMessage: '', resourceType: type, resourceName: name, configEntries };
     });
@@ -153,7 +160,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async alterPartitionReassignments({ topics, timeout }: Options<'alterPartitionReassignments'>) {
     const partitions = readTopics('topics', topics).flatMap(({ topic, partitionAssignment }) =>
       readArray('partitionAssignment', partitionAssignment).map(
-        ({ partition, replicas }) => [{ topic, partition: readNumber('partition', partition) }, readReplicas(replicas)] as const,
+        ({ partition, replicas }): [TopicPartition, number[]] => [
+          { topic, partition: readNumber('partition', partition) },
+          readReplicas(replicas),
+        ],
       ),
     );
     const [whole, ...outcomes] = await this.#change({ type: 'reassign', partitions }, timeout);
@@ -175,28 +185,30 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async createAcls({ acl }: Options<'createAcls'>) {
-    return this.#askAuthorizer({ type: 'createAcls', acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)) });
+    return this.#callAuthorizer({ type: 'createAcls', acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)) });
   }
 
   async describeAcls(filter: AclFilter) {
-    return this.#askAuthorizer({ type: 'describeAcls', filter: readAcl(filter, true) });
+    return this.#callAuthorizer({ type: 'describeAcls', filter: readAcl(filter, true) });
   }
 
   async deleteAcls({ filters }: Options<'deleteAcls'>) {
-    return this.#askAuthorizer({ type: 'deleteAcls', acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)) });
+    return this.#callAuthorizer({ type: 'deleteAcls', acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)) });
   }
 
   #change(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
     return this.session.call(call, readNumber('timeout', timeout));
   }
 
-  /** In some calls, kafkajs uses up its retries on a missing topic. These clients throw the same error without the wait. */
+  /**
+   * In some calls, kafkajs uses up its retries on a missing topic. These clients throw the same error without the wait.
+   */
   readonly #wrapMissingTopic = (error: errors.KafkaJSProtocolError): never => {
     throw error.type === 'UNKNOWN_TOPIC_OR_PARTITION' ? afterRetries(error, this.session.context.retry) : error;
   };
 
   /** Fails with the error of the broker, which has no authorizer. */
-  async #askAuthorizer(call: AdminCall): Promise<never> {
+  async #callAuthorizer(call: AdminCall): Promise<never> {
     throwFirst(await this.#change(call));
     throw notImplemented('The response of an authorizer');
   }
@@ -210,18 +222,17 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     }
   }
 
-  /** The partitions of a topic. */
-  async #places(topic: string): Promise<Place[]> {
+  async #partitionsOf(topic: string): Promise<TopicPartition[]> {
     const [described] = await this.session.describeTopics([readName('topic', topic)]);
     return described!.partitions.map(({ partitionId }) => ({ topic, partition: partitionId }));
   }
 
-  /** Commits offsets instead of the stand-ins for the beginning and the end. */
+  /** Replaces the sentinel offsets for the beginning and the end with real offsets, and commits them. */
   async #resolve(groupId: string, { topic, partitions }: GroupOffsets): Promise<GroupOffsets> {
     const known = await this.fetchTopicOffsets(topic);
-    const resolved = partitions.map(({ offset, ...place }) => {
-      const { high, low } = known.find(({ partition }) => partition === place.partition)!;
-      return { ...place, offset: offset === String(BEGINNING) ? low : offset === String(END) ? high : offset };
+    const resolved = partitions.map(({ offset, ...entry }) => {
+      const { high, low } = known.find(({ partition }) => partition === entry.partition)!;
+      return { ...entry, offset: offset === String(BEGINNING) ? low : offset === String(END) ? high : offset };
     });
     await this.setOffsets({ groupId, topic, partitions: resolved });
     return { topic, partitions: resolved };
@@ -238,7 +249,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 }
 
-/** Empties all groups, for a cluster whose clients are gone. Otherwise new members would wait for the sessions to expire. */
+/**
+ * Empties all groups, for a cluster whose clients are gone. Otherwise new members would wait for the sessions to
+ * expire.
+ */
 export async function removeAllMembers(session: Session): Promise<void> {
   for (const { groupId: group } of await listGroups(session)) {
     const members = (await session.describeGroup(group)).members.map(({ memberId }) => memberId);

@@ -17,25 +17,25 @@ export function readName(what: string, value: unknown): string {
   return value;
 }
 
-/** Accepts digits in a string too, as they come from the environment. Numbers beyond Kafka's limit stand for that limit. */
-export function readNumber(what: string, value: unknown, least = 0): number {
-  check(value !== null && value !== '' && Number(value) >= least, what, value, `a number of at least ${least}`);
+/** Also accepts numeric strings, such as environment variables. Clamps the result to the int32 maximum. */
+export function readNumber(what: string, value: unknown, min = 0): number {
+  check(value !== null && value !== '' && Number(value) >= min, what, value, `a number of at least ${min}`);
   return Math.min(Math.round(Number(value)), MAX_INT);
 }
 
-export function readOffset(value: unknown, least = 0): number {
-  check(/^-?\d+$/.test(String(value)) && Number(value) >= least, 'offset', value, `a whole number of at least ${least}`);
+export function readOffset(value: unknown, min = 0): number {
+  check(/^-?\d+$/.test(String(value)) && Number(value) >= min, 'offset', value, `a whole number of at least ${min}`);
   return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
 }
 
-export function readArray<T>(what: string, value: T[] | undefined, leastLength: 0 | 1 = 0): T[] {
-  check(Array.isArray(value) && value.length >= leastLength, what, value, leastLength > 0 ? 'an array that is not empty' : 'an array');
+export function readArray<T>(what: string, value: T[] | undefined, minLength: 0 | 1 = 0): T[] {
+  check(Array.isArray(value) && value.length >= minLength, what, value, minLength > 0 ? 'an array that is not empty' : 'an array');
   return value;
 }
 
 /** Reads a list with at most one entry for each topic. */
-export function readTopics<T extends { topic: string }>(what: string, value: T[] | undefined, leastLength: 0 | 1 = 0): T[] {
-  const entries = readArray(what, value, leastLength);
+export function readTopics<T extends { topic: string }>(what: string, value: T[] | undefined, minLength: 0 | 1 = 0): T[] {
+  const entries = readArray(what, value, minLength);
   check(new Set(entries.map((entry) => readName('topic', entry?.topic))).size === entries.length, what, value, 'each topic once');
   return entries;
 }

@@ -6,7 +6,7 @@ import type { ISerializer, MemberAssignment, MemberMetadata, PartitionAssigner }
 
 const NO_DATA = new Uint8Array(0) as Buffer;
 
-/** Deals the partitions to the members in turn. It has the name of the assigner of kafkajs, so both can be in one group. */
+/** Assigns partitions round-robin. It has the same name as kafkajs's assigner, so both can be used in one group. */
 const roundRobin: PartitionAssigner = ({ cluster }) => ({
   name: 'RoundRobinAssigner',
   version: 0,
@@ -14,10 +14,10 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
     return { name: this.name, metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData: NO_DATA }) };
   },
   async assign({ members, topics }) {
-    const places = topics.flatMap((topic) => cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })));
+    const partitions = topics.flatMap((topic) => cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })));
     const ids = members.map(({ memberId }) => memberId).sort();
-    return ids.slice(0, places.length).map((memberId, turn) => {
-      const assignment = toAssignment(places.filter((_, index) => index % ids.length === turn));
+    return ids.slice(0, partitions.length).map((memberId, memberIndex) => {
+      const assignment = toAssignment(partitions.filter((_, index) => index % ids.length === memberIndex));
       return { memberId, memberAssignment: AssignerProtocol.MemberAssignment.encode({ version: this.version, assignment, userData: NO_DATA }) };
     });
   },
@@ -64,10 +64,11 @@ function string(text: string): number[] {
 }
 
 function readerOf(source: Uint8Array) {
-  const [view, slice] = [viewOf(source), slicerOf(source)];
+  const view = viewOf(source);
+  const slice = slicerOf(source);
   let at = 0;
   const skip = (length: number): number => {
-    if (length < 0 || at + length > source.length) throw new RangeError('The data of the assigner is cut off.');
+    if (length < 0 || at + length > source.length) throw new RangeError("The assigner's data is truncated.");
     return (at += length) - length;
   };
   const take = (length: number) => (length === -1 ? null : slice(skip(length), length)) as Buffer;

@@ -37,8 +37,9 @@ export function clusterOf(session: Session): Cluster {
     fetchTopicsOffset: (wanted) =>
       Promise.all(
         wanted.map(async ({ topic, partitions, fromBeginning = false, fromTimestamp }) => {
-          const places = partitions.map(({ partition }) => ({ topic, partition }));
-          const found = await session.listOffsets(places, fromTimestamp ?? cluster.defaultOffset({ fromBeginning }));
+          const topicPartitions = partitions.map(({ partition }) => ({ topic, partition }));
+          const timestamp = fromTimestamp ?? cluster.defaultOffset({ fromBeginning });
+          const found = await session.listOffsets(topicPartitions, timestamp);
           return { topic, partitions: found.map(({ partition, offset }) => ({ partition, offset })) };
         }),
       ),

@@ -14,7 +14,10 @@ export function builtInCodec(): never {
   throw notImplemented('A codec as a JavaScript object');
 }
 
-/** All four codecs are built in. Programs for kafkajs register theirs here; a producer then logs that it does not use them. */
+/**
+ * All four codecs are built in. Programs for kafkajs register theirs here; a producer then logs that it does not use
+ * them.
+ */
 export const CompressionCodecs: Record<Exclude<CompressionTypes, CompressionTypes.None>, () => any> = {
   [CompressionTypes.GZIP]: builtInCodec,
   [CompressionTypes.Snappy]: builtInCodec,

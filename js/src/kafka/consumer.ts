@@ -6,7 +6,7 @@ import { clusterOf } from './cluster.js';
 import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded, type KafkaJSError } from './errors.js';
 import { CONSUMER_EVENTS } from './events.js';
 import { Member, type Membership } from './member.js';
-import { BEGINNING, readGivenOffset } from './offsets.js';
+import { BEGINNING, readOffsetEntry } from './offsets.js';
 import { afterRetries } from './retry.js';
 import { Runner } from './runner.js';
 import type { Context } from './session.js';
@@ -30,7 +30,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   constructor(context: Context, config: ConsumerConfig) {
     super(context, CONSUMER_EVENTS);
-    const number = (name: keyof ConsumerConfig, usual: number, least = 0): number => readNumber(name, config[name] ?? usual, least);
+    const number = (name: keyof ConsumerConfig, fallback: number, min = 0): number => readNumber(name, config[name] ?? fallback, min);
     const groupId = (this.#groupId = readName('groupId', config.groupId));
     const options = {
       client: context.options,
@@ -48,10 +48,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       rackId: config.rackId ? readName('rackId', config.rackId) : '',
     };
     const { heartbeatInterval, sessionTimeout } = options;
-    check(heartbeatInterval < sessionTimeout, 'heartbeatInterval', heartbeatInterval, `less than sessionTimeout (${sessionTimeout}), best a third`);
+    check(heartbeatInterval < sessionTimeout, 'heartbeatInterval', heartbeatInterval, `less than sessionTimeout (${sessionTimeout}), ideally a third of it`);
     const cluster = clusterOf(this.session);
-    const makers = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
-    this.#membership = { options, cluster, assigners: makers.map((make) => make({ cluster, groupId, logger: context.logger })) };
+    const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
+    this.#membership = { options, cluster, assigners: factories.map((make) => make({ cluster, groupId, logger: context.logger })) };
     this.#restartOnFailure = config.retry?.restartOnFailure;
   }
 
@@ -92,13 +92,13 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     return this.#runner?.member.paused() ?? [];
   }
 
-  seek(place: TopicPartitionOffset): void {
-    const offset = readGivenOffset(place, BEGINNING);
+  seek(target: TopicPartitionOffset): void {
+    const offset = readOffsetEntry(target, BEGINNING);
     this.#member().seek(offset);
   }
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
-    const given = readArray('offsets', offsets).map((offset) => readGivenOffset(offset));
+    const given = readArray('offsets', offsets).map((offset) => readOffsetEntry(offset));
     // Programs commit without waiting for run().
     if (this.#member().generation < 0) await this.#started;
     const committed = this.#member().commit(given);

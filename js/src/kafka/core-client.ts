@@ -11,7 +11,7 @@ class Call extends Deferred<any> {
   blockedSince: number | undefined;
 }
 
-/** A producer, consumer or admin client in the core, and its calls without an answer. */
+/** A producer, consumer or admin client in the core, and its pending calls. */
 export class CoreClient {
   readonly host: ClusterHost;
   /** Set once the client is closed: the error of all its calls. */
@@ -26,7 +26,7 @@ export class CoreClient {
     this.host = host;
     this.#retry = retry;
     this.#id = host.openClient(open, (event) => {
-      if ('call' in event) return this.answer(event.call, event.error && errorOf(event.error), event.result);
+      if ('call' in event) return this.settle(event.call, event.error && errorOf(event.error), event.result);
       if (event.type === 'unreachable') this.#giveUpIfLate(event.broker);
       if (event.type === 'closed') this.#finish();
       listener(event);
@@ -44,48 +44,48 @@ export class CoreClient {
   }
 
   /** Like `use`, for a call that does not matter once the client is closed. */
-  tell(call: (cluster: Cluster, client: number) => void): void {
+  useIfOpen(call: (cluster: Cluster, client: number) => void): void {
     if (!this.failure) this.use(call);
   }
 
-  /** Waits for the answer to the call with this number. */
-  expect<T>(number: number): Promise<T> {
+  /** Waits for the result of the call with this id. */
+  expect<T>(callId: number): Promise<T> {
     const call = new Call();
-    this.#calls.set(number, call);
+    this.#calls.set(callId, call);
     return call.promise;
   }
 
-  answer(number: number, error: Error | null, result?: unknown): void {
-    const call = this.#calls.get(number);
-    this.#calls.delete(number);
+  settle(callId: number, error: Error | null, result?: unknown): void {
+    const call = this.#calls.get(callId);
+    this.#calls.delete(callId);
     if (error) call?.reject(error);
     else call?.resolve(result);
   }
 
-  /** Finishes what the client has begun, and closes it. */
+  /** Waits for the pending calls, and closes the client. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await Promise.allSettled([...this.#calls.values()].map(({ promise }) => promise));
-    this.tell((cluster, client) => cluster.closeClient(client));
+    this.useIfOpen((cluster, client) => cluster.closeClient(client));
     await this.#closed.promise;
   }
 
   /**
-   * The core tries to connect for ever, but a call fails after the time of its retries. The whole client ends then, so that it
-   * does not deliver later what the program has seen fail.
+   * The core reconnects forever, but a call must fail once its total retry time has elapsed. The whole client is then
+   * aborted, so that it cannot deliver a record later whose send has already been rejected.
    */
   #giveUpIfLate(broker: string): void {
     const now = this.host.wall;
     let since = this.#isClosing && this.#calls.size === 0 ? -Infinity : Infinity;
     for (const call of this.#calls.values()) since = Math.min(since, (call.blockedSince ??= now));
     if (now - since < totalRetryTime(this.#retry)) return;
-    this.tell((cluster, client) => cluster.abortClient(client));
+    this.useIfOpen((cluster, client) => cluster.abortClient(client));
     this.failure ??= retriesExceeded(new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker }), this.#retry);
   }
 
   #finish(): void {
     this.failure ??= new KafkaJSConnectionClosedError('The connection to the cluster is closed.');
-    for (const number of this.#calls.keys()) this.answer(number, this.failure);
+    for (const callId of this.#calls.keys()) this.settle(callId, this.failure);
     this.#closed.resolve();
   }
 }

@@ -26,7 +26,7 @@ export class KafkaJSNonRetriableError extends KafkaJSError {
   }
 }
 
-/** A broker has answered with an error. */
+/** A broker has responded with an error. */
 export class KafkaJSProtocolError extends KafkaJSError {
   override readonly name: string = 'KafkaJSProtocolError';
   declare readonly type: string;

@@ -25,7 +25,7 @@ export function throwFirst(outcomes: readonly { readonly error: Failure | null }
   for (const { error } of outcomes) if (error) throw errorOf(error);
 }
 
-/** For a part of kafkajs that has no meaning within a process. */
+/** For kafkajs features that do not apply to in-process clients. */
 export function notImplemented(what: string): KafkaJSNotImplemented {
   return new KafkaJSNotImplemented(`${what} is not available in these clients: use unmodified kafkajs with shore.socketFactory().`);
 }

@@ -18,14 +18,14 @@ type FindCluster = Context['findCluster'];
 
 let findNewestCluster: FindCluster;
 
-/** Makes the context of a client. It is not a private field, because that would give `Kafka` a type unlike that of kafkajs. */
-const contexts = new WeakMap<Kafka, ContextMaker>();
+/** This is not a private field, because that would make the type of `Kafka` incompatible with kafkajs's. */
+const contexts = new WeakMap<Kafka, ContextFactory>();
 
 /** Clients of a cluster in this process, with the API of kafkajs. */
 export class Kafka {
-  /** For the newest cluster of this process, or for a new one in memory. `shore.kafka()` names its cluster. */
+  /** Uses the newest cluster of this process, or starts one in memory. `shore.kafka()` uses a specific cluster. */
   constructor(config: Partial<KafkaConfig> = {}) {
-    contexts.set(this, new ContextMaker(config));
+    contexts.set(this, new ContextFactory(config));
   }
 
   producer(config: ProducerConfig = {}): Producer {
@@ -33,9 +33,9 @@ export class Kafka {
   }
 
   consumer(config: ConsumerConfig): Consumer {
-    const maker = contexts.get(this)!;
-    const context = maker.make('Consumer', { ...config });
-    return toPlainObject(new ConsumerClient(context, { ...config, retry: { ...maker.config.retry, ...config?.retry } }));
+    const factory = contexts.get(this)!;
+    const context = factory.make('Consumer', { ...config });
+    return toPlainObject(new ConsumerClient(context, { ...config, retry: { ...factory.config.retry, ...config?.retry } }));
   }
 
   admin(config: AdminConfig = {}): Admin {
@@ -87,7 +87,7 @@ const OPTIONS = {
   Admin: 'retry',
 };
 
-class ContextMaker {
+class ContextFactory {
   readonly config: Partial<KafkaConfig>;
   readonly logger: Logger;
   findCluster: FindCluster = () => findNewestCluster();
@@ -119,7 +119,7 @@ class ContextMaker {
     };
   }
 
-  /** kafkajs ignores these, so programs that have some must still run. */
+  /** kafkajs ignores unknown options, so they must not be errors here. */
   #warnOfUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
     const known = OPTIONS[kind].split(/\s+/);
     for (const name of Object.keys(config)) {

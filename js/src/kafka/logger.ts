@@ -27,7 +27,10 @@ export interface LoggerEntryContent {
 
 export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
 
-/** Writes lines of JSON to the console, unless `create` gives it another target. `KAFKAJS_LOG_LEVEL` overrides the level. */
+/**
+ * Writes lines of JSON to the console, unless `create` gives it another target. `KAFKAJS_LOG_LEVEL` overrides the
+ * level.
+ */
 export function createLogger(level: logLevel, create: logCreator = () => toConsole): Logger {
   const forced = logLevel[globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase() as keyof typeof logLevel] as logLevel | undefined;
   let sharedLevel = forced ?? level;
@@ -46,7 +49,7 @@ export function createLogger(level: logLevel, create: logCreator = () => toConso
       setLogLevel: (level) => void (sharedLevel = level),
     };
   };
-  // Against its own types, kafkajs gives the first logger no namespace.
+  // Contrary to its own types, kafkajs gives the root logger no namespace.
   return loggerFor(undefined!);
 }
 

@@ -1,5 +1,5 @@
 import { toBuffer } from '../bytes.js';
-import type { ClientEvent, ConsumerOptions, GivenOffset, Place } from '../wasm/kafka_shore.js';
+import type { ClientEvent, ConsumerOptions, OffsetEntry } from '../wasm/kafka_shore.js';
 import { check, readName } from './arguments.js';
 import type { CoreClient } from './core-client.js';
 import { errorOf } from './failures.js';
@@ -7,7 +7,7 @@ import { byTopic, toAssignment, toOffsets } from './offsets.js';
 import { decodeRecords, type ReadRecords } from './records.js';
 import type { Session } from './session.js';
 import type { Assigner, Cluster } from './types/assigners.js';
-import type { TopicPartitions } from './types/common.js';
+import type { TopicPartition, TopicPartitions } from './types/common.js';
 
 /** The settings that stay the same when a consumer restarts. */
 export interface Membership {
@@ -16,15 +16,15 @@ export interface Membership {
   readonly assigners: readonly Assigner[];
 }
 
-/** How far the program has come in a partition. Both offsets are -1 until it gets messages or seeks. */
-export interface Progress extends Place {
+/** The consumer's progress in a partition. Both offsets are -1 until it gets messages or seeks. */
+export interface Progress extends TopicPartition {
   readonly key: string;
   /** The offset of the first message that is not processed. */
   next: number;
   committed: number;
 }
 
-/** The number of the call that waits for the first assignment. Commits count from 0. */
+/** The id of the call that waits for the first assignment. Commits count from 0. */
 const JOIN_CALL = -1;
 
 /** A member of a group: its partitions, their offsets, and its consumer in the core. */
@@ -33,7 +33,7 @@ export class Member {
   isRebalancing = true;
   /** The reason why the member cannot continue. */
   failure: Error | undefined;
-  /** Called when there are records, or anything else that the runner has to look at. */
+  /** Called when there are records, or another change that the runner must handle. */
   onChange: () => void = () => undefined;
   generation = -1;
   /** The time of the last commit or assignment. */
@@ -44,12 +44,12 @@ export class Member {
   readonly #partitions = new Map<string, Progress>();
   /** These two also cover partitions that the member gets later. */
   readonly #paused = new Map<string, { all: boolean; single: Map<number, boolean> }>();
-  readonly #seeks = new Map<string, GivenOffset>();
+  readonly #seeks = new Map<string, OffsetEntry>();
   #client: CoreClient | undefined;
   #joinedAt = 0;
   #isStopping = false;
   #sentCommits = 0;
-  #answeredCommits = 0;
+  #completedCommits = 0;
 
   constructor(session: Session, membership: Membership) {
     this.#session = session;
@@ -59,7 +59,7 @@ export class Member {
 
   async join(): Promise<void> {
     this.#client = await this.#session.open((cluster) => cluster.openConsumer(this.#membership.options), (event) => this.#handle(event));
-    this.#session.context.offsetListeners.add(this.#noteCommitted);
+    this.#session.context.offsetListeners.add(this.#recordCommitted);
     this.#session.emit('CONNECT', null);
     if (!this.#isStopping) await this.#client.expect(JOIN_CALL);
   }
@@ -67,31 +67,31 @@ export class Member {
   /** Ends the wait of `join`. */
   stopJoining(): void {
     this.#isStopping = true;
-    this.#client?.answer(JOIN_CALL, null);
+    this.#client?.settle(JOIN_CALL, null);
   }
 
   async leave(): Promise<void> {
-    this.#session.context.offsetListeners.delete(this.#noteCommitted);
+    this.#session.context.offsetListeners.delete(this.#recordCommitted);
     await this.#client?.close();
   }
 
-  /** Takes the next records. A rebalance can go on when there are none. */
+  /** Returns the next records. A pending rebalance proceeds once there are none. */
   poll(): ReadRecords[] {
     const bytes = this.#client!.use((cluster, id) => cluster.pollRecords(id));
     return bytes ? decodeRecords(bytes) : [];
   }
 
-  progressOf(place: Place): Progress | undefined {
-    return this.#partitions.get(keyOf(place));
+  progressOf(topicPartition: TopicPartition): Progress | undefined {
+    return this.#partitions.get(keyOf(topicPartition));
   }
 
   /** Makes the core fetch from this offset. */
-  moveTo({ topic, partition }: Place, offset: number): void {
-    this.#client?.tell((cluster, id) => cluster.seek(id, topic, partition, offset));
+  moveTo({ topic, partition }: TopicPartition, offset: number): void {
+    this.#client?.useIfOpen((cluster, id) => cluster.seek(id, topic, partition, offset));
   }
 
-  /** Notes a seek. It takes effect when no handler runs. */
-  seek(offset: GivenOffset): void {
+  /** Queues a seek. It takes effect when no handler runs. */
+  seek(offset: OffsetEntry): void {
     this.#seeks.set(keyOf(offset), offset);
     this.onChange();
   }
@@ -100,8 +100,8 @@ export class Member {
     return this.#seeks.has(key);
   }
 
-  /** Carries out the seeks in the member's partitions, and returns them. */
-  applySeeks(): GivenOffset[] {
+  /** Applies the queued seeks for the assigned partitions, and returns them. */
+  applySeeks(): OffsetEntry[] {
     const seeks = this.isRebalancing ? [] : [...this.#seeks.values()].filter((seek) => this.progressOf(seek));
     for (const seek of seeks) {
       this.#seeks.delete(keyOf(seek));
@@ -115,19 +115,22 @@ export class Member {
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
     if (!partitions || !this.#paused.has(topic)) this.#paused.set(topic, { all: !partitions && isPaused, single: new Map() });
     for (const partition of partitions ?? []) this.#paused.get(topic)!.single.set(partition, isPaused);
-    for (const place of this.#partitions.values()) if (place.topic === topic) this.#pauseInCore(place, this.isPaused(place));
+    for (const progress of this.#partitions.values()) {
+      if (progress.topic === topic) this.#pauseInCore(progress, this.isPaused(progress));
+    }
   }
 
-  isPaused({ topic, partition }: Place): boolean {
+  isPaused({ topic, partition }: TopicPartition): boolean {
     const paused = this.#paused.get(topic);
     return paused !== undefined && (paused.single.get(partition) ?? paused.all);
   }
 
   paused(): TopicPartitions[] {
-    return byTopic([...this.#partitions.values()].filter((place) => this.isPaused(place)), ({ partition }) => partition);
+    const paused = [...this.#partitions.values()].filter((progress) => this.isPaused(progress));
+    return byTopic(paused, ({ partition }) => partition);
   }
 
-  uncommitted(): GivenOffset[] {
+  uncommitted(): OffsetEntry[] {
     const moved = [...this.#partitions.values()].filter(({ next, committed }) => next >= 0 && next !== committed);
     return moved.map(({ topic, partition, next }) => ({ topic, partition, offset: next }));
   }
@@ -139,16 +142,16 @@ export class Member {
     return count;
   }
 
-  async commit(offsets: readonly GivenOffset[]): Promise<void> {
+  async commit(offsets: OffsetEntry[]): Promise<void> {
     this.lastCommit = this.#session.now();
     if (offsets.length === 0) return;
     this.#client!.use((cluster, id) => cluster.commit(id, offsets));
     await this.#client!.expect(this.#sentCommits++);
-    this.#noteCommitted(this.#ids.groupId, offsets);
+    this.#recordCommitted(this.#ids.groupId, offsets);
     this.#session.emit('COMMIT_OFFSETS', { ...this.#ids, groupGenerationId: this.generation, ...toOffsets(offsets) });
   }
 
-  readonly #noteCommitted = (groupId: string, offsets: readonly GivenOffset[]): void => {
+  readonly #recordCommitted = (groupId: string, offsets: readonly OffsetEntry[]): void => {
     for (const given of groupId === this.#ids.groupId ? offsets : []) {
       const progress = this.progressOf(given);
       if (progress) progress.committed = given.offset;
@@ -164,9 +167,9 @@ export class Member {
       case 'needsAssignment':
         return void this.#assignMembers(event).catch((error: Error) => this.#fail(error));
       case 'assigned':
-        return this.#takePartitions(event);
+        return this.#onAssigned(event);
       case 'committed':
-        return this.#client!.answer(this.#answeredCommits++, event.error && errorOf(event.error));
+        return this.#client!.settle(this.#completedCommits++, event.error && errorOf(event.error));
       case 'failed':
         return this.#fail(errorOf(event.error));
       case 'closed':
@@ -185,7 +188,7 @@ export class Member {
 
   #fail(error: Error): void {
     this.failure ??= error;
-    this.#client!.answer(JOIN_CALL, error);
+    this.#client!.settle(JOIN_CALL, error);
     this.onChange();
   }
 
@@ -195,7 +198,7 @@ export class Member {
     this.#joinedAt = this.#session.now();
     const protocols = this.#membership.assigners.map((assigner) => assigner.protocol({ topics: this.#topics() }));
     const pairs = protocols.map(({ name, metadata }) => pairOf('protocol', name, metadata));
-    this.#client!.tell((cluster, id) => cluster.offerProtocols(id, pairs));
+    this.#client!.useIfOpen((cluster, id) => cluster.offerProtocols(id, pairs));
     this.onChange();
   }
 
@@ -206,19 +209,20 @@ export class Member {
     await this.#membership.cluster.refreshMetadata();
     const group = { topics: this.#topics(), members: members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) })) };
     const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) => pairOf('assignment', memberId, memberAssignment));
-    this.#client!.tell((cluster, id) => cluster.assignMembers(id, generation, pairs));
+    this.#client!.useIfOpen((cluster, id) => cluster.assignMembers(id, generation, pairs));
   }
 
-  #takePartitions({ generation, memberId, leaderId, protocol, partitions }: Extract<ClientEvent, { type: 'assigned' }>): void {
+  #onAssigned({ generation, memberId, leaderId, protocol, partitions }: Extract<ClientEvent, { type: 'assigned' }>): void {
     this.#ids.memberId = memberId;
     this.generation = generation;
     this.isRebalancing = false;
     this.lastCommit = this.#session.now();
     this.#partitions.clear();
-    for (const place of partitions) {
-      const [key, isSubscribed] = [keyOf(place), this.#membership.options.topics.has(place.topic)];
-      if (isSubscribed) this.#partitions.set(key, { ...place, key, next: -1, committed: -1 });
-      if (!isSubscribed || this.isPaused(place)) this.#pauseInCore(place, true);
+    for (const topicPartition of partitions) {
+      const key = keyOf(topicPartition);
+      const isSubscribed = this.#membership.options.topics.has(topicPartition.topic);
+      if (isSubscribed) this.#partitions.set(key, { ...topicPartition, key, next: -1, committed: -1 });
+      if (!isSubscribed || this.isPaused(topicPartition)) this.#pauseInCore(topicPartition, true);
     }
     this.#reportUnsubscribed(Object.keys(toAssignment(partitions)));
     const memberAssignment = toAssignment(this.#partitions.values());
@@ -226,7 +230,7 @@ export class Member {
     const joined = { ...this.#ids, leaderId, isLeader: leaderId === memberId, memberAssignment, groupProtocol: protocol, duration };
     this.#session.emit('GROUP_JOIN', joined);
     this.#session.context.logger.info('Consumer has joined the group', joined);
-    this.#client!.answer(JOIN_CALL, null);
+    this.#client!.settle(JOIN_CALL, null);
     this.onChange();
   }
 
@@ -239,8 +243,8 @@ export class Member {
     this.#session.context.logger.warn('No member reads some partitions. Subscribe all members of the group to the same topics.', payload);
   }
 
-  #pauseInCore({ topic, partition }: Place, isPaused: boolean): void {
-    this.#client?.tell((cluster, id) => cluster.setPaused(id, topic, partition, isPaused));
+  #pauseInCore({ topic, partition }: TopicPartition, isPaused: boolean): void {
+    this.#client?.useIfOpen((cluster, id) => cluster.setPaused(id, topic, partition, isPaused));
   }
 
   #topics(): string[] {
@@ -248,7 +252,7 @@ export class Member {
   }
 }
 
-function keyOf({ topic, partition }: Place): string {
+function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 

@@ -1,38 +1,39 @@
 // Converts offsets between the form of kafkajs, with strings, and that of the core.
-import type { GivenOffset, Place } from '../wasm/kafka_shore.js';
+import type { OffsetEntry } from '../wasm/kafka_shore.js';
 import { check, readArray, readName, readNumber, readOffset } from './arguments.js';
-import type { Offsets, TopicPartitionOffsetAndMetadata } from './types/common.js';
+import type { Offsets, TopicPartition, TopicPartitionOffsetAndMetadata } from './types/common.js';
 
-/** The offsets and timestamps that stand for the end and the beginning of a partition. */
-export const [END, BEGINNING] = [-1, -2];
+/** Kafka's sentinel offsets and timestamps for the end and the beginning of a partition. */
+export const END = -1;
+export const BEGINNING = -2;
 
-export function readGivenOffset({ topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata, least = 0): GivenOffset {
+export function readOffsetEntry({ topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata, min = 0): OffsetEntry {
   check(metadata == null || typeof metadata === 'string', 'metadata', metadata, 'a string or null');
-  return { topic: readName('topic', topic), partition: readNumber('partition', partition), offset: readOffset(offset, least), metadata };
+  return { topic: readName('topic', topic), partition: readNumber('partition', partition), offset: readOffset(offset, min), metadata };
 }
 
-export function fromOffsets({ topics }: Offsets, least = 0): GivenOffset[] {
+export function fromOffsets({ topics }: Offsets, min = 0): OffsetEntry[] {
   return readArray('topics', topics).flatMap(({ topic, partitions }) =>
-    readArray('partitions', partitions).map((entry) => readGivenOffset({ ...entry, topic }, least)),
+    readArray('partitions', partitions).map((entry) => readOffsetEntry({ ...entry, topic }, min)),
   );
 }
 
-export function toOffsets(offsets: readonly GivenOffset[]): Offsets {
+export function toOffsets(offsets: readonly OffsetEntry[]): Offsets {
   return { topics: byTopic(offsets, ({ partition, offset }) => ({ partition, offset: String(offset) })) };
 }
 
-/** Lists the partitions of each topic. `describe` returns what the list has for a partition. */
-export function byTopic<P extends Place, T>(places: Iterable<P>, describe: (place: P) => T): { topic: string; partitions: T[] }[] {
+/** Groups partitions by topic, and maps each one with `describe`. */
+export function byTopic<P extends TopicPartition, T>(entries: Iterable<P>, describe: (entry: P) => T): { topic: string; partitions: T[] }[] {
   const topics = new Map<string, T[]>();
-  for (const place of places) {
-    const partitions = topics.get(place.topic) ?? [];
-    partitions.push(describe(place));
-    topics.set(place.topic, partitions);
+  for (const entry of entries) {
+    const partitions = topics.get(entry.topic) ?? [];
+    partitions.push(describe(entry));
+    topics.set(entry.topic, partitions);
   }
   return [...topics].map(([topic, partitions]) => ({ topic, partitions }));
 }
 
 /** The numbers of the partitions of each topic. */
-export function toAssignment(places: Iterable<Place>): Record<string, number[]> {
-  return Object.fromEntries(byTopic(places, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]));
+export function toAssignment(entries: Iterable<TopicPartition>): Record<string, number[]> {
+  return Object.fromEntries(byTopic(entries, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]));
 }

@@ -2,21 +2,21 @@ import { encoder } from '../bytes.js';
 import type { ICustomPartitioner } from './types/producer.js';
 
 /**
- * Chooses the partition by a hash of the key. Messages without a key go to the partitions in turn. A partition that the
- * message names comes first.
+ * Chooses the partition by a hash of the key. Messages without a key are distributed round-robin. An explicit
+ * `partition` takes precedence.
  */
 function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner {
   return () => {
-    const turns = new Map<string, number>();
+    const counters = new Map<string, number>();
     return ({ topic, partitionMetadata, message }) => {
       if (message.partition !== undefined && message.partition !== null) return message.partition;
       if (message.key !== undefined && message.key !== null) {
         return (hash(bytesOf(message.key)) & 0x7fffffff) % partitionMetadata.length;
       }
-      const turn = turns.get(topic) ?? 0;
-      turns.set(topic, turn + 1);
+      const counter = counters.get(topic) ?? 0;
+      counters.set(topic, counter + 1);
       const partitions = partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader) ? partitionMetadata : partitionMetadata.filter(hasLeader);
-      return partitions[turn % partitions.length]!.partitionId;
+      return partitions[counter % partitions.length]!.partitionId;
     };
   };
 }
@@ -59,7 +59,7 @@ function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The hash of kafkajs before version 2: products are not cut to 32 bits, and the last bytes count twice. */
+/** The hash of kafkajs before version 2: products are not truncated to 32 bits, and the last bytes count twice. */
 function legacyMurmur2(bytes: Uint8Array): number {
   const factor = 0x5bd1e995;
   let hash = 0x9747b28c ^ bytes.length;

@@ -1,4 +1,4 @@
-import type { Begun, ClientEvent, TransactionStep } from '../wasm/kafka_shore.js';
+import type { StartResult, ClientEvent, TransactionStep } from '../wasm/kafka_shore.js';
 import { MAX_INT, check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';
 import { CompressionCodecs, CompressionTypes, builtInCodec } from './constants.js';
@@ -30,18 +30,18 @@ type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, 
 export class ProducerClient extends Client<ProducerEvents> implements Producer {
   readonly #config: ProducerConfig;
   readonly #partitioner: (args: PartitionerArgs) => number;
-  /** A producer of the core sends either always or never in transactions. */
+  /** A core producer is either transactional or not, so this class may need one of each. */
   readonly #plain: LazyClient;
   readonly #transactional: LazyClient | undefined;
   readonly #topics = new Map<string, { expires: number; partitions: PartitionMetadata[] }>();
   readonly #loading = new Map<string, Promise<void>>();
-  /** Settles when the sends that wait for a client or for metadata have begun. Later sends queue up behind them. */
+  /** Settles when the sends that wait for a client or for metadata have started. Later sends queue up behind them. */
   #waiting: Promise<unknown> | undefined;
   /** The client that has a producer id for transactions. */
   #initialized: CoreClient | undefined;
   #isInTransaction: () => boolean = () => false;
   #state: 'disconnected' | 'connected' | 'disconnecting' = 'disconnected';
-  /** Explains why the next batch without a response has none. */
+  /** The latest request timeout. It becomes the cause of the next batch that fails without a response. */
   #lastTimeout: Error | undefined;
   #hasLoggedCodec = false;
 
@@ -83,7 +83,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   async transaction(): Promise<Transaction> {
     if (!this.#transactional) throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
     if (this.#isInTransaction()) throw new KafkaJSNonRetriableError('This producer has an ongoing transaction. End it before you begin another one.');
-    let [client, hasEnded] = [undefined as CoreClient | undefined, false];
+    let client: CoreClient | undefined;
+    let hasEnded = false;
     const isActive = (this.#isInTransaction = () => !hasEnded && !client?.failure);
     const active = (): CoreClient => {
       if (hasEnded) throw new KafkaJSNonRetriableError('Cannot continue to use transaction once ended');
@@ -114,7 +115,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       send: (record) => send(record, [record]),
       sendBatch: (batch) => send(batch, batch?.topicMessages),
       sendOffsets: async ({ consumerGroupId, topics }) => {
-        const [groupId, offsets] = [readName('consumerGroupId', consumerGroupId), fromOffsets({ topics })];
+        const groupId = readName('consumerGroupId', consumerGroupId);
+        const offsets = fromOffsets({ topics });
         const sent = sendingOffsets.then(() => step({ type: 'sendOffsets', groupId, offsets }));
         sendingOffsets = sent.catch(() => undefined);
         await sent;
@@ -168,14 +170,14 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   #beginLater(source: Source, send: Send): Promise<Promise<RecordMetadata>[]> {
-    // Sends look up their topics side by side, so that they also fail together if no broker answers.
+    // Sends look up their topics concurrently, so that they also fail together if no broker responds.
     const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#waiting]);
-    const begun = ready.then(([client]) => this.#begin(client, send));
-    const waiting: Promise<unknown> = Promise.allSettled([this.#waiting, begun]).then(() => {
+    const started = ready.then(([client]) => this.#begin(client, send));
+    const waiting: Promise<unknown> = Promise.allSettled([this.#waiting, started]).then(() => {
       if (this.#waiting === waiting) this.#waiting = undefined;
     });
     this.#waiting = waiting;
-    return begun;
+    return started;
   }
 
   async #loadTopics(topics: string[]): Promise<void> {
@@ -200,10 +202,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     }
     const batches = [];
     for (const { topic, records } of encoded) {
-      const begun = client.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
-      for (const call of callsOf<SentBatch>(client, begun)) batches.push(call.then((sent) => metadataOf(topic, sent)));
+      const started = client.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
+      for (const call of callsOf<SentBatch>(client, started)) batches.push(call.then((sent) => metadataOf(topic, sent)));
     }
-    client.host.turnEarly();
+    client.host.runEarlyIteration();
     return batches;
   }
 
@@ -217,7 +219,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     });
   }
 
-  /** The core reports a temporary error only after its last retry. */
+  /** The core reports a retriable error only after its last retry. */
   #explain(error: KafkaJSProtocolError): Error {
     if (!error.retriable || error instanceof KafkaJSConnectionClosedError) return error;
     const cause = error.type === 'NETWORK_EXCEPTION' ? (this.#lastTimeout ?? new KafkaJSConnectionClosedError(error)) : error;
@@ -240,7 +242,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   #handle(event: ClientEvent): void {
-    // The next client may meet another cluster, or one that was reset.
+    // The next client may connect to another cluster, or one that was reset.
     if (event.type === 'closed') for (const topic of this.#topics.values()) topic.expires = 0;
     if (event.type === 'requestTimedOut') {
       this.#lastTimeout = new KafkaJSRequestTimeoutError(`Request ${event.request.apiName} timed out`, this.session.describeRequest(event.request));
@@ -248,9 +250,9 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 }
 
-function callsOf<T>(client: CoreClient, begun: Begun): Promise<T>[] {
-  if (!Array.isArray(begun)) throw errorOf(begun);
-  return begun.map((call) => client.expect(call));
+function callsOf<T>(client: CoreClient, started: StartResult): Promise<T>[] {
+  if (!Array.isArray(started)) throw errorOf(started);
+  return started.map((call) => client.expect(call));
 }
 
 function metadataOf(topicName: string, [partition, baseOffset, logAppendTime, logStartOffset]: SentBatch): RecordMetadata {

@@ -1,4 +1,4 @@
-// Records on their way between JavaScript and the core, in the form that crates/js/src/clients/records.rs describes.
+// Encodes and decodes the records that cross into the wasm core. crates/js/src/clients/records.rs describes the format.
 import { decoder, encoder, slicerOf, toBuffer, viewOf } from '../bytes.js';
 import type { Buffer } from '../types.js';
 import { check } from './arguments.js';
@@ -28,7 +28,7 @@ function writeHeaders(writer: Writer, headers: IHeaders): void {
   for (const part of pairs.flat()) writer.bytes('header', part);
 }
 
-/** Holds all but the largest sends, so that they allocate nothing. */
+/** A reused buffer, so that only very large sends allocate. */
 let shared: { bytes: Buffer; view: DataView } | undefined;
 
 function allocate(size: number): NonNullable<typeof shared> {
@@ -91,9 +91,10 @@ export interface ReadRecords extends TopicPartition {
 
 const BATCH_HEADER_BYTES = 61;
 
-/** Reads what the core has written. Keys and values share its memory. */
+/** Decodes records from the core. Keys and values are views of `buffer`. */
 export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
-  const [view, slice] = [viewOf(buffer), slicerOf(buffer)];
+  const view = viewOf(buffer);
+  const slice = slicerOf(buffer);
   let at = 0;
   const skip = (length: number): number => (at += length) - length;
   const int = (): number => view.getInt32(skip(4), true);
@@ -106,17 +107,22 @@ export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
   const headers = (): IHeaders => {
     const count = int();
     if (count === 0) return {};
-    // A map, because a header may have the name of a property that all objects have.
+    // A map, because a header may have the name of a property of `Object.prototype`.
     const byName = new Map<string, Buffer | Buffer[]>();
     for (let index = 0; index < count; index += 1) {
-      const [name, value] = [text(), bytes()!];
+      const name = text();
+      const value = bytes()!;
       byName.set(name, byName.has(name) ? [byName.get(name)!, value].flat() : value);
     }
     return Object.fromEntries(byName);
   };
   const read: ReadRecords[] = [];
   while (at < buffer.length) {
-    const [topic, partition, position, highWatermark, count] = [text(), int(), float(), float(), int()];
+    const topic = text();
+    const partition = int();
+    const position = float();
+    const highWatermark = float();
+    const count = int();
     const messages = [];
     while (messages.length < count) {
       const batchContext = readBatchHeader(view, skip(BATCH_HEADER_BYTES));

@@ -15,9 +15,9 @@ export function readRetry({ retries = 5, initialRetryTime = 300, maxRetryTime = 
   };
 }
 
-/** The milliseconds that all retries wait together. */
+/** The sum of all retry backoffs, in milliseconds. */
 export function totalRetryTime(retry: Retry): number {
-  // Programs ask for billions of retries. The later ones all wait as long as the last one that is counted.
+  // Some programs ask for billions of retries. Assume that the backoff stops growing after the first 64.
   const counted = Math.min(retry.retries, 64);
   let total = (retry.retries - counted) * retryTime(retry, counted);
   for (let count = 0; count < counted; count += 1) total += retryTime(retry, count);

@@ -1,5 +1,5 @@
 import { Deferred } from '../deferred.js';
-import type { GivenOffset } from '../wasm/kafka_shore.js';
+import type { OffsetEntry } from '../wasm/kafka_shore.js';
 import { readNumber, readOffset } from './arguments.js';
 import { KafkaJSError, KafkaJSNonRetriableError, type KafkaJSProtocolError } from './errors.js';
 import { errorOf } from './failures.js';
@@ -10,8 +10,8 @@ import { retriesExceeded } from './retry.js';
 import type { Session } from './session.js';
 import type { Batch, ConsumerRunConfig } from './types/consumer.js';
 
-/** These errors of a handler are mistakes that no second try corrects. */
-const MISTAKES = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError'];
+/** These handler errors are bugs, which a retry cannot fix. */
+const PROGRAMMING_ERRORS = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError'];
 /** After these errors, the member joins again. Then it or another member reads the uncommitted messages again. */
 const REBALANCE_ERRORS = ['REBALANCE_IN_PROGRESS', 'ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'];
 const REBALANCE = { code: 27, type: 'REBALANCE_IN_PROGRESS', message: 'The group is rebalancing, so a rejoin is needed.', isRetriable: false };
@@ -39,7 +39,7 @@ export class Runner {
     return this.#joined.promise;
   }
 
-  /** Rejects if a handler has failed for good, or if the group does not take the member. */
+  /** Rejects if a handler has failed permanently, or if the member cannot join the group. */
   run(): Promise<void> {
     return (this.#running = this.#joinAndRead());
   }
@@ -77,7 +77,7 @@ export class Runner {
     const error = (typeof thrown === 'object' && thrown !== null ? thrown : new Error(String(thrown))) as KafkaJSProtocolError;
     const { member } = this;
     if (member.failure || (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))) return;
-    if (MISTAKES.includes(error.name) || error.retriable === false) throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
+    if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false) throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
     if (this.#failures.generation !== member.generation) this.#failures = { generation: member.generation, count: 0 };
     const { retry } = this.#session.context;
     if (++this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
@@ -144,7 +144,8 @@ export class Runner {
   }
 
   async #callEachMessage(progress: Progress, { topic, partition, messages }: Batch): Promise<void> {
-    const [heartbeat, pause] = [this.#heartbeat, this.#pauseOf(progress)];
+    const heartbeat = this.#heartbeat;
+    const pause = this.#pauseOf(progress);
     for (const message of messages) {
       if (!this.#mayHandle(progress)) return;
       const next = Number(message.offset) + 1;
@@ -194,7 +195,7 @@ export class Runner {
     return threshold != null && this.member.uncommittedCount() >= threshold;
   }
 
-  async #autoCommit(offsets?: GivenOffset[]): Promise<void> {
+  async #autoCommit(offsets?: OffsetEntry[]): Promise<void> {
     if (this.#config.autoCommit ?? true) await this.member.commit(offsets ?? this.member.uncommitted());
   }
 }

@@ -7,7 +7,7 @@ import type { EventNames, Payloads } from './events.js';
 import { throwFirst } from './failures.js';
 import type { Logger } from './logger.js';
 import { totalRetryTime } from './retry.js';
-import type { GroupDescription } from './types/common.js';
+import type { GroupDescription, TopicPartition } from './types/common.js';
 import type { InstrumentationEvent } from './types/events.js';
 
 /** The settings that a `Kafka` hands to one of its clients. */
@@ -16,18 +16,21 @@ export interface Context {
   readonly retry: core.Retry;
   readonly logger: Logger;
   /** The running consumers of the `Kafka` listen here for offsets that its transactions commit. */
-  readonly offsetListeners: Set<(groupId: string, offsets: readonly core.GivenOffset[]) => void>;
+  readonly offsetListeners: Set<(groupId: string, offsets: readonly core.OffsetEntry[]) => void>;
   findCluster(): Promise<ClusterHost>;
 }
 
 export type Listener = (event: InstrumentationEvent<any>) => unknown;
 
 /** These events need a report about each request, which the core makes only if they have a listener. */
-const EVENTS_OF_REQUESTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'HEARTBEAT', 'FETCH_START', 'FETCH'] as const;
+const REQUEST_EVENTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'HEARTBEAT', 'FETCH_START', 'FETCH'] as const;
 /** Even a client without retries waits this long for a new topic or coordinator, in milliseconds. */
-const LEAST_RETRY_TIME = 1_000;
+const MIN_RETRY_TIME = 1_000;
 
-/** The part that producers, consumers and admin clients have in common: their cluster, its metadata, and their listeners. */
+/**
+ * The part that producers, consumers and admin clients have in common: their cluster, its metadata, and their
+ * listeners.
+ */
 export class Session {
   readonly context: Context;
   readonly #names: EventNames;
@@ -77,26 +80,26 @@ export class Session {
       listener?.(event);
     });
     this.#clients.add(client);
-    this.#askForReports();
+    this.#updateReportLevel();
     return client;
   }
 
-  /** `timeout`: how many milliseconds the cluster has for a change. */
+  /** `timeout` is the broker-side timeout, in milliseconds. */
   async call<T>(call: core.AdminCall, timeout = 5_000): Promise<T> {
     const admin = this.#admin.current ?? (await this.#admin.get());
-    const retryFor = Math.max(totalRetryTime(this.context.retry), LEAST_RETRY_TIME);
+    const retryFor = Math.max(totalRetryTime(this.context.retry), MIN_RETRY_TIME);
     return admin.expect(admin.use((cluster, id) => cluster.callAdmin(id, call, timeout, retryFor)));
   }
 
   /** Describes these topics, or all of them. Creates missing ones if the client may. */
-  async describeTopics(names: readonly string[] | null): Promise<core.TopicDescription[]> {
+  async describeTopics(names: string[] | null): Promise<core.TopicDescription[]> {
     const creates = this.context.options.allowAutoTopicCreation;
     const topics = await this.call<core.TopicDescription[]>({ type: 'describeTopics', names, creates });
     throwFirst(topics);
     return topics;
   }
 
-  async listOffsets(partitions: readonly core.Place[], timestamp: number): Promise<core.ListedOffset[]> {
+  async listOffsets(partitions: TopicPartition[], timestamp: number): Promise<core.ListedOffset[]> {
     const offsets = partitions.length > 0 ? await this.call<core.ListedOffset[]>({ type: 'listOffsets', partitions, timestamp }) : [];
     throwFirst(offsets);
     return offsets;
@@ -118,7 +121,7 @@ export class Session {
     const entry: Listener = (event) => listener(event);
     const change = (edit: (listeners: readonly Listener[]) => Listener[]): void => {
       this.#listeners.set(name, edit(this.#listeners.get(name) ?? []));
-      this.#askForReports();
+      this.#updateReportLevel();
     };
     change((listeners) => [...listeners, entry]);
     return () => change((listeners) => listeners.filter((other) => other !== entry));
@@ -136,15 +139,17 @@ export class Session {
     }
   }
 
-  /** A request as events and errors describe it. The core builds a request when it can send it, so none is ever pending. */
+  /**
+   * A request as events and errors describe it. The core builds a request when it can send it, so none is ever pending.
+   */
   describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
     const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;
     return { ...request, apiName, clientId: this.context.options.clientId, createdAt: request.sentAt, pendingDuration: 0 };
   }
 
-  #askForReports(): void {
-    const isWanted = EVENTS_OF_REQUESTS.some((key) => this.#listeners.get(this.#names[key])?.length);
-    for (const client of this.#clients) client.tell((cluster, id) => cluster.reportRequests(id, isWanted));
+  #updateReportLevel(): void {
+    const isWanted = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isWanted));
   }
 
   #emitNetworkEvent(event: core.ClientEvent): void {

@@ -3,12 +3,12 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 
 import { StoreFailedError, messageOf } from '../errors.js';
-import type { Files } from '../wasm/kafka_shore.js';
+import type { Files } from '../imports.js';
 import { DirectoryLock } from './lock.js';
 
 /** Files that stay open between commits. Beyond that, the least recently used one is closed. */
 const MAX_OPEN_FILES = 128;
-/** The most buffers in one write. Operating systems allow about a thousand. */
+/** The maximum number of buffers in one `writev`. Operating systems allow about a thousand. */
 const MAX_BUFFERS = 64;
 const TEMPORARY_SUFFIX = '.unfinished';
 const CLUSTER_ID = 'cluster.id';
@@ -28,7 +28,7 @@ interface Append {
 
 type Operation = () => Promise<unknown>;
 
-/** A directory of plain files, named as the core names them. */
+/** A store that keeps the core's files in a directory. */
 export class FileStore implements Files {
   readonly #root: string;
   readonly #lock: DirectoryLock;
@@ -198,7 +198,8 @@ export class FileStore implements Files {
   }
 
   async #move(from: string, to: string): Promise<void> {
-    const [source, target] = [this.#path(from), this.#path(to)];
+    const source = this.#path(from);
+    const target = this.#path(to);
     await this.#makeDirectory(path.dirname(target));
     await orIfAbsent(fs.rename(source, target), undefined);
     this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
@@ -207,7 +208,8 @@ export class FileStore implements Files {
   async #renameDirectory(from: string, to: string): Promise<void> {
     await this.#forgetBelow(from);
     await this.#forgetBelow(to);
-    const [source, target] = [this.#path(from), this.#path(to)];
+    const source = this.#path(from);
+    const target = this.#path(to);
     this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
     if ((await orIfAbsent<Stats | undefined>(fs.stat(target), undefined)) === undefined) {
       await this.#makeDirectory(path.dirname(target));
@@ -284,7 +286,7 @@ export class FileStore implements Files {
     }
   }
 
-  /** Throws if the name could lead out of the directory, which only a bug of the core causes. */
+  /** Throws if the name could lead out of the directory, which would be a bug in the core. */
   #path(name: string): string {
     const parts = name.split('/');
     if (parts.some((part) => ['', '.', '..'].includes(part) || /[\0\\]/.test(part))) throw new Error(`'${name}' is not a valid file name`);

@@ -20,7 +20,7 @@ const HELD: Set<string> = ((globalThis as Record<symbol, unknown>)[Symbol.for('k
 
 /**
  * Locks a directory with a file that names the holder. If the holder was a process of this machine and has ended,
- * its lock is void. Whether a process of another machine has ended is unknown, so its lock stays valid.
+ * its lock is stale. Whether a process of another machine has ended is unknown, so its lock stays valid.
  */
 export class DirectoryLock {
   readonly #root: string;
@@ -33,7 +33,7 @@ export class DirectoryLock {
     const root = await fs.realpath(directory);
     const file = path.join(root, LOCK_FILE);
     const claim: Claim = { pid: process.pid, host: os.hostname(), since: Date.now() };
-    // Written under another name and then linked, so that no process reads half a claim.
+    // Written under another name and then linked, so that no process reads a partial lock file.
     const draft = `${file}.${claim.pid}.${Math.random().toString(36).slice(2)}`;
     if (HELD.has(root)) throw new StoreLockedError(uri, holderOf(claim));
     HELD.add(root);
@@ -95,8 +95,8 @@ async function removeIfAbandoned(uri: string, file: string, draft: string): Prom
   if (text === '') return;
   const claim = parseClaim(text);
   if (claim && isAlive(claim)) throw new StoreLockedError(uri, holderOf(claim));
-  // Two processes may remove the same void claim. The slower one may then move the valid claim of the faster one, and
-  // puts it back.
+  // Two processes may remove the same stale lock file. The slower one may then move the faster one's new lock file by
+  // mistake, and must restore it.
   const aside = `${draft}.abandoned`;
   try {
     await fs.rename(file, aside);
@@ -112,7 +112,7 @@ function parseClaim(text: string): Claim | undefined {
     const claim = JSON.parse(text) as Partial<Claim>;
     if (Number.isInteger(claim.pid) && typeof claim.host === 'string') return { since: 0, ...claim } as Claim;
   } catch {
-    // A power loss left half a file.
+    // A power loss left a partial file.
   }
   return undefined;
 }

@@ -33,7 +33,7 @@ export const CASES = {
     const topics = [{ topic: 'a b' }, { topic: 'b', replicationFactor: 2 }, { topic: 'c', numPartitions: 0 }, { topic: 'd', configEntries: [{ name: 'x', value: '1' }] }];
     return failure(admin.createTopics({ topics }));
   },
-  'createTopics places replicas': on(THREE, async ({ admin, create }) => {
+  'createTopics accepts a replica assignment': on(THREE, async ({ admin, create }) => {
     await create(-1, { replicaAssignment: [{ partition: 0, replicas: [3, 1] }, { partition: 1, replicas: [2, 3] }] });
     return partitionsOf(admin);
   }),
@@ -50,7 +50,7 @@ export const CASES = {
   'invalid arguments of deleteTopics are refused': ({ admin }) => refusals(admin.deleteTopics, {}, { topics: [7] }),
   'createPartitions extends a topic': withTopic(({ admin }) => admin.createPartitions(grow(3)).then(() => partitionsOf(admin))),
   'createPartitions can validate only': withTopic(({ admin }) => admin.createPartitions({ ...grow(3), validateOnly: true }).then(() => partitionsOf(admin))),
-  'createPartitions places replicas': on(THREE, async ({ admin, create }) => {
+  'createPartitions accepts a replica assignment': on(THREE, async ({ admin, create }) => {
     await create(1, { replicationFactor: 2 });
     await admin.createPartitions(grow(2, [[3, 2]]));
     return until(async () => (await replicasOf(admin))[1]);
@@ -79,7 +79,7 @@ export const CASES = {
     await admin.setOffsets({ groupId: 'g', ...before('3') });
     return [await admin.fetchOffsets({ groupId: 'g' }), offsetsOf(await read(1))];
   }),
-  'resetOffsets stores a stand-in, which fetchOffsets resolves': withTopic(async ({ admin, committed }) => {
+  'resetOffsets stores a sentinel offset, which fetchOffsets resolves': withTopic(async ({ admin, committed }) => {
     await admin.resetOffsets({ groupId: 'g', topic: 't', earliest: true });
     return [await committed(), await admin.fetchOffsets({ groupId: 'g', resolveOffsets: true }), await committed()];
   }),

@@ -3,7 +3,9 @@ import { collect, describeError, failure, offsetsOf, refusals, shapeOf, until } 
 const at = (offset, partition = 0) => ({ topic: 't', partition, offset });
 const committedOffsets = (commits) => commits.map(({ topics }) => String(topics[0].partitions[0].offset));
 
-/** A case with five messages and a consumer that has subscribed. `take` runs it until it has handled that many messages. */
+/**
+ * A case with five messages and a consumer that has subscribed. `take` runs it until it has handled that many messages.
+ */
 const withConsumer = (run, options) => async (side) => {
   await side.fill(5);
   const consumer = await side.newConsumer(options);
@@ -20,7 +22,8 @@ const withConsumer = (run, options) => async (side) => {
 const crashOf = (error, retry) =>
   withConsumer(
     async ({ consumer, api }) => {
-      let [calls, crash] = [0];
+      let calls = 0;
+      let crash;
       consumer.on(consumer.events.CRASH, ({ payload }) => (crash ??= { ...payload, error: describeError(payload.error), calls }));
       await consumer.run({ eachMessage: () => Promise.reject(error(api, (calls += 1))) });
       await until(() => crash);
@@ -57,7 +60,8 @@ export const CASES = {
   'a consumer works with a rack and one request in flight': withConsumer(({ take }) => take(5), { rackId: 'north', maxInFlightRequests: 1 }),
   'without fromBeginning a new group starts at the end': withConsumer(
     async ({ consumer, start, fill }) => {
-      const [fetches, messages] = [collect(consumer, 'FETCH'), await start(consumer)];
+      const fetches = collect(consumer, 'FETCH');
+      const messages = await start(consumer);
       await until(() => fetches.length > 0);
       await fill(1);
       return (await until(() => messages[0])).offset;
@@ -91,7 +95,8 @@ export const CASES = {
     ]);
   }),
   'a second run changes nothing': withConsumer(async ({ consumer, start }) => {
-    const [first, second] = [await start(consumer), await start(consumer)];
+    const first = await start(consumer);
+    const second = await start(consumer);
     await until(() => first.length === 5);
     return second;
   }),
@@ -152,7 +157,7 @@ export const CASES = {
   ),
   'a seek before the consumer has joined counts, and the last one wins': withConsumer(({ consumer, take }) => {
     const taken = take(2);
-    for (const place of [at('1'), at('3'), at('0', 9)]) consumer.seek(place);
+    for (const target of [at('1'), at('3'), at('0', 9)]) consumer.seek(target);
     return taken;
   }),
   'a seek to -2 leads to the beginning': withConsumer(({ consumer, take }) =>
@@ -189,11 +194,14 @@ export const CASES = {
   'partitionsConsumedConcurrently limits the busy handlers': async ({ create, fill, newConsumer, start, admin }) => {
     await create(4);
     for (const partition of [0, 1, 2, 3]) await fill(2, { partition });
-    let [busy, most, done] = [0, 0, 0];
+    let busy = 0;
+    let most = 0;
+    let done = 0;
     const eachMessage = async () => {
       most = Math.max(most, (busy += 1));
       await admin.listTopics();
-      [busy, done] = [busy - 1, done + 1];
+      busy -= 1;
+      done += 1;
     };
     await start(await newConsumer(), { partitionsConsumedConcurrently: 3, eachMessage });
     await until(() => done === 8);
@@ -225,7 +233,8 @@ export const CASES = {
     { retry: { retries: 1 } },
   ),
   'a batch has events': withConsumer(async ({ consumer, take }) => {
-    const [starts, ends] = [collect(consumer, 'START_BATCH_PROCESS'), collect(consumer, 'END_BATCH_PROCESS')];
+    const starts = collect(consumer, 'START_BATCH_PROCESS');
+    const ends = collect(consumer, 'END_BATCH_PROCESS');
     await take(5);
     return [starts, ends.map((end) => ({ ...end, duration: typeof end.duration }))];
   }),

@@ -31,7 +31,8 @@ export const DIFFERENCES = {
     run: on({ config: { 'group.min.session.timeout.ms': 100 } }, async ({ fill, newConsumer, start, admin }) => {
       await fill(1);
       const consumer = await newConsumer({ sessionTimeout: 2_000 });
-      const [beats, states] = [collect(consumer, 'HEARTBEAT'), []];
+      const beats = collect(consumer, 'HEARTBEAT');
+      const states = [];
       const state = async () => (await admin.describeGroups(['g'])).groups[0].state;
       const wait = async () => states.push(await until(async () => beats.length > 60 || (await state()) !== 'Stable').then(state));
       await start(consumer, { eachMessage: (_, number) => number === 1 && wait() });

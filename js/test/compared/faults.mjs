@@ -4,7 +4,7 @@ const THREE = { brokers: 3 };
 const one = { topic: 't', messages: [{ value: 'a' }] };
 const ON_1_AND_2 = { replicaAssignment: [{ partition: 0, replicas: [1, 2] }] };
 
-/** A case whose partition has a follower that gets nothing, so that its leader acknowledges nothing. */
+/** A case whose partition has a follower that cannot fetch, so that its leader acknowledges nothing. */
 const withCutFollower = (run) =>
   on(THREE, async (side) => {
     await side.create(-1, ON_1_AND_2);

@@ -1,6 +1,8 @@
 import { byPartition, collect, describeError, failure, offsetsOf, shapeOf, until } from './sides.mjs';
 
-/** A case whose topic has three partitions. `join` adds a member; its client id decides its place among the others. */
+/**
+ * A case whose topic has three partitions. `join` adds a member; its client id determines its order among the members.
+ */
 const withGroup = (run) => async (side) => {
   await side.create(3);
   const join = async (clientId, options, config) => {
@@ -27,7 +29,7 @@ const wishing = ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, wis
     }),
 });
 
-/** The usual assigner, which first calls `before`. */
+/** The default assigner, which first calls `before`. */
 const observed = (api, before) => (context) => {
   const usual = api.PartitionAssigners.roundRobin(context);
   return { ...usual, assign: (group) => before(context, group).then(() => usual.assign(group)) };
@@ -39,7 +41,8 @@ export const CASES = {
     return [assignments(a), shapeOf(a.joins[0]), a.joins[0].leaderId === a.joins[0].memberId, a.rebalances];
   }),
   'two members share the partitions': withGroup(async ({ join, fill }) => {
-    const [a, b] = [await join('a'), await join('b')];
+    const a = await join('a');
+    const b = await join('b');
     for (const partition of [0, 1, 2]) await fill(1, { partition });
     await until(() => a.messages.length + b.messages.length === 3);
     return [a, b].map((member) => [assignments(member), member.messages.map(({ partition }) => partition).sort(), member.rebalances.map(shapeOf)]);
@@ -49,7 +52,8 @@ export const CASES = {
     return assignments(await join('d'));
   }),
   'a member takes over where another has left': withGroup(async ({ join, fill }) => {
-    const [a, b] = [await join('a'), await join('b')];
+    const a = await join('a');
+    const b = await join('b');
     await fill(2, { partition: 1 });
     await until(() => b.messages.length === 2);
     await b.consumer.disconnect();

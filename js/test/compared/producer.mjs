@@ -15,7 +15,7 @@ const partitionsOfKeys = (name) => ({ api }) => {
 };
 
 export const CASES = {
-  'a send returns where each batch went': async ({ create, producer }) => {
+  'a send returns the partition and offset of each batch': async ({ create, producer }) => {
     await create(3);
     const send = () => producer.send({ topic: 't', messages: [...'abcdef'].map((key) => ({ key, value: key })) });
     return [byPartition(await send()), byPartition(await send())];
@@ -52,11 +52,11 @@ export const CASES = {
     await fill(1);
     return (await Promise.all(Array.from({ length: 200 }, () => fill(2)))).map(([{ baseOffset }]) => Number(baseOffset)).sort((a, b) => a - b);
   },
-  'a given partition comes before the key': async ({ create, producer }) => {
+  'an explicit partition takes precedence over the key': async ({ create, producer }) => {
     await create(5);
     return producer.send({ topic: 't', messages: [...'abc'].map((key) => ({ key, value: key, partition: 0 })) });
   },
-  'messages without a key go to the partitions in turn': async ({ create, producer, admin }) => {
+  'messages without a key are distributed round-robin': async ({ create, producer, admin }) => {
     await create(4);
     await producer.send({ topic: 't', messages: Array(12).fill({ value: 'a' }) });
     return byPartition(await admin.fetchTopicOffsets('t'));
@@ -64,7 +64,8 @@ export const CASES = {
   'the default partitioner chooses the same partitions': partitionsOfKeys('DefaultPartitioner'),
   'the legacy partitioner chooses the same partitions': partitionsOfKeys('LegacyPartitioner'),
   'messages without a key avoid partitions without a leader': ({ api }) => {
-    const [choose, partitionMetadata] = [api.Partitioners.JavaCompatiblePartitioner(), [-1, 1, -1].map((leader, partitionId) => ({ partitionId, leader }))];
+    const choose = api.Partitioners.JavaCompatiblePartitioner();
+    const partitionMetadata = [-1, 1, -1].map((leader, partitionId) => ({ partitionId, leader }));
     return [1, 2, 3].map(() => choose({ topic: 't', partitionMetadata, message: { value: 'a' } }));
   },
   'a custom partitioner gets the metadata and chooses': async ({ create, newProducer }) => {

@@ -1,4 +1,5 @@
-// Gives a case a fresh cluster with the clients of one package. Unless a case says otherwise, its topic is `t` and its group `g`.
+// Gives a case a fresh cluster with the clients of one package. Unless a case says otherwise, its topic is `t` and its
+// group `g`.
 
 import assert from 'node:assert/strict';
 
@@ -97,7 +98,7 @@ class Side {
     return consumer;
   };
 
-  /** Other brokers learn of a topic a moment later, which the wait of kafkajs does not expect. */
+  /** Metadata reaches the other brokers slightly later, which kafkajs's `waitForLeaders` does not expect. */
   create = async (numPartitions = 1, { topic = 't', configs = {}, ...options } = {}) => {
     const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
     await this.admin.createTopics({ topics: [{ topic, numPartitions, configEntries, ...options }], waitForLeaders: false });
@@ -130,7 +131,8 @@ class Side {
 
   /** The results of a handler for the first batches. */
   readBatches = async (count, handle, options, config) => {
-    const [consumer, results] = [await this.newConsumer(options), []];
+    const consumer = await this.newConsumer(options);
+    const results = [];
     const eachBatch = async (payload) => void (results.push(await handle(payload, consumer)) === count && consumer.stop());
     await consumer.run({ ...config, eachBatch });
     await until(() => results.length >= count);

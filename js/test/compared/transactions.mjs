@@ -4,7 +4,10 @@ const BANK = { transactionalId: 'bank', idempotent: true, maxInFlightRequests: 1
 const one = { topic: 't', messages: [{ value: 'a' }] };
 const offsets = (offset) => ({ consumerGroupId: 'g', topics: [{ topic: 't', partitions: [{ partition: 0, offset }] }] });
 
-/** A case with the topic and a transactional producer. `write` sends two messages in a transaction, and ends it in a given way. */
+/**
+ * A case with the topic and a transactional producer. `write` sends two messages in a transaction, and ends it in a
+ * given way.
+ */
 const withBank = (run) => async (side) => {
   await side.create();
   const bank = await side.newProducer(BANK);
@@ -71,7 +74,8 @@ export const CASES = {
     await fill(3);
     const copy = async ({ resolveOffset, uncommittedOffsets }) => {
       resolveOffset('2');
-      const [transaction, before] = [await bank.transaction(), uncommittedOffsets()];
+      const transaction = await bank.transaction();
+      const before = uncommittedOffsets();
       await transaction.sendOffsets({ consumerGroupId: 'g', ...before });
       await transaction.commit();
       return [before.topics.length, uncommittedOffsets()];

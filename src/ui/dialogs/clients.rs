@@ -80,7 +80,7 @@ fn producer_fields(spec: &ProducerSpec) -> Html {
 const ON: &str = "on";
 const OFF: &str = "off";
 
-/// The settings of the form. The others are those of `old`.
+/// Reads the settings from the form, and takes the remaining ones from `old`.
 fn read_producer(form: &Form, old: &ProducerSpec) -> ProducerSpec {
     let rate = form
         .text("rate")
@@ -264,7 +264,7 @@ const REACTIONS: [(&str, OnError, &str); 3] = [
     ("dead-letter", OnError::DeadLetter, "send it to TOPIC-dead"),
 ];
 
-/// The settings of the form. The others are those of `old`.
+/// Reads the settings from the form, and takes the remaining ones from `old`.
 fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
     let is_strict = form.text("isolation") == Isolation::ReadCommitted.to_string();
     let commit = form.text("commit");
@@ -332,17 +332,17 @@ pub fn ResetOffsets(props: &ResetProps) -> Html {
     let onsubmit = {
         let group = props.group.to_string();
         OnSubmit::from(move |form: Form| {
-            let offset = form.text("offset").parse().or(form.text("place").parse()).ok()?;
+            let offset = form.text("offset").parse().or(form.text("position").parse()).ok()?;
             let (group, topic) = (group.clone(), form.text("topic"));
             Some(Action::Admin(AdminAction::ResetOffsets { group, topic, offset }).into())
         })
     };
-    let places = [("-2", "the first record"), ("-1", "the next new record")];
+    let positions = [("-2", "the first record"), ("-1", "the next new record")];
     html! {
         <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
             <TopicField topics={props.topics.clone()} chosen={None::<Rc<str>>} />
             <div class="pair">
-                { choice("place", "Continue with", &places, "-2") }
+                { choice("position", "Continue with", &positions, "-2") }
                 <label class="field"><span>{ "Or with offset" }</span>
                     <input type="number" name="offset" min="0" autocomplete="off" placeholder="none" />
                 </label>

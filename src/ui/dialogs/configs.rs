@@ -6,7 +6,7 @@ use shore_view::message::Config;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::Known;
+use super::LoadedConfigs;
 
 /// A config override. The number identifies the row when its name changes.
 #[derive(Clone, Debug, PartialEq)]
@@ -29,7 +29,7 @@ pub fn next_number(rows: &[Row]) -> u32 {
 
 #[derive(PartialEq, Properties)]
 pub struct ConfigRowsProps {
-    pub configs: Known,
+    pub configs: LoadedConfigs,
     pub rows: Vec<Row>,
     pub onchange: Callback<Vec<Row>>,
 }
@@ -61,14 +61,15 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
     html! {
         <fieldset class="configs">
             <legend>{ "Configs" }</legend>
-            <>{ for props.rows.iter().enumerate().map(|(place, row)| {
+            <>{ for props.rows.iter().enumerate().map(|(index, row)| {
                 let rename = {
                     let (rows, onchange, configs) = (props.rows.clone(), props.onchange.clone(), configs.clone());
                     Callback::from(move |event: Event| {
                         let name: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
                         let default = configs.iter().find(|config| config.name == name).map(|config| config.value.clone());
                         let mut rows = rows.clone();
-                        (rows[place].name, rows[place].value) = (name, default.unwrap_or_default());
+                        rows[index].name = name;
+                        rows[index].value = default.unwrap_or_default();
                         onchange.emit(rows);
                     })
                 };
@@ -76,11 +77,11 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
                     let (rows, onchange) = (props.rows.clone(), props.onchange.clone());
                     Callback::from(move |event: InputEvent| {
                         let mut rows = rows.clone();
-                        rows[place].value = event.target_unchecked_into::<HtmlInputElement>().value().into();
+                        rows[index].value = event.target_unchecked_into::<HtmlInputElement>().value().into();
                         onchange.emit(rows);
                     })
                 };
-                let remove = change(Rc::new(move |rows| drop(rows.remove(place))));
+                let remove = change(Rc::new(move |rows| { rows.remove(index); }));
                 let known = configs.iter().find(|config| config.name == row.name);
                 html! {
                     <div key={row.number} class="config">

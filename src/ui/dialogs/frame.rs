@@ -17,7 +17,7 @@ pub type OnSubmit = Callback<Form, Option<Command>>;
 #[derive(PartialEq, Properties)]
 pub struct FrameProps {
     pub title: AttrValue,
-    /// The label of the submit button. Without it, the dialog only informs.
+    /// The label of the submit button. `None` for a dialog that only shows information.
     #[prop_or_default]
     pub action: Option<AttrValue>,
     #[prop_or_default]

@@ -25,7 +25,7 @@ use self::topics::{AddPartitions, EditConfigs, NewTopic};
 use self::until::RunUntil;
 use super::context::use_ui;
 
-/// The command of the open dialog, if it was sent, and whether the cluster is paused: then there is no answer yet.
+/// The command that the open dialog has sent, and whether the cluster is paused. A paused cluster does not respond.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Pending {
     command: Option<SentCommand>,
@@ -33,7 +33,7 @@ struct Pending {
 }
 
 /// The configs of a topic, once the worker has sent them.
-type Known = Option<Rc<Vec<Config>>>;
+type LoadedConfigs = Option<Rc<Vec<Config>>>;
 
 pub fn dialogs(app: &App) -> Html {
     let Some(dialog) = &app.dialog else { return Html::default() };
@@ -93,10 +93,10 @@ pub fn dialogs(app: &App) -> Html {
                 action="Reset" command={Command::Reset} />
         },
         Dialog::RunUntil => html! { <RunUntil examples={until::examples(&app.screen)} /> },
-        Dialog::Keep => html! {
+        Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"
                 text="This cluster and its records replace the cluster in your sandbox, which cannot be restored."
-                action="Replace" command={Command::Keep} />
+                action="Replace" command={Command::SaveToSandbox} />
         },
         Dialog::Share => html! { <Share script={app.script.clone()} /> },
         Dialog::Help => html! { <Help /> },

@@ -7,7 +7,7 @@ use yew::prelude::*;
 use super::frame::Frame;
 use crate::ui::browser;
 use crate::ui::context::use_ui;
-use crate::ui::site::Place;
+use crate::ui::site::Route;
 
 #[derive(PartialEq, Properties)]
 pub struct ShareProps {
@@ -18,13 +18,13 @@ pub struct ShareProps {
 #[component]
 pub fn Share(props: &ShareProps) -> Html {
     let ui = use_ui();
-    let address = props.script.as_ref().map(|(brokers, script)| Place::shared(*brokers, script));
+    let url = props.script.as_ref().map(|(brokers, script)| Route::shared(*brokers, script));
     let copy = {
-        let address = address.clone();
+        let url = url.clone();
         Callback::from(move |_: MouseEvent| {
-            let (ui, address) = (ui.clone(), address.clone().unwrap_or_default());
+            let (ui, url) = (ui.clone(), url.clone().unwrap_or_default());
             wasm_bindgen_futures::spawn_local(async move {
-                if browser::copy(&address).await {
+                if browser::copy_to_clipboard(&url).await {
                     ui.notify("Link copied", false);
                 } else {
                     ui.notify("The browser does not let the page copy. Select the link and copy it.", true);
@@ -36,9 +36,9 @@ pub fn Share(props: &ShareProps) -> Html {
         <Frame title="Share this cluster">
             <p>{ "The link starts a cluster with the same topics, clients and faults. Its records are new ones: those here \
                   stay in this browser." }</p>
-            if let Some(address) = address {
+            if let Some(url) = url {
                 <div class="link">
-                    <input type="text" readonly=true aria-label="Link" value={address} />
+                    <input type="text" readonly=true aria-label="Link" value={url} />
                     <button type="button" class="button primary" onclick={copy}>{ "Copy link" }</button>
                 </div>
             }

@@ -6,13 +6,13 @@ use shore_sim::{Action, AdminAction};
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
-use super::Known;
+use super::LoadedConfigs;
 use super::configs::{ConfigRows, Row, next_number, rows};
 use super::frame::{Form, Frame, Input, OnSubmit};
 
 #[derive(PartialEq, Properties)]
 pub struct NewTopicProps {
-    pub configs: Known,
+    pub configs: LoadedConfigs,
     /// The number of brokers.
     pub brokers: usize,
 }
@@ -57,8 +57,8 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
     let apply_preset = {
         let chosen = chosen.clone();
         Callback::from(move |event: Event| {
-            let place = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
-            let preset = PRESETS.get(place as usize).map_or(&[][..], |(_, configs)| configs);
+            let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
+            let preset = PRESETS.get(index as usize).map_or(&[][..], |(_, configs)| configs);
             chosen.set(rows(next_number(&chosen), preset));
         })
     };
@@ -76,7 +76,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                 </label>
             </div>
             <label class="field"><span>{ "Preset" }</span>
-                <select onchange={apply_preset}>{ for PRESETS.iter().enumerate().map(|(place, (name, _))| html! { <option selected={place == 0}>{ *name }</option> }) }</select>
+                <select onchange={apply_preset}>{ for PRESETS.iter().enumerate().map(|(index, (name, _))| html! { <option selected={index == 0}>{ *name }</option> }) }</select>
             </label>
             <ConfigRows configs={props.configs.clone()} rows={(*chosen).clone()} {onchange} />
         </Frame>
@@ -86,7 +86,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct ConfigsProps {
     pub topic: Rc<str>,
-    pub configs: Known,
+    pub configs: LoadedConfigs,
 }
 
 #[component]

@@ -29,15 +29,15 @@ pub fn RunUntil(props: &UntilProps) -> Html {
     }
 }
 
-/// Conditions on what the cluster has.
+/// Example conditions for the cluster's topics and groups.
 pub fn examples(screen: &Screen) -> Vec<String> {
     let topics = screen.topics.iter().filter(|topic| !topic.internal);
     let of_topic = |name: &str, brokers: usize| {
         let end = format!("end({name}-0) >= 1000");
         std::iter::once(end).chain((brokers > 1).then(|| format!("insync({name}) < {brokers}")))
     };
-    let copies = |topic: &shore_view::model::Topic| topic.partitions.first().map_or(0, |first| first.replicas.len());
-    let topics = topics.flat_map(|topic| of_topic(&topic.name, copies(topic)));
+    let replicas = |topic: &shore_view::model::Topic| topic.partitions.first().map_or(0, |first| first.replicas.len());
+    let topics = topics.flat_map(|topic| of_topic(&topic.name, replicas(topic)));
     let groups = screen.groups.iter().map(|group| format!("lag({}) >= 10", group.id));
     topics.chain(groups).collect()
 }

@@ -77,10 +77,10 @@ fn DrawerHead(props: &HeadProps) -> Html {
             }
             event.prevent_default();
             let step = if event.key() == "ArrowRight" { 1 } else { TABS.len() - 1 };
-            let place = (tab as usize + step) % TABS.len();
-            let (next, _) = TABS[place];
+            let index = (tab as usize + step) % TABS.len();
+            let (next, _) = TABS[index];
             let tabs = event.target_unchecked_into::<Element>().parent_element();
-            let button = tabs.and_then(|tabs| tabs.child_nodes().item(place as u32));
+            let button = tabs.and_then(|tabs| tabs.child_nodes().item(index as u32));
             ui.message(Msg::Show(next));
             if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {
                 let _ = button.focus();

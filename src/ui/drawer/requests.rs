@@ -62,11 +62,11 @@ fn RequestRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let request = &props.request;
     let select = ui.on_select(Selection::Exchange { id: request.id });
-    let (response_size, latency) = match &request.answer {
-        Some(answer) => (text::size(u64::from(answer.bytes)), text::duration(answer.micros)),
+    let (response_size, latency) = match &request.response {
+        Some(response) => (text::size(u64::from(response.bytes)), text::duration(response.micros)),
         None => (String::new(), "waiting".into()),
     };
-    let error = request.answer.as_ref().and_then(|answer| answer.error.clone());
+    let error = request.response.as_ref().and_then(|response| response.error.clone());
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
             <td class="mono quiet">{ text::clock(request.sent_micros) }</td>

@@ -5,7 +5,7 @@ mod storage;
 use std::rc::Rc;
 
 use shore_view::model::{Clock, Storage};
-use shore_view::state::{Dialog, Link as WorkerState};
+use shore_view::state::{Dialog, WorkerState};
 use yew::prelude::*;
 use yew_router::components::Link;
 
@@ -13,22 +13,22 @@ use self::storage::StorageMenu;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{icon, logo};
-use super::site::{Place, use_place};
+use super::site::{Route, use_current_route};
 
 #[derive(PartialEq, Properties)]
 pub struct HeaderProps {
     pub clock: Clock,
     pub is_ready: bool,
-    /// The cluster is not the one of the sandbox.
-    pub is_guest: bool,
+    /// The cluster belongs to a lesson or a shared link, not to the sandbox.
+    pub is_temporary: bool,
     /// `None` for a cluster that is not stored.
     pub storage: Option<Rc<Storage>>,
-    pub link: WorkerState,
+    pub worker_state: WorkerState,
 }
 
 #[component]
 pub fn Header(props: &HeaderProps) -> Html {
-    let (dot, state) = match props.link {
+    let (dot, state) = match props.worker_state {
         WorkerState::Running if props.clock.paused => ("busy", "Paused"),
         WorkerState::Running if props.is_ready => ("on", "Running"),
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
@@ -38,13 +38,13 @@ pub fn Header(props: &HeaderProps) -> Html {
         <Bar>
             <p class="cluster-state group" role="status"><i class={classes!("dot", dot)}></i>{ state }</p>
             <div class="group push">
-                if props.link == WorkerState::Running {
-                    if props.is_guest {
-                        <KeepButton />
+                if props.worker_state == WorkerState::Running {
+                    if props.is_temporary {
+                        <SaveToSandboxButton />
                     }
                     <ShareButton />
                 }
-                if let Some(storage) = props.storage.clone().filter(|_| props.link == WorkerState::Running) {
+                if let Some(storage) = props.storage.clone().filter(|_| props.worker_state == WorkerState::Running) {
                     <StorageMenu {storage} />
                 }
                 <ThemeButton />
@@ -59,23 +59,23 @@ pub struct BarProps {
     pub children: Html,
 }
 
-/// The bar with the places of the site.
+/// The top bar with the site navigation.
 #[component]
 pub fn Bar(props: &BarProps) -> Html {
-    let here = use_place();
-    let has_topics = here.clone().cluster() != here;
-    let is_learning = matches!(here, Place::Learn | Place::Lesson { .. });
-    let places = [
-        (Place::Sandbox, "Sandbox", !is_learning && !has_topics),
-        (Place::Learn, "Learn", is_learning),
-        (here.topics(), "Topics", has_topics),
+    let current = use_current_route();
+    let has_topics = current.clone().cluster() != current;
+    let is_learning = matches!(current, Route::Learn | Route::Lesson { .. });
+    let routes = [
+        (Route::Sandbox, "Sandbox", !is_learning && !has_topics),
+        (Route::Learn, "Learn", is_learning),
+        (current.topics(), "Topics", has_topics),
     ];
     html! {
         <header class="bar">
             <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>
-            <nav class="places" aria-label="Main">
-                { for places.into_iter().map(|(place, name, is_here)| html! {
-                    <Link<Place> to={place} classes={classes!(is_here.then_some("here"))}>{ name }</Link<Place>>
+            <nav class="site-nav" aria-label="Main">
+                { for routes.into_iter().map(|(route, name, is_current)| html! {
+                    <Link<Route> to={route} classes={classes!(is_current.then_some("here"))}>{ name }</Link<Route>>
                 }) }
             </nav>
             { props.children.clone() }
@@ -108,10 +108,10 @@ pub fn ThemeButton() -> Html {
 }
 
 #[component]
-fn KeepButton() -> Html {
+fn SaveToSandboxButton() -> Html {
     let ui = use_ui();
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::Keep)} aria-label="Open in the sandbox">
+        <button class="button plain with-label" onclick={ui.on_open(Dialog::SaveToSandbox)} aria-label="Open in the sandbox">
             { icon("M12 3v12M7.5 10.5L12 15l4.5-4.5M5 12v8h14v-8") }<span>{ "Open in the sandbox" }</span>
         </button>
     }

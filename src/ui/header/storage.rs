@@ -1,4 +1,4 @@
-//! The size of the stored data, and a menu to keep it, copy it or delete it.
+//! The size of the stored data, and a menu to protect, export or delete it.
 
 use std::rc::Rc;
 

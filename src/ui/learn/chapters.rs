@@ -1,16 +1,17 @@
 //! The index of all lessons.
 
+use gloo::file::futures::read_as_text;
 use shore_lesson::{Chapter, LESSONS, chapters, title};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 
 use super::figures::figure;
-use super::{done, marked};
+use super::{done, inline_markup};
 use crate::ui::browser;
 use crate::ui::header::{Bar, ThemeButton};
 use crate::ui::icons::icon;
-use crate::ui::site::Place;
+use crate::ui::site::Route;
 
 /// The finished lessons, one per line.
 const FILE: &str = "kafka-shore-lessons.txt";
@@ -27,10 +28,8 @@ pub fn Chapters() -> Html {
             let (file, loaded) = (input.files().and_then(|files| files.get(0)), loaded.clone());
             input.set_value("");
             wasm_bindgen_futures::spawn_local(async move {
-                let text = match file {
-                    Some(file) => browser::text(&file).await,
-                    None => return,
-                };
+                let Some(file) = file else { return };
+                let text = read_as_text(&file.into()).await.unwrap_or_default();
                 let lessons = LESSONS.iter().map(|(name, _)| *name);
                 let names: Vec<&str> =
                     lessons.filter(|name| text.split_whitespace().any(|known| known == *name)).collect();
@@ -51,14 +50,14 @@ pub fn Chapters() -> Html {
                 <h2>{ "Learn Kafka on a running cluster" }</h2>
                 <p class="quiet">{ "Each lesson runs a cluster of its own and checks what you do. Your sandbox stays as it is." }</p>
                 if let Some((name, text)) = next {
-                    <section class="card onward" aria-label="Next lesson">
+                    <section class="card next-lesson" aria-label="Next lesson">
                         <div>
-                            <p class="small quiet">{ place_of(name) }</p>
-                            <h3>{ marked(title(text)) }</h3>
+                            <p class="small quiet">{ chapter_label(name) }</p>
+                            <h3>{ inline_markup(title(text)) }</h3>
                         </div>
-                        <Link<Place> to={Place::Lesson { name: (*name).to_owned() }} classes="button primary">
+                        <Link<Route> to={Route::Lesson { name: (*name).to_owned() }} classes="button primary">
                             { if count == 0 { "Start" } else { "Continue" } }
-                        </Link<Place>>
+                        </Link<Route>>
                     </section>
                 }
                 <div class="group progress small quiet">
@@ -75,8 +74,8 @@ pub fn Chapters() -> Html {
     }
 }
 
-/// The chapter of a lesson, and its number there.
-pub fn place_of(lesson: &str) -> Option<String> {
+/// A label with the chapter of a lesson and its number in that chapter.
+pub fn chapter_label(lesson: &str) -> Option<String> {
     chapters().find_map(|Chapter { title, lessons }| {
         let index = lessons.iter().position(|(name, _)| *name == lesson)?;
         Some(format!("{title}, lesson {} of {}", index + 1, lessons.len()))
@@ -98,11 +97,11 @@ fn view(chapter: &Chapter, done: &[String]) -> Html {
                     let is_done = done.iter().any(|known| known == name);
                     html! {
                         <li key={*name} class={classes!(is_done.then_some("met"))}>
-                            <Link<Place> to={Place::Lesson { name: (*name).to_owned() }}>
+                            <Link<Route> to={Route::Lesson { name: (*name).to_owned() }}>
                                 if is_done { { icon(super::lesson::CHECK) } } else { <i></i> }
-                                <span>{ marked(title(text)) }</span>
+                                <span>{ inline_markup(title(text)) }</span>
                                 if is_done { <span class="sr">{ ", done" }</span> }
-                            </Link<Place>>
+                            </Link<Route>>
                         </li>
                     }
                 }) }

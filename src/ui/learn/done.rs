@@ -5,7 +5,7 @@ use crate::ui::browser;
 const KEY: &str = "kafka-shore lessons";
 
 pub fn all() -> Vec<String> {
-    let stored = browser::window().local_storage().ok().flatten().and_then(|storage| storage.get_item(KEY).ok()?);
+    let stored = browser::local_storage().and_then(|storage| storage.get_item(KEY).ok()?);
     stored.unwrap_or_default().split_whitespace().map(str::to_owned).collect()
 }
 
@@ -18,7 +18,7 @@ pub fn add_all(names: &[&str]) {
     done.extend(names.iter().map(|name| (*name).to_owned()));
     done.sort();
     done.dedup();
-    if let Ok(Some(storage)) = browser::window().local_storage() {
+    if let Some(storage) = browser::local_storage() {
         let _ = storage.set_item(KEY, &done.join(" "));
     }
 }

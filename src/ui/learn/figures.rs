@@ -2,22 +2,22 @@
 
 use yew::prelude::*;
 
-/// The left edge of the box at this place in a row.
-fn x(place: usize) -> f64 {
-    0.5 + 11.0 * place as f64
+/// The left edge of the box at this index in a row.
+fn x(index: usize) -> f64 {
+    0.5 + 11.0 * index as f64
 }
 
 /// A row of boxes.
-fn boxes(places: std::ops::Range<usize>, y: f64, height: f64, kind: &'static str) -> Html {
-    let one = |place| {
-        html! { <rect class={kind} x={x(place).to_string()} y={y.to_string()} width="9" height={height.to_string()} rx="1.6" /> }
+fn boxes(indexes: std::ops::Range<usize>, y: f64, height: f64, kind: &'static str) -> Html {
+    let one = |index| {
+        html! { <rect class={kind} x={x(index).to_string()} y={y.to_string()} width="9" height={height.to_string()} rx="1.6" /> }
     };
-    html! { <>{ for places.map(one) }</> }
+    html! { <>{ for indexes.map(one) }</> }
 }
 
 /// The position of a consumer below a row.
-fn mark(place: usize, y: f64, kind: &'static str) -> Html {
-    html! { <path class={classes!("mark", kind)} d={format!("M{} {}h7l-3.5-6z", x(place) + 1.0, y + 6.0)} /> }
+fn mark(index: usize, y: f64, kind: &'static str) -> Html {
+    html! { <path class={classes!("mark", kind)} d={format!("M{} {}h7l-3.5-6z", x(index) + 1.0, y + 6.0)} /> }
 }
 
 pub fn figure(chapter: &str) -> Html {

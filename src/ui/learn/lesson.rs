@@ -1,17 +1,17 @@
-//! The panel of a lesson: its text, a guess, the goals of the current step, and hints.
+//! The panel of a lesson: its text, a prediction, the goals of the current step, and hints.
 
 use std::rc::Rc;
 
 use shore_lesson::LESSONS;
-use shore_view::message::{Command, Guess, Lesson, Progress, Start};
+use shore_view::message::{Command, Lesson, Prediction, Progress, Start};
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::chapters::place_of;
-use super::{done, marked};
+use super::chapters::chapter_label;
+use super::{done, inline_markup};
 use crate::ui::context::use_ui;
 use crate::ui::icons::icon;
-use crate::ui::site::Place;
+use crate::ui::site::Route;
 
 pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
 
@@ -26,8 +26,8 @@ pub struct LessonProps {
 pub fn LessonPanel(props: &LessonProps) -> Html {
     let LessonProps { name, lesson, progress } = props;
     let ui = use_ui();
-    // The index of the chosen answer, for each step with a guess.
-    let guesses = use_state(|| vec![None; lesson.steps.len()]);
+    // The index of the chosen answer, for each step that asks for a prediction.
+    let predictions = use_state(|| vec![None; lesson.steps.len()]);
     let hints = use_state(|| 0);
     let step = lesson.steps.get(progress.step);
     use_effect_with((name.clone(), step.is_none()), |(name, is_done)| {
@@ -37,9 +37,9 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
     });
     let reset_step = ui.on_command(Command::ResetStep);
     let reset = {
-        let (name, guesses, hints) = (name.clone(), guesses.clone(), hints.clone());
+        let (name, predictions, hints) = (name.clone(), predictions.clone(), hints.clone());
         Callback::from(move |_| {
-            guesses.set(vec![None; guesses.len()]);
+            predictions.set(vec![None; predictions.len()]);
             hints.set(0);
             ui.link.restart(Start::Lesson(name.as_str().into()));
         })
@@ -48,19 +48,19 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
         let hints = hints.clone();
         Callback::from(move |_| hints.set(*hints + 1))
     };
-    // The last step with a guess: once it is over, the page says what was right.
-    let last = progress.step.checked_sub(1).and_then(|last| Some((last, lesson.steps.get(last)?.guess.as_ref()?)));
+    // If the previous step asked for a prediction, the page now reveals the right answer.
+    let last = progress.step.checked_sub(1).and_then(|last| Some((last, lesson.steps.get(last)?.prediction.as_ref()?)));
     let text = step.map_or(&lesson.end, |step| &step.text);
     let paragraphs = text.iter().enumerate().map(|(index, text)| {
         let is_closing = step.is_none() && index + 1 == lesson.end.len();
-        html! { <p key={index} class={classes!(is_closing.then_some("closing"))}>{ marked(text) }</p> }
+        html! { <p key={index} class={classes!(is_closing.then_some("closing"))}>{ inline_markup(text) }</p> }
     });
     html! {
         <div class="panel lesson-text">
             <header>
                 <div>
-                    <p class="small quiet">{ place_of(name) }</p>
-                    <h2 tabindex="-1">{ marked(&lesson.title) }</h2>
+                    <p class="small quiet">{ chapter_label(name) }</p>
+                    <h2 tabindex="-1">{ inline_markup(&lesson.title) }</h2>
                 </div>
             </header>
             <ol class="steps" aria-label={format!("{} of {} steps done", progress.step, lesson.steps.len())}>
@@ -68,12 +68,12 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
                     <li class={if index < progress.step { "done" } else if index == progress.step { "now" } else { "" }}></li>
                 }) }
             </ol>
-            if let Some((index, guess)) = last {
-                { answer(guess, guesses[index]) }
+            if let Some((index, prediction)) = last {
+                { prediction_result(prediction, predictions[index]) }
             }
             { for paragraphs }
-            if let Some(guess) = step.and_then(|step| step.guess.as_ref()) {
-                { question(guess, progress.step, &guesses) }
+            if let Some(prediction) = step.and_then(|step| step.prediction.as_ref()) {
+                { prediction_form(prediction, progress.step, &predictions) }
             }
             if step.is_some() {
                 <section class="goals" aria-live="polite">
@@ -90,7 +90,7 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
                 { for lesson.hints.iter().take(*hints).enumerate().map(|(index, hint)| html! {
                     <div class="hint" key={index}>
                         <h3>{ format!("Hint {} of {}", index + 1, lesson.hints.len()) }</h3>
-                        <p>{ marked(hint) }</p>
+                        <p>{ inline_markup(hint) }</p>
                     </div>
                 }) }
             }
@@ -104,55 +104,55 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
                     <button class="button" onclick={next_hint}>{ if *hints == 0 { "Show a hint" } else { "Next hint" } }</button>
                 }
                 if step.is_none() {
-                    { onward(name) }
+                    { next_lesson_link(name) }
                 }
             </footer>
         </div>
     }
 }
 
-fn question(guess: &Guess, step: usize, guesses: &UseStateHandle<Vec<Option<usize>>>) -> Html {
+fn prediction_form(prediction: &Prediction, step: usize, predictions: &UseStateHandle<Vec<Option<usize>>>) -> Html {
     html! {
-        <fieldset class="guess">
+        <fieldset class="prediction">
             <legend>{ "Your guess" }</legend>
-            <p>{ marked(&guess.question) }</p>
-            { for guess.answers.iter().enumerate().map(|(index, answer)| {
-                let guesses = guesses.clone();
-                let checked = guesses[step] == Some(index);
+            <p>{ inline_markup(&prediction.question) }</p>
+            { for prediction.answers.iter().enumerate().map(|(index, answer)| {
+                let predictions = predictions.clone();
+                let checked = predictions[step] == Some(index);
                 let onchange = Callback::from(move |_| {
-                    let mut next = (*guesses).clone();
+                    let mut next = (*predictions).clone();
                     next[step] = Some(index);
-                    guesses.set(next);
+                    predictions.set(next);
                 });
-                html! { <label key={index}><input type="radio" name="guess" {checked} {onchange} />{ marked(answer) }</label> }
+                html! { <label key={index}><input type="radio" name="prediction" {checked} {onchange} />{ inline_markup(answer) }</label> }
             }) }
         </fieldset>
     }
 }
 
-/// What the visitor had guessed, beside what has happened.
-fn answer(guess: &Guess, chosen: Option<usize>) -> Html {
-    let right = &guess.answers[guess.right];
+/// Shows the visitor's prediction beside the right answer.
+fn prediction_result(prediction: &Prediction, chosen: Option<usize>) -> Html {
+    let right = &prediction.answers[prediction.right];
     html! {
-        <p class="answer small">
-            { marked(&guess.question) }{ " " }<b>{ marked(right) }</b>
+        <p class="prediction-result small">
+            { inline_markup(&prediction.question) }{ " " }<b>{ inline_markup(right) }</b>
             { match chosen {
-                Some(chosen) if chosen == guess.right => html! { ", as you guessed." },
-                Some(chosen) => html! { <>{ ". You guessed: " }{ marked(&guess.answers[chosen]) }{ "." }</> },
+                Some(chosen) if chosen == prediction.right => html! { ", as you guessed." },
+                Some(chosen) => html! { <>{ ". You guessed: " }{ inline_markup(&prediction.answers[chosen]) }{ "." }</> },
                 None => html! { "." },
             } }
         </p>
     }
 }
 
-fn onward(name: &str) -> Html {
+fn next_lesson_link(name: &str) -> Html {
     let mut lessons = LESSONS.iter().skip_while(|(known, _)| *known != name);
     match lessons.nth(1) {
         Some((next, _)) => html! {
-            <Link<Place> to={Place::Lesson { name: (*next).to_owned() }} classes="button primary">
+            <Link<Route> to={Route::Lesson { name: (*next).to_owned() }} classes="button primary">
                 { "Next lesson" }
-            </Link<Place>>
+            </Link<Route>>
         },
-        None => html! { <Link<Place> to={Place::Learn} classes="button primary">{ "All lessons" }</Link<Place>> },
+        None => html! { <Link<Route> to={Route::Learn} classes="button primary">{ "All lessons" }</Link<Route>> },
     }
 }

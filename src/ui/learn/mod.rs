@@ -10,16 +10,16 @@ pub use lesson::LessonPanel;
 
 use yew::prelude::*;
 
-/// Text in which `` ` `` marks names and values, and `*` marks what is stressed.
-fn marked(text: &str) -> Html {
+/// Renders inline markup: `` ` `` for code, and `*` for emphasis.
+fn inline_markup(text: &str) -> Html {
     let parts = text.split('`').enumerate().map(|(index, part)| match index % 2 {
         1 => html! { <code>{ part }</code> },
-        _ => stressed(part),
+        _ => emphasis(part),
     });
     html! { <>{ for parts }</> }
 }
 
-fn stressed(text: &str) -> Html {
+fn emphasis(text: &str) -> Html {
     let parts = text.split('*').enumerate().map(|(index, part)| match index % 2 {
         1 => html! { <em>{ part }</em> },
         _ => html! { { part } },

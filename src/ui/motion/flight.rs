@@ -1,11 +1,11 @@
-//! A request, a response or copied records in flight: the path and how it is drawn.
+//! A request, a response or replicated records in flight: the path and how it is drawn.
 
 use std::rc::Rc;
 
 use shore_view::api::Kind;
 use web_sys::{CanvasRenderingContext2d, DomRect};
 
-use super::{Anchors, COPY_MILLIS, FLIGHT_MILLIS};
+use super::{Anchors, FLIGHT_MILLIS, REPLICATION_MILLIS};
 
 pub struct Flight {
     /// The names of the elements at both ends. The path changes when they move.
@@ -19,7 +19,7 @@ pub struct Flight {
     pub record_bytes: u32,
     pub is_response: bool,
     /// Records on their way from a leader to a follower.
-    pub is_copy: bool,
+    pub is_replication: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -37,7 +37,7 @@ pub struct Rect {
 }
 
 impl Rect {
-    /// The place of an element relative to another one.
+    /// The bounds of an element relative to another one.
     pub fn new(origin: &DomRect, rect: &DomRect) -> Self {
         Self {
             left: rect.left() - origin.left(),
@@ -63,9 +63,9 @@ pub struct Path {
 
 /// Requests and responses keep this distance from the middle of their path, on different sides.
 const LANE: f64 = 5.0;
-/// Paths end in the middle of lower elements, and anywhere on the side of higher ones.
-const HIGH_ELEMENT: f64 = 300.0;
-/// The distance of such an end from the corners.
+/// A path ends at the vertical centre of an element, or anywhere on its side if the element is taller than this.
+const TALL_ELEMENT: f64 = 300.0;
+/// The minimum distance between the end of a path and the corners of a tall element.
 const CORNER: f64 = 14.0;
 
 impl Path {
@@ -77,7 +77,7 @@ impl Path {
         let (from, to) = if is_horizontal {
             let (start, end) = if from.right <= to.left { (from.right, to.left) } else { (from.left, to.right) };
             let y = |element: &Rect, other: Point| {
-                if element.bottom - element.top > HIGH_ELEMENT {
+                if element.bottom - element.top > TALL_ELEMENT {
                     other.y.clamp(element.top + CORNER, element.bottom - CORNER)
                 } else {
                     element.middle().y
@@ -119,24 +119,25 @@ impl Path {
     }
 }
 
-/// Where copied records start and land: the distance from the upper right corner of a replica to its newest batch.
+/// Where replicated records start and land: the distance from the upper right corner of a replica to its newest batch.
 const REPLICA_MIDDLE: f64 = 41.0;
 const REPLICA_END: f64 = 33.0;
 
 impl Flight {
     pub fn new(from: Rc<str>, to: Rc<str>, start: f64, kind: Kind) -> Self {
         let path = Path::default();
-        Self { from, to, path, start, kind, record_bytes: 0, is_response: false, is_copy: false }
+        Self { from, to, path, start, kind, record_bytes: 0, is_response: false, is_replication: false }
     }
 
     pub fn millis(&self) -> f64 {
-        if self.is_copy { COPY_MILLIS } else { FLIGHT_MILLIS }
+        if self.is_replication { REPLICATION_MILLIS } else { FLIGHT_MILLIS }
     }
 
     /// Updates the path. Returns false if one of its ends no longer exists.
     pub fn redirect(&mut self, anchors: &Anchors) -> bool {
         let (Some(from), Some(to)) = (anchors.get(&self.from), anchors.get(&self.to)) else { return false };
-        self.path = if self.is_copy { Path::between_replicas(from, to) } else { Path::new(from, to, self.is_response) };
+        self.path =
+            if self.is_replication { Path::between_replicas(from, to) } else { Path::new(from, to, self.is_response) };
         true
     }
 
@@ -155,11 +156,11 @@ impl Flight {
 
         let eased = progress * progress * (3.0 - 2.0 * progress);
         let at = bezier(curve, eased);
-        // Not quite 0 at the start: there a flight stands after a step of the paused cluster.
+        // The opacity starts above 0, so that a new flight is visible after a single step of the paused cluster.
         context.set_global_alpha((progress.min(1.0 - progress) * 9.0).clamp(0.3, 1.0));
         context.begin_path();
-        if self.record_bytes > 0 || self.is_copy {
-            let shortest = if self.is_copy { 14.0 } else { 9.0 };
+        if self.record_bytes > 0 || self.is_replication {
+            let shortest = if self.is_replication { 14.0 } else { 9.0 };
             let length = (f64::from(self.record_bytes).sqrt() * 1.1).clamp(shortest, 30.0);
             let (width, height) = if self.path.is_horizontal { (length, 8.0) } else { (8.0, length) };
             let _ = context.round_rect_with_f64(at.x - width / 2.0, at.y - height / 2.0, width, height, 3.0);

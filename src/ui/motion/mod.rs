@@ -1,6 +1,6 @@
-//! Draws requests and responses that travel between clients and brokers, and records that followers copy. They are drawn
-//! on one canvas that covers the visible part of the stage, outside Yew's diff. The animation runs only while something
-//! moves.
+//! Animates the requests and responses between clients and brokers, and the records that followers replicate. All are
+//! drawn on one canvas that covers the visible part of the stage, outside Yew's virtual DOM. The animation runs only
+//! while something moves.
 
 mod flight;
 
@@ -8,7 +8,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use gloo_events::{EventListener, EventListenerOptions};
+use gloo::events::{EventListener, EventListenerOptions};
+use gloo::render::{AnimationFrame, request_animation_frame};
+use gloo::utils::window;
 use shore_view::api::Kind;
 use shore_view::model::{Clock, Delta, Exchange, Partition, TopicChange};
 use shore_view::text;
@@ -21,11 +23,11 @@ use super::browser;
 
 /// How long a request or response takes, in cluster time: it slows down and stops with the cluster.
 const FLIGHT_MILLIS: f64 = 520.0;
-/// How long a copy takes from the leader to a follower.
-const COPY_MILLIS: f64 = 320.0;
+/// How long replicated records take from the leader to a follower.
+const REPLICATION_MILLIS: f64 = 320.0;
 /// At higher speeds (in percent) flights would be too fast to see.
 const MAX_PERCENT: u32 = 500;
-/// Flights that are drawn at once. The request list has them all.
+/// The maximum number of flights on the canvas. The request list still shows all requests.
 const MAX_FLIGHTS: usize = 60;
 /// A request without a response is forgotten after this much cluster time.
 const FORGET_MILLIS: f64 = 60_000.0;
@@ -47,19 +49,17 @@ struct Inner {
     /// When the request of each open exchange took off. Its response takes off after the request has arrived.
     requests: RefCell<BTreeMap<u64, f64>>,
     /// The end of each follower's log, by the name of its element.
-    copied: RefCell<BTreeMap<Rc<str>, i64>>,
+    follower_ends: RefCell<BTreeMap<Rc<str>, i64>>,
     /// The colour of each kind of request, and when they were read from the style sheet.
     colors: RefCell<(f64, BTreeMap<Kind, String>)>,
     /// The visible part of the stage, in the coordinates of the stage.
     visible: Cell<Rect>,
     /// The page was scrolled: `visible` is out of date.
     was_scrolled: Cell<bool>,
-    has_requested_frame: Cell<bool>,
-    on_frame: RefCell<Option<FrameCallback>>,
+    /// The pending request for an animation frame.
+    frame: RefCell<Option<AnimationFrame>>,
     layout_watch: RefCell<Option<LayoutWatch>>,
 }
-
-type FrameCallback = Closure<dyn Fn(f64)>;
 
 /// The cluster's time at the last update. Between updates it advances with the time of the browser.
 #[derive(Clone, Copy, Default)]
@@ -104,12 +104,11 @@ impl Motion {
             time: Cell::default(),
             flights: RefCell::default(),
             requests: RefCell::default(),
-            copied: RefCell::default(),
+            follower_ends: RefCell::default(),
             colors: RefCell::default(),
             visible: Cell::default(),
             was_scrolled: Cell::new(true),
-            has_requested_frame: Cell::new(false),
-            on_frame: RefCell::new(None),
+            frame: RefCell::new(None),
             layout_watch: RefCell::new(None),
         }))
     }
@@ -117,15 +116,13 @@ impl Motion {
     /// Sets the stage with the clients and partitions, and the canvas to draw on.
     pub fn attach(&self, stage: NodeRef, canvas: NodeRef) {
         let motion = self.clone();
-        *self.0.on_frame.borrow_mut() = Some(Closure::new(move |_| motion.draw_frame()));
-        let motion = self.clone();
         let on_resize = Closure::<dyn Fn()>::new(move || {
             motion.update_layout();
             motion.redraw();
         });
         let motion = self.clone();
         let capture = EventListenerOptions::run_in_capture_phase();
-        let on_scroll = EventListener::new_with_options(&browser::window(), "scroll", capture, move |_| {
+        let on_scroll = EventListener::new_with_options(&window(), "scroll", capture, move |_| {
             motion.0.was_scrolled.set(true);
             motion.redraw();
         });
@@ -140,24 +137,25 @@ impl Motion {
         *self.0.canvas.borrow_mut() = canvas;
     }
 
-    /// Follows the cluster's clock, and starts flights for new requests, responses and copies.
+    /// Follows the cluster's clock, and starts flights for new requests, responses and replicated records.
     pub fn update(&self, delta: &Delta) {
         self.redraw();
         let (clock, exchanges) = (&delta.clock, &delta.exchanges);
-        let copies = self.new_copies(delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions));
+        let replications =
+            self.new_replications(delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions));
         let time = ClusterTime::new(clock);
         let has_restarted = time.cluster_millis < self.0.time.replace(time).cluster_millis;
-        if has_restarted || delta.has_jumped || clock.percent > MAX_PERCENT || browser::prefers_less_motion() {
+        if has_restarted || delta.has_jumped || clock.percent > MAX_PERCENT || browser::prefers_reduced_motion() {
             self.0.flights.borrow_mut().clear();
             self.0.requests.borrow_mut().clear();
-        } else if !(exchanges.is_empty() && copies.is_empty())
+        } else if !(exchanges.is_empty() && replications.is_empty())
             && let Some(anchors) = self.update_layout()
         {
             let now = time.now();
             exchanges.iter().for_each(|exchange| self.launch(exchange, &anchors, now));
-            copies.into_iter().for_each(|(leader, follower)| {
-                let copy = Flight { is_copy: true, ..Flight::new(leader, follower, now, Kind::Fetch) };
-                self.take_off(copy, &anchors);
+            replications.into_iter().for_each(|(leader, follower)| {
+                let flight = Flight { is_replication: true, ..Flight::new(leader, follower, now, Kind::Fetch) };
+                self.add_flight(flight, &anchors);
             });
             self.0.requests.borrow_mut().retain(|_, start| now - *start < FORGET_MILLIS);
             self.redraw();
@@ -166,11 +164,9 @@ impl Motion {
 
     /// Draws the flights in the next frame, if there are any.
     fn redraw(&self) {
-        if !self.0.flights.borrow().is_empty()
-            && let Some(on_frame) = &*self.0.on_frame.borrow()
-            && !self.0.has_requested_frame.replace(true)
-        {
-            let _ = browser::window().request_animation_frame(on_frame.as_ref().unchecked_ref());
+        if !self.0.flights.borrow().is_empty() && self.0.frame.borrow().is_none() {
+            let motion = self.clone();
+            *self.0.frame.borrow_mut() = Some(request_animation_frame(move |_| motion.draw_frame()));
         }
     }
 
@@ -186,7 +182,7 @@ impl Motion {
     fn update_visible(&self, stage: &Element) {
         self.0.was_scrolled.set(false);
         let origin = stage.get_bounding_client_rect();
-        let window = browser::window();
+        let window = window();
         let height = window.inner_height().ok().and_then(|height| height.as_f64()).unwrap_or(0.0);
         let region = stage.parent_element().map(|region| region.get_bounding_client_rect());
         let (region_top, region_bottom) = region.map_or((0.0, height), |region| (region.top(), region.bottom()));
@@ -199,25 +195,25 @@ impl Motion {
         }
     }
 
-    /// The followers that have copied records since the last update, each with its leader.
-    fn new_copies<'a>(
+    /// The leader and follower anchors of each follower whose log has grown since the last update.
+    fn new_replications<'a>(
         &self,
         topics: impl Iterator<Item = (&'a Rc<str>, impl Iterator<Item = &'a Partition>)>,
     ) -> Vec<(Rc<str>, Rc<str>)> {
-        let mut copied = self.0.copied.borrow_mut();
-        let mut copies = Vec::new();
+        let mut follower_ends = self.0.follower_ends.borrow_mut();
+        let mut replications = Vec::new();
         for (topic, partitions) in topics {
             for partition in partitions {
                 let name = |broker: i32| replica_anchor(topic, partition.index, broker);
                 for replica in partition.replicas.iter().filter(|replica| replica.broker != partition.leader) {
                     let (follower, end) = (name(replica.broker), replica.log_end.unwrap_or(0));
-                    if copied.insert(follower.clone(), end).is_some_and(|before| before < end) {
-                        copies.push((name(partition.leader), follower));
+                    if follower_ends.insert(follower.clone(), end).is_some_and(|before| before < end) {
+                        replications.push((name(partition.leader), follower));
                     }
                 }
             }
         }
-        copies
+        replications
     }
 
     fn launch(&self, exchange: &Exchange, anchors: &Anchors, now: f64) {
@@ -228,18 +224,18 @@ impl Motion {
         let records = |carries: bool| if carries { exchange.record_bytes } else { 0 };
         let sent = *requests.entry(exchange.id).or_insert_with(|| {
             let request = Flight::new(client.clone(), broker.clone(), now, kind);
-            self.take_off(Flight { record_bytes: records(kind == Kind::Produce), ..request }, anchors);
+            self.add_flight(Flight { record_bytes: records(kind == Kind::Produce), ..request }, anchors);
             now
         });
-        if exchange.answer.is_some() {
+        if exchange.response.is_some() {
             let response = Flight::new(broker, client, now.max(sent + FLIGHT_MILLIS), kind);
             let record_bytes = records(kind == Kind::Fetch);
-            self.take_off(Flight { record_bytes, is_response: true, ..response }, anchors);
+            self.add_flight(Flight { record_bytes, is_response: true, ..response }, anchors);
             requests.remove(&exchange.id);
         }
     }
 
-    fn take_off(&self, mut flight: Flight, anchors: &Anchors) {
+    fn add_flight(&self, mut flight: Flight, anchors: &Anchors) {
         let mut flights = self.0.flights.borrow_mut();
         if flights.len() < MAX_FLIGHTS && flight.redirect(anchors) && flight.path.is_in(self.0.visible.get()) {
             flights.push(flight);
@@ -247,7 +243,7 @@ impl Motion {
     }
 
     fn draw_frame(&self) {
-        self.0.has_requested_frame.set(false);
+        self.0.frame.take();
         let time = self.0.time.get();
         let now = time.now();
         self.0.flights.borrow_mut().retain(|flight| now < flight.start + flight.millis());
@@ -289,7 +285,7 @@ impl Motion {
         colors.0 = now;
         for kind in Kind::ALL {
             canvas.set_class_name(&format!("motion kind-{}", kind.slug()));
-            let style = browser::window().get_computed_style(canvas).ok().flatten();
+            let style = window().get_computed_style(canvas).ok().flatten();
             if let Some(color) = style.and_then(|style| style.get_property_value("color").ok()) {
                 colors.1.insert(kind, color);
             }
@@ -298,7 +294,7 @@ impl Motion {
     }
 }
 
-/// The name of the element that shows a broker's copy of a partition.
+/// The anchor name of the element that shows a replica.
 pub fn replica_anchor(topic: &str, partition: i32, broker: i32) -> Rc<str> {
     format!("replica:{}/{broker}", text::partition(topic, partition)).into()
 }
@@ -320,7 +316,7 @@ fn anchors(stage: &Element) -> Anchors {
 }
 
 fn scale() -> f64 {
-    browser::window().device_pixel_ratio().clamp(1.0, 2.0)
+    window().device_pixel_ratio().clamp(1.0, 2.0)
 }
 
 /// Moves the canvas over the visible part of the stage. Must not read any layout: that would slow down each frame.

@@ -1,4 +1,4 @@
-//! The events of the thing in the panel.
+//! The events of the selected node, topic, partition, group or transaction.
 
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use yew::prelude::*;
 
 const MAX_EVENTS: usize = 40;
 
-/// The latest events of one thing, newest first.
+/// The latest events of one subject, newest first.
 pub fn of(app: &App, subject: &Subject) -> Vec<Rc<EventEntry>> {
     app.events_about(subject).take(MAX_EVENTS).cloned().collect()
 }

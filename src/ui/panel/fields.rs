@@ -60,7 +60,7 @@ fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
             { for bytes.chunks(BYTES_PER_LINE).enumerate().map(|(row, line)| {
                 let start = row * BYTES_PER_LINE;
                 let padding = " ".repeat(3 * (BYTES_PER_LINE - line.len()));
-                let letters: String = line.iter().map(|&byte| if byte.is_ascii_graphic() || byte == b' ' { byte as char } else { '·' }).collect();
+                let characters: String = line.iter().map(|&byte| if byte.is_ascii_graphic() || byte == b' ' { byte as char } else { '·' }).collect();
                 html! {
                     <>
                         <span class="offset">{ format!("{start:04x}  ") }</span>
@@ -69,7 +69,7 @@ fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
                             if is_highlighted(start + index) { html! { <><mark>{ text }</mark>{ " " }</> } } else { html! { { format!("{text} ") } } }
                         }) }
                         { padding }
-                        <span class="offset">{ " " }</span>{ letters }{ "\n" }
+                        <span class="offset">{ " " }</span>{ characters }{ "\n" }
                     </>
                 }
             }) }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::event::Subject;
-use shore_view::model::{Assigned, Group, Hold, Member};
+use shore_view::model::{Assigned, Group, Member, Ownership};
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
@@ -67,11 +67,11 @@ fn members(group: &Group) -> Html {
 fn partitions(member: &Member) -> String {
     let text = |assigned: &Assigned| {
         let partition = text::partition(&assigned.topic, assigned.partition);
-        match assigned.hold {
-            Hold::Reads => partition,
-            Hold::ToGiveUp => format!("{partition} (to give up)"),
-            Hold::GivenUp { .. } => format!("{partition} (given up)"),
-            Hold::Pending => format!("{partition} (pending)"),
+        match assigned.ownership {
+            Ownership::Owned => partition,
+            Ownership::Revoking => format!("{partition} (to give up)"),
+            Ownership::Revoked { .. } => format!("{partition} (given up)"),
+            Ownership::Pending => format!("{partition} (pending)"),
         }
     };
     member.assignment.iter().map(text).collect::<Vec<_>>().join(", ")

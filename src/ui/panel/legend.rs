@@ -4,7 +4,7 @@ use shore_view::api::Kind;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use crate::ui::site::Place;
+use crate::ui::site::Route;
 
 #[component]
 pub fn Legend() -> Html {
@@ -18,7 +18,7 @@ pub fn Legend() -> Html {
     ];
     html! {
         <>
-            <p class="small">{ "New to Kafka? " }<Link<Place> to={Place::Learn}>{ "Start with a lesson" }</Link<Place>></p>
+            <p class="small">{ "New to Kafka? " }<Link<Route> to={Route::Learn}>{ "Start with a lesson" }</Link<Route>></p>
             <section>
                 <h3>{ "Partitions" }</h3>
                 <ul class="legend">
@@ -27,7 +27,7 @@ pub fn Legend() -> Html {
                     <li><span class="batch txn-open">{ "44" }</span><span>{ "In an open transaction: " }<code>{ "read_committed" }</code>{ " consumers wait" }</span></li>
                     <li><span class="batch txn-aborted">{ "45" }</span><span>{ "Aborted: " }<code>{ "read_committed" }</code>{ " consumers skip it" }</span></li>
                     <li><span class="batch commit-marker">{ "C" }</span><span>{ "End of a committed transaction; A if it was aborted" }</span></li>
-                    <li><i class="copy"></i><span>{ "A follower's copy of a batch" }</span></li>
+                    <li><i class="replicated"></i><span>{ "A follower's copy of a batch" }</span></li>
                     <li><i class="mark mark-0"></i><span>{ "Next record that a consumer reads, in the colour of the consumer" }</span></li>
                 </ul>
             </section>

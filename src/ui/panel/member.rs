@@ -85,8 +85,8 @@ fn MemberPanel(props: &MemberProps) -> Html {
     if let Some(error) = &member.last_error {
         rows.push(("Last error", error.to_string()));
     }
-    // Only its program controls the consumer of a program.
-    let has_controls = member.processing.is_none() && !member.is_of_program();
+    // A consumer that a program has created is controlled only by that program.
+    let has_controls = member.processing.is_none() && !member.belongs_to_program();
     html! {
         <Sheet title={member.client_id.to_string()} subtitle={if member.processing.is_some() { "Processor" } else { "Consumer" }}>
             { facts(&rows) }
@@ -98,7 +98,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
                         </button>
                         <button class="button" onclick={ui.on_open(Dialog::ClientSettings { name: actor.clone() })}>{ "Settings" }</button>
                     }
-                    if !member.is_of_program() {
+                    if !member.belongs_to_program() {
                         <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
                             title="The consumer leaves its group and stops">{ "Remove" }</button>
                     }

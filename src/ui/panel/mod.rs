@@ -174,10 +174,10 @@ pub fn partition_button(ui: &Ui, topic: &Rc<str>, index: i32) -> Html {
     }
 }
 
-/// Stands in for details that the worker has not sent yet, or can no longer find.
+/// A placeholder for details that the worker has not sent yet, or can no longer find.
 fn missing(details: Option<&Details>) -> Html {
     match details {
-        Some(Details::Gone { why }) => html! { <p class="quiet">{ why.clone() }</p> },
+        Some(Details::Unavailable { why }) => html! { <p class="quiet">{ why.clone() }</p> },
         _ => html! { <p class="quiet">{ "Loading" }</p> },
     }
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::event::{EventEntry, Subject};
-use shore_view::message::{Details, PartitionDetails, ProducerState, Question, SegmentDetails};
+use shore_view::message::{Details, PartitionDetails, ProducerState, Query, SegmentDetails};
 use shore_view::model::{Cleaning, Partition};
 use shore_view::segment_bar::{self, SegmentBar};
 use shore_view::state::{App, Dialog};
@@ -11,7 +11,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, events, facts, missing};
-use crate::ui::context::{use_question, use_ui};
+use crate::ui::context::{use_query, use_ui};
 
 pub fn partition(app: &App, topic: &Rc<str>, index: i32) -> Html {
     let Some(partition) = app.screen.partition(topic, index) else { return Html::default() };
@@ -41,7 +41,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
     let ui = use_ui();
     let (topic, partition) = (&props.topic, &props.partition);
     let index = partition.index;
-    use_question(Question::Partition { topic: topic.clone(), partition: index }, partition.clone());
+    use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
     let rows = [
         ("Log start offset", text::grouped(partition.log_start)),
         ("Last stable offset", text::grouped(partition.last_stable)),
@@ -131,7 +131,7 @@ fn segment_bar(bar: &SegmentBar) -> Html {
 
 fn compaction(cleaning: &Cleaning) -> Html {
     let rows = [
-        ("Log cleaner", if cleaning.under_way { "running" } else { "waiting" }.to_owned()),
+        ("Log cleaner", if cleaning.is_running { "running" } else { "waiting" }.to_owned()),
         ("Clean", text::size(cleaning.clean_bytes)),
         ("Dirty", format!("{}, {} %", text::size(cleaning.dirty_bytes), cleaning.dirty_percent())),
         ("First dirty offset", text::grouped(cleaning.first_dirty)),

@@ -81,13 +81,13 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 if spec.is_some() {
                     <button class="button" onclick={ui.on_open(Dialog::ClientSettings { name: producer.name.clone() })}>{ "Settings" }</button>
                 }
-                if spec.is_some() || producer.is_of_program() {
+                if spec.is_some() || producer.belongs_to_program() {
                     <button class="button" onclick={ui.on_command(lose_response(&producer.name))}
                         title="The broker carries out the next request, but the connection breaks before the producer hears of it">
                         { "Lose the next response" }
                     </button>
                 }
-                if !producer.is_of_program() {
+                if !producer.belongs_to_program() {
                     <button class="button" onclick={ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop))}>{ "Remove" }</button>
                 }
             </div>

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::api::{self, Kind};
-use shore_view::message::{Details, FrameDetails, Question};
+use shore_view::message::{Details, FrameDetails, Query};
 use shore_view::model::Exchange;
 use shore_view::state::App;
 use shore_view::text;
@@ -11,7 +11,7 @@ use yew::prelude::*;
 
 use super::fields::Fields;
 use super::{Sheet, facts, missing};
-use crate::ui::context::use_question;
+use crate::ui::context::use_query;
 
 pub fn request(app: &App) -> Html {
     match &app.exchange {
@@ -32,17 +32,17 @@ struct RequestProps {
 fn RequestPanel(props: &RequestProps) -> Html {
     let exchange = &props.exchange;
     // Ask again when the response arrives.
-    use_question(Question::Exchange { id: exchange.id }, exchange.answer.is_some());
+    use_query(Query::Exchange { id: exchange.id }, exchange.response.is_some());
     let kind = Kind::of(exchange.api_key);
     let mut rows = vec![
         ("Client", exchange.client.to_string()),
         ("Sent at", text::clock(exchange.sent_micros)),
         ("Correlation id", exchange.correlation.to_string()),
     ];
-    match &exchange.answer {
-        Some(answer) => {
-            rows.push(("Latency", text::duration(answer.micros)));
-            rows.push(("Error", answer.error.as_deref().unwrap_or("none").to_owned()));
+    match &exchange.response {
+        Some(response) => {
+            rows.push(("Latency", text::duration(response.micros)));
+            rows.push(("Error", response.error.as_deref().unwrap_or("none").to_owned()));
         }
         None => rows.push(("Latency", "waiting for the response".into())),
     }

@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 use shore_view::event::{EventEntry, Subject};
-use shore_view::message::{Config, Question};
+use shore_view::message::{Config, Query};
 use shore_view::model::Topic;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, events, facts, partition_button};
-use crate::ui::context::{use_question, use_ui};
+use crate::ui::context::{use_query, use_ui};
 
 pub fn topic(app: &App, name: &Rc<str>) -> Html {
     let Some(topic) = app.screen.topic(name) else { return Html::default() };
@@ -30,7 +30,7 @@ struct TopicProps {
 fn TopicPanel(props: &TopicProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_question(Question::Configs { topic: Some(topic.name.clone()) }, topic.configs.clone());
+    use_query(Query::Configs { topic: Some(topic.name.clone()) }, topic.configs.clone());
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let rows = [
         ("Topic id", topic.id.to_string()),
@@ -77,7 +77,7 @@ fn TopicPanel(props: &TopicProps) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct ConfigsProps {
     pub topic: Rc<Topic>,
-    /// `None` while no broker runs. The topic knows its overrides.
+    /// `None` while no broker runs. The overrides in `topic` are shown instead.
     pub configs: Option<Rc<Vec<Config>>>,
 }
 

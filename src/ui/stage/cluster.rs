@@ -14,7 +14,7 @@ use shore_view::tape::{self, Tape};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::replica::{Reader, ReplicaCell, TAPE_EDGE};
+use super::replica::{ConsumerPosition, ReplicaCell, TAPE_EDGE};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::faults::{FaultMenus, FaultProps};
@@ -27,7 +27,7 @@ const DENSE_NAME_WIDTH: f64 = 142.0;
 /// The space before each topic, and after each partition.
 const TOPIC_GAP: f64 = 10.0;
 const PARTITION_GAP: f64 = 16.0;
-/// On narrower stages the partitions of a broker stand below each other, between their names and words.
+/// Below this stage width, a broker's partitions are stacked vertically, each between its name and its status.
 const STACKED: f64 = 440.0;
 const STACKED_TEXT: f64 = 196.0;
 
@@ -40,13 +40,13 @@ pub struct ClusterProps {
 }
 
 /// A topic on the stage.
-struct Shown<'a> {
+struct TopicLayout<'a> {
     topic: &'a Rc<Topic>,
     columns: Columns,
-    /// The first line of the grid.
+    /// The CSS grid line at which the topic starts.
     line: usize,
     tapes: Vec<Rc<Tape>>,
-    readers: Vec<Reader>,
+    consumers: Vec<ConsumerPosition>,
 }
 
 #[component]
@@ -90,7 +90,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                 </div>
                 { for screen.brokers().map(|node| broker(&ui, props, node, &shown, is_busy)) }
                 if !is_stacked {
-                    <div class="feet" aria-hidden="true">{ for shown.iter().flat_map(feet) }</div>
+                    <div class="watermarks" aria-hidden="true">{ for shown.iter().flat_map(high_watermarks) }</div>
                 }
             </div>
             if !props.running {
@@ -111,7 +111,7 @@ const MAX_SLIDING_RECORDS: f64 = 12.0;
 /// Whether so many records arrive that nobody could follow their animations.
 #[hook]
 fn use_is_busy(screen: &Screen) -> bool {
-    // The time and the number of records at the last look, and the answer.
+    // The time and the record count at the last check, and the result of that check.
     let last = use_mut_ref(|| (0.0, i64::MAX, false));
     let mut last = last.borrow_mut();
     let elapsed = browser::now_millis() - last.0;
@@ -139,7 +139,7 @@ fn lay_out<'a>(
     width: f64,
     name_width: f64,
     is_stacked: bool,
-) -> Vec<Shown<'a>> {
+) -> Vec<TopicLayout<'a>> {
     let partitions: Vec<usize> = topics.iter().map(|topic| topic.partitions.len()).collect();
     let selected = props.selection.as_ref().and_then(Selection::topic);
     let open = topics.iter().position(|topic| Some(&topic.name) == selected);
@@ -160,7 +160,7 @@ fn lay_out<'a>(
         };
         let tapes =
             if columns.detail >= Detail::Batches { topic.partitions.iter().map(tape).collect() } else { Vec::new() };
-        Shown { topic, columns, line: first, tapes, readers: readers(&topic.name, &props.screen.groups) }
+        TopicLayout { topic, columns, line: first, tapes, consumers: consumers(&topic.name, &props.screen.groups) }
     });
     shown.collect()
 }
@@ -226,7 +226,7 @@ fn TopicHead(props: &TopicHeadProps) -> Html {
 
 fn partition_head(ui: &Ui, props: &TopicHeadProps, partition: &Partition) -> Html {
     let topic = &props.topic;
-    let (health, words) = health(topic, partition);
+    let (health, status_text) = health(topic, partition);
     let selection = Selection::Partition { topic: topic.name.clone(), partition: partition.index };
     let offsets = format!(
         "Log start offset {}, last stable offset {}, high watermark {}, log end offset {}",
@@ -238,7 +238,7 @@ fn partition_head(ui: &Ui, props: &TopicHeadProps, partition: &Partition) -> Htm
                 aria-label={format!("Partition {}", partition.index)} onclick={ui.on_select(selection)}>
                 <span class="name">{ topic.name.clone() }{ "-" }</span>{ partition.index }
             </button>
-            <span>{ words }</span>
+            <span>{ status_text }</span>
         </p>
     }
 }
@@ -250,7 +250,7 @@ fn cleanup_policy(topic: &Topic) -> Option<Rc<str>> {
 }
 
 /// A broker with its replicas.
-fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[Shown<'_>], is_busy: bool) -> Html {
+fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[TopicLayout<'_>], is_busy: bool) -> Html {
     let now = props.screen.clock.now_micros;
     let act = |action: NodeAction| ui.on_command(Action::Node(NodeId(node.id), action));
     let (dot, state) = match node.state {
@@ -262,21 +262,21 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[Shown<'_>], i
         NodeState::Stopping => ("busy", "stopping".to_owned()),
         NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
     };
-    let words = text::joined([&state, &node.faults.text()]);
+    let status_text = text::joined([&state, &node.faults.text()]);
     let is_down = node.state == NodeState::Down;
     let is_selected = props.selection == Some(Selection::Node { id: node.id });
     let name = node.name();
     html! {
         <article key={node.id} class={classes!("card", "broker", is_down.then_some("down"), is_selected.then_some("selected"))}
             data-anchor={format!("broker:{}", node.id)} aria-label={name.clone()}>
-            <div class="who">
+            <div class="broker-head">
                 <h3>
                     <button class="button plain slim" onclick={ui.on_select(Selection::Node { id: node.id })}>
                         <i class={classes!("dot", dot)}></i>{ name.clone() }
                     </button>
                 </h3>
-                if !words.is_empty() {
-                    <p class="state">{ words }</p>
+                if !status_text.is_empty() {
+                    <p class="state">{ status_text }</p>
                 }
                 if is_down {
                     <button class="button slim power" onclick={act(NodeAction::Start)} aria-label={format!("Start {}", name.to_lowercase())}>{ "Start" }</button>
@@ -305,12 +305,12 @@ fn has_replicas(screen: &Screen, broker: i32) -> bool {
 }
 
 /// The replicas of a topic on a broker.
-fn replicas(props: &ClusterProps, node: &Rc<Node>, shown: &Shown<'_>, is_busy: bool) -> Html {
+fn replicas(props: &ClusterProps, node: &Rc<Node>, shown: &TopicLayout<'_>, is_busy: bool) -> Html {
     let (topic, detail) = (shown.topic, shown.columns.detail);
     if detail == Detail::Counts {
         return counts(node, shown);
     }
-    let cell = |(place, partition): (usize, &Rc<Partition>)| {
+    let cell = |(column, partition): (usize, &Rc<Partition>)| {
         let selected_batch = match &props.selection {
             Some(Selection::Batch { topic: of, partition: index, offset })
                 if *of == topic.name && *index == partition.index =>
@@ -320,20 +320,20 @@ fn replicas(props: &ClusterProps, node: &Rc<Node>, shown: &Shown<'_>, is_busy: b
             _ => None,
         };
         let is_leader = partition.leader == node.id;
-        let readers = shown.readers.iter().filter(|reader| is_leader && reader.partition == partition.index);
+        let consumers = shown.consumers.iter().filter(|consumer| is_leader && consumer.partition == partition.index);
         let replica = partition.replicas.iter().find(|replica| replica.broker == node.id);
         let state = replica.map(|replica| describe(partition, replica, node, props.screen.clock.now_micros));
         html! {
-            <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={shown.line + place} {detail} topic={topic.name.clone()}
-                partition={partition.clone()} tape={shown.tapes.get(place).cloned()} broker={node.id} {state}
-                readers={readers.cloned().collect::<Vec<_>>()} selected={selected_batch} {is_busy} />
+            <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={shown.line + column} {detail} topic={topic.name.clone()}
+                partition={partition.clone()} tape={shown.tapes.get(column).cloned()} broker={node.id} {state}
+                consumers={consumers.cloned().collect::<Vec<_>>()} selected={selected_batch} {is_busy} />
         }
     };
     html! { { for topic.partitions.iter().enumerate().map(cell) } }
 }
 
-/// How many partitions of a folded topic a broker leads and copies.
-fn counts(node: &Node, shown: &Shown<'_>) -> Html {
+/// How many partitions of a collapsed topic a broker leads and follows.
+fn counts(node: &Node, shown: &TopicLayout<'_>) -> Html {
     let partitions = shown.topic.partitions.iter();
     let leads = partitions.clone().filter(|partition| partition.leader == node.id).count();
     let has = partitions.filter(|partition| partition.replicas.iter().any(|replica| replica.broker == node.id)).count();
@@ -346,20 +346,20 @@ fn counts(node: &Node, shown: &Shown<'_>) -> Html {
     }
 }
 
-const COMMITTED_WIDTH: f64 = 120.0;
-/// Narrower columns have no room for the word before the offset.
+const WATERMARK_LABEL_WIDTH: f64 = 120.0;
+/// Narrower columns have no room for the label before the offset.
 const SHORT_WIDTH: f64 = 170.0;
 
 /// The high watermarks below the last broker.
-fn feet<'a>(shown: &'a Shown<'_>) -> impl Iterator<Item = Html> + 'a {
+fn high_watermarks<'a>(shown: &'a TopicLayout<'_>) -> impl Iterator<Item = Html> + 'a {
     let partitions = shown.topic.partitions.iter().zip(&shown.tapes).enumerate();
-    partitions.filter(|_| shown.columns.detail == Detail::Full).map(|(place, (partition, tape))| {
+    partitions.filter(|_| shown.columns.detail == Detail::Full).map(|(column, (partition, tape))| {
         let right = tape.width - tape.x_of(partition.high_watermark);
-        // At the left end there is no room for the words before the line.
-        let is_left = shown.columns.width - right < COMMITTED_WIDTH;
+        // At the left end there is no room for the label before the line.
+        let is_left = shown.columns.width - right < WATERMARK_LABEL_WIDTH;
         html! {
             <p key={format!("{}-{}", shown.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
-                style={format!("grid-column:{};--line:{right:.1}px", shown.line + place)}>
+                style={format!("grid-column:{};--line:{right:.1}px", shown.line + column)}>
                 <span>{ if shown.columns.width < SHORT_WIDTH { "" } else { "committed " } }<b>{ text::grouped(partition.high_watermark) }</b></span>
             </p>
         }
@@ -367,18 +367,18 @@ fn feet<'a>(shown: &'a Shown<'_>) -> impl Iterator<Item = Html> + 'a {
 }
 
 /// The positions of all group members in a topic.
-fn readers(topic: &str, groups: &[Rc<Group>]) -> Vec<Reader> {
-    let mut readers = Vec::new();
+fn consumers(topic: &str, groups: &[Rc<Group>]) -> Vec<ConsumerPosition> {
+    let mut consumers = Vec::new();
     for group in groups {
         for (index, member) in group.members.iter().enumerate() {
             let assigned = member.assignment.iter().filter(|assigned| &*assigned.topic == topic);
-            readers.extend(assigned.filter_map(|assigned| {
+            consumers.extend(assigned.filter_map(|assigned| {
                 let (partition, offset) = (assigned.partition, assigned.position?);
-                Some(Reader { partition, offset, index, name: member.client_id.clone() })
+                Some(ConsumerPosition { partition, offset, index, name: member.client_id.clone() })
             }));
         }
     }
-    readers
+    consumers
 }
 
 #[derive(PartialEq, Properties)]

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::model::{Assigned, Group, Hold, Member};
+use shore_view::model::{Assigned, Group, Member, Ownership};
 use shore_view::rebalance::Rebalance;
 use shore_view::state::Selection;
 use shore_view::text;
@@ -104,21 +104,21 @@ fn MemberCard(props: &MemberProps) -> Html {
 }
 
 fn assigned(assigned: &Assigned) -> Html {
-    let (class, lag_class, words) = match (&assigned.hold, assigned.lag) {
-        (Hold::Reads, Some(0)) => (None, None, "caught up".to_owned()),
-        (Hold::Reads, Some(lag)) => (None, Some("behind"), format!("{} behind", text::grouped(lag))),
-        (Hold::Reads, None) => (None, None, String::new()),
-        (Hold::ToGiveUp, _) => (Some("leaving"), None, "to give up".into()),
-        (Hold::GivenUp { to: None }, _) => (Some("given-up"), None, "given up".into()),
-        (Hold::GivenUp { to: Some(reader) }, _) => (Some("given-up"), None, format!("to {reader}")),
-        (Hold::Pending, _) => (Some("pending"), None, "pending".into()),
+    let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
+        (Ownership::Owned, Some(0)) => (None, None, "caught up".to_owned()),
+        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("{} behind", text::grouped(lag))),
+        (Ownership::Owned, None) => (None, None, String::new()),
+        (Ownership::Revoking, _) => (Some("leaving"), None, "to give up".into()),
+        (Ownership::Revoked { to: None }, _) => (Some("given-up"), None, "given up".into()),
+        (Ownership::Revoked { to: Some(consumer) }, _) => (Some("given-up"), None, format!("to {consumer}")),
+        (Ownership::Pending, _) => (Some("pending"), None, "pending".into()),
     };
     let partition = text::partition(&assigned.topic, assigned.partition);
     html! {
         <li key={partition.clone()} {class}>
             <code>{ partition }</code>
             <span>{ assigned.position.map_or("–".into(), text::grouped) }</span>
-            <span class={classes!("lag", lag_class)}>{ words }</span>
+            <span class={classes!("lag", lag_class)}>{ status_text }</span>
         </li>
     }
 }

@@ -89,7 +89,7 @@ pub struct RateProps {
 pub fn RateControl(props: &RateProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
-    if producer.is_of_program() {
+    if producer.belongs_to_program() {
         return html! { <p class="small quiet">{ "runs in the Code tab" }</p> };
     }
     let set = |rate: Option<u32>| {

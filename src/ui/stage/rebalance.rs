@@ -1,4 +1,4 @@
-//! A rebalance as a time line for each partition: who read it, and when nobody did.
+//! A rebalance as a timeline for each partition: which consumer read it, and when none did.
 
 use std::rc::Rc;
 
@@ -19,7 +19,7 @@ pub fn recent(screen: &Screen, group: &str) -> Option<(Rc<Rebalance>, u64)> {
     let last = last(screen, |rebalance| *rebalance.group == *group)?;
     match last.ended_micros {
         None => Some((last.clone(), now)),
-        // A constant time saves drawing the finished rebalance again.
+        // A constant time avoids rendering the finished rebalance again.
         Some(end) => (end + SHOWN_MICROS > now).then(|| (last.clone(), end)),
     }
 }
@@ -114,7 +114,7 @@ fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
                 <code>{ partition }</code>
                 <span class="lane">
                     <>{ for lane.spans.iter().map(|span| html! {
-                        <i class={classes!("read", reader_color(group, &span.reader))} title={format!("Read by {}", span.reader)}
+                        <i class={classes!("read", consumer_color(group, &span.consumer))} title={format!("Read by {}", span.consumer)}
                             style={window.span(span.from_micros, span.until_micros.unwrap_or(open_end))}></i>
                     }) }</>
                     <>{ for rebalance.gaps(lane, now).iter().map(|(from, until)| html! {
@@ -142,8 +142,8 @@ fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
 }
 
 /// The colour of a member's card. Members that have left the group are grey.
-fn reader_color(group: &Group, reader: &str) -> String {
-    let index = group.members.iter().position(|member| member.actor.as_deref() == Some(reader));
+fn consumer_color(group: &Group, consumer: &str) -> String {
+    let index = group.members.iter().position(|member| member.actor.as_deref() == Some(consumer));
     index.map_or("mark-gone".into(), member_color)
 }
 

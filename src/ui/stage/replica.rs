@@ -1,10 +1,10 @@
-//! A replica: one broker's copy of a partition. The leader's is tall and shows its batches with their offsets.
+//! A replica on the stage. The leader is drawn tall and shows its batches with their offsets.
 
 use std::rc::Rc;
 
 use shore_view::columns::Detail;
 use shore_view::model::{Batch, BatchState, Partition};
-use shore_view::replica::Look;
+use shore_view::replica::ReplicaStatus;
 use shore_view::state::{Msg, Selection};
 use shore_view::tape::{Block, Tape};
 use shore_view::text;
@@ -22,7 +22,7 @@ pub const TAPE_EDGE: f64 = 4.0;
 
 /// The position of a group member in a partition.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Reader {
+pub struct ConsumerPosition {
     pub partition: i32,
     /// The next offset that the member reads.
     pub offset: i64,
@@ -33,17 +33,17 @@ pub struct Reader {
 
 #[derive(PartialEq, Properties)]
 pub struct ReplicaProps {
-    /// The line of the grid at the left of the cell.
+    /// The CSS grid line at the left of the cell.
     pub line: usize,
     pub detail: Detail,
     pub topic: Rc<str>,
     pub partition: Rc<Partition>,
-    /// The batches of the leader. All replicas take their places from it.
+    /// The layout of the leader's batches. All replicas use the same positions.
     pub tape: Option<Rc<Tape>>,
     pub broker: i32,
-    /// The look and the words of the replica. `None` if the broker has none.
-    pub state: Option<(Look, String)>,
-    pub readers: Vec<Reader>,
+    /// The status of the replica and its text. `None` if the broker has no replica of this partition.
+    pub state: Option<(ReplicaStatus, String)>,
+    pub consumers: Vec<ConsumerPosition>,
     /// The base offset of the selected batch.
     pub selected: Option<i64>,
     /// Too many records arrive to slide the batches.
@@ -57,13 +57,13 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     let line = props.tape.as_ref().map_or(0.0, |tape| tape.width - tape.x_of(partition.high_watermark));
     let style = format!("grid-column:{};--line:{line:.1}px", props.line);
     let replica = partition.replicas.iter().find(|replica| replica.broker == props.broker);
-    let Some((look, words)) = &props.state else {
+    let Some((status, status_text)) = &props.state else {
         return html! { <div class={classes!("replica", "none", props.detail.slug())} {style}></div> };
     };
-    let class = classes!("replica", look.slug(), props.detail.slug());
+    let class = classes!("replica", status.slug(), props.detail.slug());
     let name = text::partition(&props.topic, partition.index);
     let anchor = replica_anchor(&props.topic, partition.index, props.broker);
-    let label = format!("{name} on broker {}: {words}", props.broker);
+    let label = format!("{name} on broker {}: {status_text}", props.broker);
     let open = {
         let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
         move || ui.message(Msg::Select(Some(selection.clone())))
@@ -85,20 +85,20 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     });
     let Some(tape) = &props.tape else {
         return html! {
-            <div {class} {style} data-anchor={anchor} title={format!("{name}: {words}")} role="group" aria-label={label}
+            <div {class} {style} data-anchor={anchor} title={format!("{name}: {status_text}")} role="group" aria-label={label}
                 tabindex="-1" {onkeydown} {onclick}><i></i></div>
         };
     };
-    let is_leader = matches!(look, Look::Leader | Look::Lossy | Look::Silent);
-    let is_exception = !matches!(look, Look::Leader | Look::Follower);
+    let is_leader = matches!(status, ReplicaStatus::Leader | ReplicaStatus::Lossy | ReplicaStatus::Silent);
+    let is_exception = !matches!(status, ReplicaStatus::Leader | ReplicaStatus::Follower);
     let end = replica.and_then(|replica| replica.log_end).unwrap_or_default();
     let diverges_at = replica.and_then(|replica| replica.diverges_at);
     let is_far = !is_leader && tape.oldest_offset().is_some_and(|oldest| end <= oldest) && end < partition.log_end;
     html! {
         <div {class} {style} data-anchor={anchor} role="group" aria-label={label} tabindex="-1" {onkeydown} {onclick}>
-            <p class="say">
+            <p class="caption">
                 <code class="name">{ name.clone() }</code>
-                <span>{ if is_exception || props.detail == Detail::Full { words.clone() } else { String::new() } }</span>
+                <span>{ if is_exception || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
                 if props.detail == Detail::Full {
                     <code class="end">{ text::grouped(end) }</code>
                 }
@@ -108,12 +108,12 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
                     if partition.log_end == partition.log_start {
                         <span class="empty-log">{ if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) } }</span>
                     }
-                    <Batches tape={tape.clone()} topic={props.topic.clone()} partition={partition.clone()} readers={props.readers.clone()}
+                    <Batches tape={tape.clone()} topic={props.topic.clone()} partition={partition.clone()} consumers={props.consumers.clone()}
                         selected={props.selected} with_offsets={props.detail == Detail::Full} is_busy={props.is_busy} />
                 </div>
             } else {
                 <div class="tape" aria-hidden="true">
-                    <Copies tape={tape.clone()} {end} {diverges_at} is_busy={props.is_busy} />
+                    <FollowerBatches tape={tape.clone()} {end} {diverges_at} is_busy={props.is_busy} />
                     if is_far {
                         <span class="far">{ "\u{2039}" }</span>
                     }
@@ -124,7 +124,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
 }
 
 #[derive(PartialEq, Properties)]
-struct CopiesProps {
+struct FollowerBatchesProps {
     tape: Rc<Tape>,
     /// The end of the follower's log.
     end: i64,
@@ -139,7 +139,7 @@ fn is_replica(target: &EventTarget) -> bool {
 
 /// The batches that a follower has.
 #[component]
-fn Copies(props: &CopiesProps) -> Html {
+fn FollowerBatches(props: &FollowerBatchesProps) -> Html {
     let track = use_node_ref();
     let tape = &props.tape;
     use_slide(tape, &track, props.is_busy);
@@ -152,7 +152,7 @@ fn Copies(props: &CopiesProps) -> Html {
     html! {
         <div class="track" ref={track} style={track_style(tape)}>
             { for tape.blocks.iter().filter(|block| has(block)).map(|block| html! {
-                <i key={block.batch.base_offset} class={classes!("copy", is_lost(block).then_some("lost"))} style={block_style(block)}></i>
+                <i key={block.batch.base_offset} class={classes!("replicated", is_lost(block).then_some("lost"))} style={block_style(block)}></i>
             }) }
         </div>
     }
@@ -171,7 +171,7 @@ struct BatchesProps {
     tape: Rc<Tape>,
     topic: Rc<str>,
     partition: Rc<Partition>,
-    readers: Vec<Reader>,
+    consumers: Vec<ConsumerPosition>,
     selected: Option<i64>,
     with_offsets: bool,
     is_busy: bool,
@@ -195,10 +195,10 @@ fn Batches(props: &BatchesProps) -> Html {
                 <i key={format!("lost {}", block.batch.base_offset)} class="lost" style={block_style(block)}
                     title={format!("{}: committed, then lost in an unclean election", offsets(&block.batch))}></i>
             }) }</>
-            <>{ for props.readers.iter().filter(|reader| is_shown(reader.offset)).map(|reader| html! {
-                <i key={format!("reader {}", reader.name)} class={classes!("mark", "position", member_color(reader.index))}
-                    style={format!("left:{:.1}px", tape.x_of(reader.offset))}
-                    title={format!("{} reads offset {} next", reader.name, reader.offset)}></i>
+            <>{ for props.consumers.iter().filter(|consumer| is_shown(consumer.offset)).map(|consumer| html! {
+                <i key={format!("consumer {}", consumer.name)} class={classes!("mark", "position", member_color(consumer.index))}
+                    style={format!("left:{:.1}px", tape.x_of(consumer.offset))}
+                    title={format!("{} reads offset {} next", consumer.name, consumer.offset)}></i>
             }) }</>
             if partition.last_stable < partition.high_watermark && is_shown(partition.last_stable) {
                 <i class="stable" style={format!("left:{:.1}px", tape.x_of(partition.last_stable))}
@@ -301,12 +301,12 @@ fn move_focus(event: KeyboardEvent) {
         "ArrowRight" => batch.next_element_sibling().filter(|next| next.class_list().contains("batch")),
         "Home" | "End" => {
             let all = batch.parent_element().and_then(|track| track.query_selector_all(".batch").ok());
-            let place = |all: &NodeList| if event.key() == "Home" { 0 } else { all.length().saturating_sub(1) };
-            all.and_then(|all| all.item(place(&all))).and_then(|node| node.dyn_into::<Element>().ok())
+            let index = |all: &NodeList| if event.key() == "Home" { 0 } else { all.length().saturating_sub(1) };
+            all.and_then(|all| all.item(index(&all))).and_then(|node| node.dyn_into::<Element>().ok())
         }
         _ => return,
     };
-    // Behind the ends of the log, the arrow keys go to the next cell of the stage.
+    // Past either end of the log, the arrow keys move to the next cell of the stage.
     if let Some(next) = next.and_then(|next| next.dyn_into::<HtmlElement>().ok()) {
         event.prevent_default();
         let _ = next.focus();

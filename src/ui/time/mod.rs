@@ -1,19 +1,19 @@
-//! The time bar: plays, pauses and steps the cluster, and goes to any moment of its past.
+//! The time bar: plays, pauses and steps the cluster, and seeks to any point in its history.
 
-mod course;
+mod activity;
 
 use std::rc::Rc;
 
 use shore_sim::{Action, ClockAction, Speed};
+use shore_view::history::History;
 use shore_view::message::Command;
 use shore_view::model::Clock;
-use shore_view::past::Past;
 use shore_view::state::Dialog;
 use shore_view::text;
 use web_sys::{Element, HtmlSelectElement};
 use yew::prelude::*;
 
-use self::course::Course;
+use self::activity::ActivityChart;
 use super::context::use_ui;
 use super::icons::icon;
 
@@ -34,14 +34,14 @@ const SPEEDS: [(u32, &str); 10] = [
 #[derive(PartialEq, Properties)]
 pub struct TimeProps {
     pub clock: Clock,
-    pub past: Rc<Past>,
+    pub history: Rc<History>,
 }
 
 #[component]
 pub fn TimeBar(props: &TimeProps) -> Html {
     let ui = use_ui();
     let Clock { paused, percent, .. } = props.clock;
-    let past = &props.past;
+    let history = &props.history;
     let choose = |choice: fn(u32) -> Command| {
         let ui = ui.clone();
         Callback::from(move |event: Event| {
@@ -51,7 +51,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
         })
     };
     let set_speed = choose(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
-    let show_run = choose(Command::ShowRun);
+    let show_branch = choose(Command::ShowBranch);
     let (label, path, action) = if paused {
         ("Play", "M7 5l11 7-11 7z", ClockAction::Resume)
     } else {
@@ -72,17 +72,17 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             </div>
             <p class="clock">
                 <time title="Time since the cluster started">{ text::clock_in_tenths(props.clock.now_micros) }</time>
-                if !past.is_live {
+                if !history.is_live {
                     <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)} title="Go to the end (End)">
-                        { "/ " }{ text::clock_in_seconds(past.end_micros) }
+                        { "/ " }{ text::clock_in_seconds(history.end_micros) }
                     </button>
                 }
             </p>
-            <Scrubber clock={props.clock} past={past.clone()} />
-            if past.runs.len() > 1 {
-                <select aria-label="Run" onchange={show_run} title="A change in the past begins another run">
-                    { for past.runs.iter().map(|run| html! {
-                        <option value={run.number.to_string()} selected={run.number == past.run}>{ format!("Run {}", run.number) }</option>
+            <Scrubber clock={props.clock} history={history.clone()} />
+            if history.branches.len() > 1 {
+                <select aria-label="Run" onchange={show_branch} title="A change in the past begins another run">
+                    { for history.branches.iter().map(|branch| html! {
+                        <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
                     }) }
                 </select>
             }
@@ -91,7 +91,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     <option value={value.to_string()} selected={value == percent}>{ label }</option>
                 }) }
             </select>
-            <button class="button slim fork" disabled={past.is_live} onclick={ui.on_command(Command::Fork)}
+            <button class="button slim fork" disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
                 title="Begin another run at this moment. This one is kept." aria-label="Fork from here">
                 { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
             </button>
@@ -99,9 +99,9 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     }
 }
 
-/// A moment that the visitor has chosen, until it is shown.
+/// A point in time that the visitor has chosen and the worker has not reached yet.
 #[derive(Clone, Copy, PartialEq)]
-struct Chosen {
+struct SeekRequest {
     micros: u64,
     is_dragged: bool,
 }
@@ -110,7 +110,7 @@ struct Chosen {
 fn Scrubber(props: &TimeProps) -> Html {
     let ui = use_ui();
     let node = use_node_ref();
-    let chosen = use_state_eq(|| None::<Chosen>);
+    let chosen = use_state_eq(|| None::<SeekRequest>);
     let now_micros = props.clock.now_micros;
     use_effect_with(now_micros, {
         let chosen = chosen.clone();
@@ -120,16 +120,16 @@ fn Scrubber(props: &TimeProps) -> Html {
             }
         }
     });
-    let past = &props.past;
-    let begin = past.begin_micros;
-    let end = if past.is_live { past.end_micros.max(now_micros) } else { past.end_micros };
-    // A run that was left may be longer than this one.
-    let full = past.left_run().map_or(end, |(left, _)| left.end_micros.max(end)).max(begin + 1);
-    let place = |micros: u64| (micros.clamp(begin, full) - begin) as f64 / (full - begin) as f64;
+    let history = &props.history;
+    let begin = history.begin_micros;
+    let end = if history.is_live { history.end_micros.max(now_micros) } else { history.end_micros };
+    // The parent branch may be longer than this one.
+    let full = history.parent_branch().map_or(end, |(parent, _)| parent.end_micros.max(end)).max(begin + 1);
+    let fraction = |micros: u64| (micros.clamp(begin, full) - begin) as f64 / (full - begin) as f64;
     let go_to = {
         let (ui, chosen) = (ui.clone(), chosen.clone());
         move |micros: u64, is_dragged: bool| {
-            chosen.set(Some(Chosen { micros, is_dragged }));
+            chosen.set(Some(SeekRequest { micros, is_dragged }));
             ui.command(if micros >= end { Command::GoToEnd } else { Command::GoTo { micros } });
         }
     };
@@ -146,9 +146,11 @@ fn Scrubber(props: &TimeProps) -> Html {
         let (node, go_to_pointer) = (node.clone(), go_to_pointer.clone());
         Callback::from(move |event: PointerEvent| {
             if event.button() == 0 {
-                // The page must not stand still, as it does during clicks.
+                // Keep `hold_during_clicks` from seeing the press: the page must update during a drag.
                 event.stop_propagation();
-                node.cast::<Element>().iter().for_each(|track| drop(track.set_pointer_capture(event.pointer_id())));
+                if let Some(track) = node.cast::<Element>() {
+                    let _ = track.set_pointer_capture(event.pointer_id());
+                }
                 go_to_pointer(&event);
             }
         })
@@ -162,7 +164,7 @@ fn Scrubber(props: &TimeProps) -> Html {
     let on_up = {
         let chosen = chosen.clone();
         Callback::from(move |_: PointerEvent| {
-            chosen.set(chosen.map(|chosen| Chosen { is_dragged: false, ..chosen }));
+            chosen.set(chosen.map(|chosen| SeekRequest { is_dragged: false, ..chosen }));
         })
     };
     let shown = chosen.map_or(now_micros, |chosen| chosen.micros).min(end);
@@ -181,11 +183,11 @@ fn Scrubber(props: &TimeProps) -> Html {
         event.stop_propagation();
         go_to(micros, false);
     });
-    let percent = place(shown) * 100.0;
+    let percent = fraction(shown) * 100.0;
     html! {
         <div class="scrubber" ref={node} onpointerdown={on_down} onpointermove={on_move} onpointerup={on_up.clone()} onpointercancel={on_up}>
-            <Course past={past.clone()} full_micros={full - begin} visited_micros={(!past.is_live).then_some(now_micros)} />
-            <div class="rail" style={format!("right:{:.2}%", 100.0 - place(end) * 100.0)}></div>
+            <ActivityChart history={history.clone()} full_micros={full - begin} shown_micros={(!history.is_live).then_some(now_micros)} />
+            <div class="rail" style={format!("right:{:.2}%", 100.0 - fraction(end) * 100.0)}></div>
             <div class="rail gone" style={format!("width:{percent:.2}%")}></div>
             <i class="knob" role="slider" tabindex="0" aria-label="Time" style={format!("left:{percent:.2}%")} onkeydown={on_key}
                 aria-valuemin={(begin / 1_000_000).to_string()} aria-valuemax={(end / 1_000_000).to_string()}

@@ -1,33 +1,33 @@
-//! The records of a topic. The list contains only those around the visible ones; the scrollbar stands for all.
+//! The records of a topic, as a virtual list: only those near the viewport are loaded, but the scrollbar covers all.
 
 use std::rc::Rc;
 
-use shore_view::message::Question;
+use shore_view::message::Query;
 use shore_view::model::Topic;
 use shore_view::records::format::Format;
-use shore_view::records::{Place, Record, RecordPage};
+use shore_view::records::{Record, RecordPage, SeekTarget};
 use shore_view::state::Selection;
 use shore_view::{text, topics};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, HtmlInputElement};
 use yew::prelude::*;
 
-use super::reader::{Reader, Room, Scroll, View};
+use super::loader::{RecordLoader, Scroll, ScrollMargin, View};
 use super::row::RecordRow;
 use super::tools::Tools;
 use crate::ui::context::use_ui;
 use crate::ui::measure::use_size;
 
-/// So many rows are drawn above and below the visible ones.
-const ROWS_BESIDE: usize = 12;
+/// The number of extra rows that are rendered above and below the viewport.
+const OVERSCAN_ROWS: usize = 12;
 
 #[derive(PartialEq, Properties)]
 pub struct BrowserProps {
     pub topic: Rc<Topic>,
-    /// The last answer of the worker, and the id of its question.
+    /// The worker's last response, and the id of its query.
     pub records: Option<(u32, Rc<RecordPage>)>,
     pub format: Format,
-    /// Changes when the cluster jumps to another moment.
+    /// Changes when the cluster jumps to another point in time.
     pub jumps: u32,
     pub selection: Option<Selection>,
 }
@@ -36,8 +36,8 @@ pub struct BrowserProps {
 pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let ui = use_ui();
     let BrowserProps { topic, jumps, .. } = props;
-    let view = use_state(View::from_address);
-    let reader = use_mut_ref(Reader::default);
+    let view = use_state(View::from_url);
+    let loader = use_mut_ref(RecordLoader::default);
     let scroll = use_node_ref();
     let (_, height) = use_size(&scroll);
     let position = use_state_eq(|| 0);
@@ -48,16 +48,16 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     // Home and End replace the focused row.
     let refocuses = use_mut_ref(|| false);
     if let Some((id, page)) = &props.records {
-        reader.borrow_mut().receive(*id, page);
+        loader.borrow_mut().receive(*id, page);
     }
     {
-        let (reader, scroll, view, topic, jumps) =
-            (reader.clone(), scroll.clone(), view.clone(), topic.clone(), *jumps);
+        let (loader, scroll, view, topic, jumps) =
+            (loader.clone(), scroll.clone(), view.clone(), topic.clone(), *jumps);
         let (position, first_row, row_height) = (position.setter(), first_row.clone(), row_height.clone());
         let removed = use_mut_ref(|| 0);
         let refocuses = refocuses.clone();
         let drawn_first = *first_row;
-        // After each drawing: new rows above must not move the visible ones, and more rows may be needed.
+        // After each render: keep the visible rows still if rows were added above them, and load more rows if needed.
         use_effect(move || {
             let Some(element) = scroll.cast::<HtmlElement>() else { return };
             let row = element.query_selector("tbody tr:not(.space)").ok().flatten();
@@ -65,10 +65,10 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             {
                 row_height.set(height);
             }
-            let mut reader = reader.borrow_mut();
-            let now_removed = reader.list.removed;
+            let mut loader = loader.borrow_mut();
+            let now_removed = loader.list.removed;
             let added = removed.replace(now_removed) - now_removed;
-            match reader.scroll.take() {
+            match loader.scroll.take() {
                 Some(Scroll::Top) => element.set_scroll_top(0),
                 Some(Scroll::Bottom) => element.set_scroll_top(element.scroll_height()),
                 None if added != 0 => {
@@ -80,12 +80,12 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             let first = (top / *row_height) as usize;
             first_row.set(first);
             let rest = (f64::from(element.scroll_height()) - visible).max(0.0);
-            let room = Room { above: top / visible, below: (rest - top) / visible };
-            reader.ask(&view, jumps, &topic, room, |query| ui.link.ask(Question::Records(query)));
-            if reader.shows(&view, jumps) {
-                position.set(reader.list.position(if rest > 0.0 { top / rest } else { 1.0 }));
+            let margin = ScrollMargin { above: top / visible, below: (rest - top) / visible };
+            loader.load_missing(&view, jumps, &topic, margin, |query| ui.link.query(Query::Records(query)));
+            if loader.shows(&view, jumps) {
+                position.set(loader.list.position(if rest > 0.0 { top / rest } else { 1.0 }));
                 let row = || element.query_selector("tbody [tabindex='0']").ok()??.dyn_into::<HtmlElement>().ok();
-                // Not before the rows at this place are drawn: the focus would scroll back.
+                // Wait until the rows at this scroll position are rendered. Focusing an old row would scroll back.
                 if first == drawn_first
                     && let Some(row) = row()
                     && refocuses.take()
@@ -98,7 +98,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let show = {
         let view = view.clone();
         Callback::from(move |next: View| {
-            next.put_into_address();
+            next.write_to_url();
             view.set(View { number: view.number + 1, ..next });
         })
     };
@@ -107,7 +107,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         Callback::from(move |event: Event| {
             let element: Element = event.target_unchecked_into();
             let below = element.scroll_height() - element.client_height() - element.scroll_top();
-            // Who scrolls up wants to read.
+            // Stop following new records when the visitor scrolls up.
             if view.follow && below > element.client_height() / 4 {
                 view.set(View { follow: false, ..(*view).clone() });
             }
@@ -121,8 +121,8 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             match event.key().as_str() {
                 "ArrowDown" => focus_beside(&event, Element::next_element_sibling),
                 "ArrowUp" => focus_beside(&event, Element::previous_element_sibling),
-                "Home" => show.emit(View { from: Place::Start, follow: false, ..(*view).clone() }),
-                "End" => show.emit(View { from: Place::End, ..(*view).clone() }),
+                "Home" => show.emit(View { from: SeekTarget::Start, follow: false, ..(*view).clone() }),
+                "End" => show.emit(View { from: SeekTarget::End, ..(*view).clone() }),
                 _ => return,
             }
             event.prevent_default();
@@ -133,15 +133,15 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         Callback::from(move |event: InputEvent| {
             let Ok(value) = event.target_unchecked_into::<HtmlInputElement>().value().parse() else { return };
             position.set(value);
-            show.emit(View { from: Place::Position(value), follow: false, ..(*view).clone() });
+            show.emit(View { from: SeekTarget::Position(value), follow: false, ..(*view).clone() });
         })
     };
     let onfocus = {
         let focused = focused.clone();
-        Callback::from(move |place| focused.set(Some(place)))
+        Callback::from(move |record_id| focused.set(Some(record_id)))
     };
-    let reader = reader.borrow();
-    let list = &reader.list;
+    let loader = loader.borrow();
+    let list = &loader.list;
     let opened = match &props.selection {
         Some(Selection::Record { partition, offset, .. }) => Some((*partition, *offset)),
         _ => None,
@@ -150,13 +150,13 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let has_headers = list.records.iter().any(|record| !record.headers.is_empty());
     let drawn = {
         let visible = (height / *row_height).ceil() as usize;
-        let begin = first_row.saturating_sub(ROWS_BESIDE).min(list.records.len());
-        begin..(*first_row + visible + ROWS_BESIDE).clamp(begin, list.records.len())
+        let begin = first_row.saturating_sub(OVERSCAN_ROWS).min(list.records.len());
+        begin..(*first_row + visible + OVERSCAN_ROWS).clamp(begin, list.records.len())
     };
-    let place_of = |record: &Rc<Record>| (record.partition, record.offset);
+    let id_of = |record: &Rc<Record>| (record.partition, record.offset);
     let tab_stop =
-        (*focused).filter(|place| list.records.range(drawn.clone()).any(|record| place_of(record) == *place));
-    let tab_stop = tab_stop.or_else(|| list.records.range(drawn.clone()).nth(*first_row - drawn.start).map(place_of));
+        (*focused).filter(|record_id| list.records.range(drawn.clone()).any(|record| id_of(record) == *record_id));
+    let tab_stop = tab_stop.or_else(|| list.records.range(drawn.clone()).nth(*first_row - drawn.start).map(id_of));
     let space = |rows: usize| {
         html! {
             if rows > 0 {
@@ -172,7 +172,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         .collect();
     let len = topics::offsets(&shown);
     let searched = list.to.iter().map(|(partition, to)| to - list.from.get(partition).unwrap_or(to)).sum::<i64>();
-    let is_searching = !(reader.is_complete() && list.has_first() && list.has_last());
+    let is_searching = !(loader.is_complete() && list.has_first() && list.has_last());
     html! {
         <section class="browser" aria-label="Records">
             <Tools topic={topic.clone()} view={(*view).clone()} {show} format={props.format} />
@@ -192,10 +192,10 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                         <tbody>
                             { space(drawn.start) }
                             <>{ for list.records.range(drawn.clone()).map(|record| {
-                                let place = place_of(record);
+                                let record_id = id_of(record);
                                 html! {
                                     <RecordRow key={format!("{}-{}", record.partition, record.offset)} topic={topic.name.clone()} record={record.clone()}
-                                        format={props.format} selected={opened == Some(place)} is_tab_stop={tab_stop == Some(place)} onfocus={onfocus.clone()} />
+                                        format={props.format} selected={opened == Some(record_id)} is_tab_stop={tab_stop == Some(record_id)} onfocus={onfocus.clone()} />
                                 }
                             }) }</>
                             { space(list.records.len() - drawn.end) }

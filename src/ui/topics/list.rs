@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, Question};
+use shore_view::message::{Config, Query};
 use shore_view::model::{Screen, Topic};
 use shore_view::state::{Dialog, Msg, Selection};
 use shore_view::{text, topics};
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use crate::ui::context::{use_question, use_ui};
-use crate::ui::site::{Place, use_place};
+use crate::ui::context::{use_query, use_ui};
+use crate::ui::site::{Route, use_current_route};
 
 #[derive(PartialEq, Properties)]
 pub struct ListProps {
@@ -24,16 +24,16 @@ pub struct ListProps {
 pub fn TopicList(props: &ListProps) -> Html {
     let ui = use_ui();
     let ListProps { screen, internal_shown, defaults } = props;
-    use_question(Question::Configs { topic: None }, screen.is_ready());
+    use_query(Query::Configs { topic: None }, screen.is_ready());
     let toggle = {
         let (ui, shown) = (ui.clone(), *internal_shown);
         Callback::from(move |_| ui.message(Msg::ShowInternal(!shown)))
     };
-    let place = use_place();
+    let route = use_current_route();
     let shown: Vec<_> = screen.topics.iter().filter(|topic| *internal_shown || !topic.internal).collect();
     html! {
         <div class="topics">
-            <Path />
+            <Breadcrumbs />
             <header>
                 <h2>{ "Topics" }</h2>
                 <label class="group small"><input type="checkbox" checked={*internal_shown} onchange={toggle} />{ "Internal topics" }</label>
@@ -54,7 +54,7 @@ pub fn TopicList(props: &ListProps) -> Html {
                         </tr>
                     </thead>
                     <tbody>
-                        { for shown.into_iter().map(|topic| row(&place, screen, topic, defaults.as_deref().map_or(&[], Vec::as_slice))) }
+                        { for shown.into_iter().map(|topic| row(&route, screen, topic, defaults.as_deref().map_or(&[], Vec::as_slice))) }
                     </tbody>
                 </table>
             }
@@ -62,53 +62,53 @@ pub fn TopicList(props: &ListProps) -> Html {
     }
 }
 
-/// The way from the topics of a lesson or a link back to its cluster, and from a topic back to the list.
+/// Breadcrumbs: from the topics of a lesson or a shared link back to its cluster, and from a topic back to the list.
 #[component]
-pub fn Path() -> Html {
-    let place = use_place();
-    let (cluster, topics) = (place.clone().cluster(), place.clone().topics());
-    let (is_guest, is_topic) = (cluster != Place::Sandbox, place != topics);
+pub fn Breadcrumbs() -> Html {
+    let route = use_current_route();
+    let (cluster, topics) = (route.clone().cluster(), route.clone().topics());
+    let (is_temporary, is_topic) = (cluster != Route::Sandbox, route != topics);
     html! {
-        if is_guest || is_topic {
+        if is_temporary || is_topic {
             <nav class="small group" aria-label="Path">
-                if is_guest {
-                    <Link<Place> to={cluster}>{ "Cluster" }</Link<Place>>
+                if is_temporary {
+                    <Link<Route> to={cluster}>{ "Cluster" }</Link<Route>>
                 }
-                if is_guest && is_topic {
+                if is_temporary && is_topic {
                     <span class="quiet" aria-hidden="true">{ "/" }</span>
                 }
                 if is_topic {
-                    <Link<Place> to={topics}>{ "Topics" }</Link<Place>>
+                    <Link<Route> to={topics}>{ "Topics" }</Link<Route>>
                 }
             </nav>
         }
     }
 }
 
-fn row(place: &Place, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
+fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     html! {
         <tr key={&*topic.name}>
             <td class="name">
-                <Link<Place> to={place.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Place>>
+                <Link<Route> to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Route>>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
             <td class="number" data-label="Records">{ text::grouped(topics::offsets(&topic.partitions)) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
-            <td data-label="Read by"><Readers groups={topics::readers(screen, &topic.name)} /></td>
+            <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>
         </tr>
     }
 }
 
 #[derive(PartialEq, Properties)]
-pub struct ReadersProps {
+pub struct ConsumerGroupsProps {
     pub groups: Vec<Rc<str>>,
 }
 
 /// The groups that read a topic. Each opens in the panel.
 #[component]
-pub fn Readers(props: &ReadersProps) -> Html {
+pub fn ConsumerGroups(props: &ConsumerGroupsProps) -> Html {
     let ui = use_ui();
     if props.groups.is_empty() {
         return html! { <span class="quiet">{ "no group" }</span> };

@@ -1,8 +1,8 @@
-//! The place for topics: a list of them, and each with its partitions, configs and records.
+//! The Topics page: the topic list, and each topic with its partitions, configs and records.
 
 mod browser;
 mod list;
-mod reader;
+mod loader;
 mod row;
 mod tools;
 mod topic;

@@ -26,7 +26,7 @@ pub struct RowProps {
 pub fn RecordRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let RowProps { topic, record, format, selected, is_tab_stop, .. } = props;
-    let place = (record.partition, record.offset);
+    let record_id = (record.partition, record.offset);
     let select =
         ui.on_select(Selection::Record { topic: topic.clone(), partition: record.partition, offset: record.offset });
     let state = match record.state {
@@ -50,7 +50,7 @@ pub fn RecordRow(props: &RowProps) -> Html {
         <tr {class} onclick={select}>
             <td class="number partition">{ record.partition }</td>
             <td class="number offset">
-                <button tabindex={if *is_tab_stop { "0" } else { "-1" }} onfocus={props.onfocus.reform(move |_| place)}
+                <button tabindex={if *is_tab_stop { "0" } else { "-1" }} onfocus={props.onfocus.reform(move |_| record_id)}
                     aria-label={format!("Record {} of partition {}", text::grouped(record.offset), record.partition)}>
                     { text::grouped(record.offset) }
                 </button>

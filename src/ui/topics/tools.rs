@@ -1,16 +1,16 @@
-//! The controls above the records: partition, place, filter and format.
+//! The controls above the records: partition, start position, filter and format.
 
 use std::rc::Rc;
 
 use shore_view::model::Topic;
 use shore_view::records::format::Format;
-use shore_view::records::{Part, Place, RecordFilter};
+use shore_view::records::{Part, RecordFilter, SeekTarget};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::reader::View;
+use super::loader::View;
 use crate::ui::panel::FormatChoice;
 
 #[derive(PartialEq, Properties)]
@@ -26,7 +26,6 @@ pub struct ToolsProps {
 pub const PARTS: [(Part, &str); 4] =
     [(Part::Any, "Anywhere"), (Part::Key, "Key"), (Part::Value, "Value"), (Part::Header, "Header")];
 
-/// Chooses the partition, the place and the filter.
 #[component]
 pub fn Tools(props: &ToolsProps) -> Html {
     let ToolsProps { topic, view, show, format } = props;
@@ -41,11 +40,11 @@ pub fn Tools(props: &ToolsProps) -> Html {
     };
     let selected = |event: Event| event.target_unchecked_into::<HtmlSelectElement>().value();
     let typed = |event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value();
-    let go = |place: Place| {
+    let go = |target: SeekTarget| {
         let (show, view, error) = (show.clone(), view.clone(), error.clone());
         Callback::from(move |_: MouseEvent| {
             error.set(None);
-            show.emit(View { from: place.clone(), follow: false, ..view.clone() });
+            show.emit(View { from: target.clone(), follow: false, ..view.clone() });
         })
     };
     let jump = {
@@ -54,7 +53,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
             event.prevent_default();
             let field = event.target_unchecked_into::<Element>().query_selector("input").ok().flatten();
             let Some(field) = field.and_then(|field| field.dyn_into::<HtmlInputElement>().ok()) else { return };
-            match place(&field.value(), &topic, view.partition) {
+            match parse_seek_target(&field.value(), &topic, view.partition) {
                 Ok(from) => {
                     error.set(None);
                     show.emit(View { from, follow: false, ..view.clone() });
@@ -65,7 +64,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
     };
     let follow = {
         let (show, view) = (show.clone(), view.clone());
-        Callback::from(move |_| show.emit(View { follow: !view.follow, from: Place::End, ..view.clone() }))
+        Callback::from(move |_| show.emit(View { follow: !view.follow, from: SeekTarget::End, ..view.clone() }))
     };
     html! {
         <div class="tools">
@@ -80,10 +79,10 @@ pub fn Tools(props: &ToolsProps) -> Html {
                 </select>
             }
             <div class="group">
-                <button class="button slim" onclick={go(Place::Start)}>{ "Start" }</button>
-                <button class="button slim" onclick={go(Place::End)}>{ "End" }</button>
+                <button class="button slim" onclick={go(SeekTarget::Start)}>{ "Start" }</button>
+                <button class="button slim" onclick={go(SeekTarget::End)}>{ "End" }</button>
                 <form onsubmit={jump}>
-                    <input type="text" name="place" aria-label="Go to offset or time" placeholder="Offset or time" autocomplete="off"
+                    <input type="text" name="position" aria-label="Go to offset or time" placeholder="Offset or time" autocomplete="off"
                         title="An offset, or a time in UTC such as 2026-01-01 12:30. Press Enter" />
                 </form>
             </div>
@@ -107,8 +106,8 @@ pub fn Tools(props: &ToolsProps) -> Html {
     }
 }
 
-/// Reads an offset or a time. The error says which ones there are.
-fn place(text: &str, topic: &Topic, partition: Option<i32>) -> Result<Place, String> {
+/// Parses an offset or a time. For an offset that is out of range, the error names the valid range.
+fn parse_seek_target(text: &str, topic: &Topic, partition: Option<i32>) -> Result<SeekTarget, String> {
     let text = text.trim();
     if let Ok(offset) = text.replace(',', "").parse::<i64>() {
         let shown = topic.partitions.iter().filter(|known| partition.is_none_or(|wanted| wanted == known.index));
@@ -128,7 +127,7 @@ fn place(text: &str, topic: &Topic, partition: Option<i32>) -> Result<Place, Str
                 }
             });
         }
-        return Ok(Place::Offset(offset));
+        return Ok(SeekTarget::Offset(offset));
     }
     let time = text.trim_end_matches("UTC").trim().replacen(' ', "T", 1);
     let time = if time.contains('T') { time } else { format!("{time}T00:00") };
@@ -136,5 +135,5 @@ fn place(text: &str, topic: &Topic, partition: Option<i32>) -> Result<Place, Str
     if millis.is_nan() {
         return Err(format!("`{text}` is neither an offset nor a time such as 2026-01-01 12:30"));
     }
-    Ok(Place::Time(millis as i64))
+    Ok(SeekTarget::Time(millis as i64))
 }

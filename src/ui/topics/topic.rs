@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Config, Question};
+use shore_view::message::{Config, Query};
 use shore_view::model::{Partition, Screen, Topic};
 use shore_view::records::RecordPage;
 use shore_view::records::format::Format;
@@ -11,9 +11,9 @@ use shore_view::{text, topics};
 use yew::prelude::*;
 
 use super::browser::RecordBrowser;
-use super::list::{Path, Readers};
+use super::list::{Breadcrumbs, ConsumerGroups};
 use super::use_internal;
-use crate::ui::context::{use_question, use_ui};
+use crate::ui::context::{use_query, use_ui};
 use crate::ui::panel::{Configs, partition_button};
 
 #[derive(PartialEq, Properties)]
@@ -40,7 +40,7 @@ pub fn TopicPage(props: &TopicProps) -> Html {
         let why = if screen.is_ready() { "This topic does not exist" } else { "The brokers are starting" };
         return html! {
             <div class="topics">
-                <Path />
+                <Breadcrumbs />
                 <header><h2>{ name.clone() }</h2></header>
                 <p class="quiet">{ why }</p>
             </div>
@@ -48,8 +48,8 @@ pub fn TopicPage(props: &TopicProps) -> Html {
     };
     html! {
         <div class="topics one">
-            <Path />
-            <Head topic={topic.clone()} groups={topics::readers(screen, name)} defaults={props.defaults.clone()}
+            <Breadcrumbs />
+            <Head topic={topic.clone()} groups={topics::consumer_groups(screen, name)} defaults={props.defaults.clone()}
                 is_ready={screen.is_ready()} />
             <RecordBrowser key={&*topic.id} topic={topic.clone()} records={props.records.clone()} format={props.format}
                 jumps={props.jumps} selection={props.selection.clone()} />
@@ -70,7 +70,7 @@ struct HeadProps {
 fn Head(props: &HeadProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_question(Question::Configs { topic: None }, props.is_ready);
+    use_query(Query::Configs { topic: None }, props.is_ready);
     let retention = topics::retention(topic, props.defaults.as_deref().map_or(&[], Vec::as_slice));
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let name = || topic.name.clone();
@@ -83,7 +83,7 @@ fn Head(props: &HeadProps) -> Html {
                 if let Some(retention) = retention {
                     <span>{ if retention.starts_with("compacted") { retention } else { format!("kept {retention}") } }</span>
                 }
-                <span>{ "read by " }<Readers groups={props.groups.clone()} /></span>
+                <span>{ "read by " }<ConsumerGroups groups={props.groups.clone()} /></span>
             </p>
             if !topic.internal {
                 <div class="group push">
@@ -99,7 +99,7 @@ fn Head(props: &HeadProps) -> Html {
 struct AboutProps {
     topic: Rc<Topic>,
     configs: Option<Rc<Vec<Config>>>,
-    /// Whether a broker can answer questions.
+    /// Whether a broker is running, which queries for configs need.
     is_ready: bool,
 }
 
@@ -108,7 +108,7 @@ struct AboutProps {
 fn About(props: &AboutProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_question(Question::Configs { topic: Some(topic.name.clone()) }, (topic.configs.clone(), props.is_ready));
+    use_query(Query::Configs { topic: Some(topic.name.clone()) }, (topic.configs.clone(), props.is_ready));
     let name = || topic.name.clone();
     html! {
         <div class="about">

@@ -1,4 +1,4 @@
-//! Carries out what the page asks for.
+//! Executes the page's commands.
 
 use shore_base::Instant;
 use shore_lesson::Progress;
@@ -8,33 +8,34 @@ use shore_sim::{Action, ActionId, ClockAction, ParseActionError};
 use shore_view::message::Command;
 use shore_view::text;
 
-use super::{Inner, Watch};
+use super::{Inner, PageWatcher};
 use crate::worker::start;
 
 /// A step ends with the first visible event, or after this many invisible ones.
 const MAX_INVISIBLE_STEPS: usize = 500;
 
 impl Inner {
-    pub(super) fn carry_out(&mut self, id: u32, command: Command) {
+    pub(super) fn execute(&mut self, id: u32, command: Command) {
         let done = match command {
             Command::Act(text) => self.act(&text),
             Command::Step => self.step().map(|()| None),
-            Command::StepBack => self.travel(Timeline::step_back),
-            Command::GoTo { micros } => self.travel(|timeline| timeline.go_to(Instant::from_micros(micros))),
+            Command::StepBack => self.seek(Timeline::step_back),
+            Command::GoTo { micros } => self.seek(|timeline| timeline.go_to(Instant::from_micros(micros))),
             Command::GoToEnd => {
-                let done = self.travel(|timeline| timeline.go_to(timeline.end().at));
+                let done = self.seek(|timeline| timeline.go_to(timeline.end().at));
                 self.is_paused = !std::mem::take(&mut self.resumes_at_end);
                 done
             }
-            Command::ShowRun(number) => self.travel(|timeline| timeline.show_run(number)),
+            Command::ShowBranch(number) => self.seek(|timeline| timeline.switch_branch(number)),
             Command::RunUntil(goals) => Progress::until(&goals, self.timeline.world()).map(|until| {
-                (self.until, self.is_paused) = (Some(until), false);
+                self.until = Some(until);
+                self.is_paused = false;
                 self.stop_if_reached();
                 None
             }),
             Command::ResetStep => {
                 let begin = self.timeline.watcher().step_began;
-                let done = self.travel(|timeline| timeline.go_to(begin));
+                let done = self.seek(|timeline| timeline.go_to(begin));
                 self.timeline.fork();
                 self.is_paused = false;
                 done
@@ -47,20 +48,30 @@ impl Inner {
                 Err("the cluster of a lesson has a fixed number of brokers".into())
             }
             Command::AddBroker => self.add_broker(),
-            Command::Keep | Command::Export | Command::Reset => Err("the worker does this without the cluster".into()),
+            Command::SaveToSandbox | Command::Export | Command::Reset => {
+                Err("the worker does this without the cluster".into())
+            }
         };
-        self.note_fork();
+        self.handle_branch_change();
         match done {
-            Ok(Some(action)) => drop(self.awaited.insert(action, id)),
-            Ok(None) => self.answer(id, Ok(String::new())),
-            Err(reason) => self.answer(id, Err(reason)),
+            Ok(Some(action)) => {
+                self.pending_commands.insert(action, id);
+            }
+            Ok(None) => self.respond(id, Ok(String::new())),
+            Err(reason) => self.respond(id, Err(reason)),
         }
     }
 
     fn act(&mut self, text: &str) -> Result<Option<ActionId>, String> {
         match text.parse().map_err(|error: ParseActionError| error.message)? {
-            Action::Clock(ClockAction::Pause) => (self.is_paused, self.until) = (true, None),
-            Action::Clock(ClockAction::Resume) => (self.is_paused, self.resumes_at_end) = (false, false),
+            Action::Clock(ClockAction::Pause) => {
+                self.is_paused = true;
+                self.until = None;
+            }
+            Action::Clock(ClockAction::Resume) => {
+                self.is_paused = false;
+                self.resumes_at_end = false;
+            }
             Action::Clock(ClockAction::SetSpeed { speed }) => self.speed = speed,
             action => return self.timeline.input(Input::Act(action)),
         }
@@ -70,12 +81,12 @@ impl Inner {
     fn add_broker(&mut self) -> Result<Option<ActionId>, String> {
         let brokers = self.timeline.world().snapshot().nodes.iter().filter(|node| node.is_broker).count();
         self.layout.brokers = brokers as i32 + 1;
-        let Some(config) = start::configs(self.layout, self.mirror.store()).pop() else { return Ok(None) };
+        let Some(config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
         let disk = start::disk(self.full_since_micros.is_some(), MemoryStore::new());
         self.timeline.input(Input::Boot(Box::new(config), disk))
     }
 
-    /// Goes from one due event to the next until something visible happens.
+    /// Processes due events until something visible happens.
     fn step(&mut self) -> Result<(), String> {
         if !self.is_paused {
             return Err("pause the clock before you step".into());
@@ -83,7 +94,7 @@ impl Inner {
         for _ in 0..MAX_INVISIBLE_STEPS {
             let is_live = self.timeline.is_live();
             let events = self.timeline.step().ok_or("nothing is due")?;
-            self.handle(&events, is_live);
+            self.handle_events(&events, is_live);
             if !events.is_empty() {
                 break;
             }
@@ -91,29 +102,35 @@ impl Inner {
         Ok(())
     }
 
-    /// Shows another moment, and pauses there.
-    fn travel(&mut self, go: impl FnOnce(&mut Timeline<Watch>)) -> Result<Option<ActionId>, String> {
+    /// Seeks to another point in time, and pauses there.
+    fn seek(&mut self, go: impl FnOnce(&mut Timeline<PageWatcher>)) -> Result<Option<ActionId>, String> {
         self.resumes_at_end |= self.timeline.is_live() && !self.is_paused;
         go(&mut self.timeline);
-        (self.is_paused, self.until) = (true, None);
+        self.is_paused = true;
+        self.until = None;
         self.screen.jump();
-        self.past_micros = 0;
+        self.history_updated_micros = 0;
         Ok(None)
     }
 
-    /// Tells the page that a change in the past has begun a new run.
-    pub(super) fn note_fork(&mut self) {
-        let (run, now) = (self.timeline.run_number(), self.timeline.world().now());
-        let old_run = std::mem::replace(&mut self.run, run);
-        let programs = if self.programs.follow_run(run) { ". The running programs have stopped" } else { "" };
-        if self.courses.contains_key(&run) {
+    /// Handles a switch to another branch: stops the programs of the old branch, and notifies the page if the branch is
+    /// new.
+    pub(super) fn handle_branch_change(&mut self) {
+        let (branch, now) = (self.timeline.branch_number(), self.timeline.world().now());
+        let old_branch = std::mem::replace(&mut self.branch, branch);
+        let programs = if self.programs.end_programs_of_other_branches(branch) {
+            ". The running programs have stopped"
+        } else {
+            ""
+        };
+        if self.activities.contains_key(&branch) {
             return;
         }
-        let old = self.courses.get(&old_run).cloned();
-        let mut course = old.unwrap_or_default();
-        course.cut(now, &self.timeline.watcher().observer);
-        self.courses.insert(run, course);
-        self.past_micros = 0;
-        self.answer(0, Ok(format!("Run {run} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));
+        let old = self.activities.get(&old_branch).cloned();
+        let mut activity = old.unwrap_or_default();
+        activity.truncate(now, &self.timeline.watcher().observer);
+        self.activities.insert(branch, activity);
+        self.history_updated_micros = 0;
+        self.respond(0, Ok(format!("Run {branch} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));
     }
 }

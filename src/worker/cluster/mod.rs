@@ -1,94 +1,95 @@
-//! The cluster of the page. Its disks and clients are within one world, so any moment of it can be reached again.
+//! The page's cluster. Its disks and clients are inside one world, so any point in its history can be replayed.
 //!
-//! One turn is:
-//! 1. The real time since the last turn passes in the world, and the commands of the page are carried out.
-//! 2. What the disks hold now is written to the store.
-//! 3. What has happened leaves the worker: updates of the screen, the outcome of commands, and responses for programs. So
-//!    whatever anyone has seen survives a killed tab.
+//! One iteration of the event loop has three steps:
+//! 1. Advance the world by the real time since the last iteration, and execute the page's commands.
+//! 2. Write the changes of the disks to the store.
+//! 3. Send the results: screen updates, command results, and responses for programs. This comes last, so that
+//!    everything a visitor has seen survives a killed tab.
 
 mod commands;
 mod programs;
 mod space;
-mod watch;
+mod watcher;
 
 use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use cap::Cap;
+use gloo::timers::future::TimeoutFuture;
 use shore_base::{Duration, Instant, Wall};
 use shore_lesson::Progress;
+use shore_sim::layout::Layout;
+use shore_sim::pace::Pace;
 use shore_sim::timeline::{Input, Position, Timeline};
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
-use shore_view::message::{Command, FromWorker, Question};
+use shore_view::history::{Activity, Branch, History};
+use shore_view::message::{Command, FromWorker, Query};
 use shore_view::model::Storage;
-use shore_view::past::{Course, Past, Run};
 use shore_view::records::RecoveredLogs;
 use shore_web::browser::now_micros;
-use shore_web::host::Layout;
-use shore_web::pace::Pace;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
 
 use self::programs::Programs;
-use self::watch::Watch;
+use self::watcher::PageWatcher;
 use super::mirror::Mirror;
 use super::screen::ScreenUpdates;
 use super::start::{self, Opened, Started};
-use super::{lesson, port, questions};
+use super::{lesson, port, queries};
 
 #[global_allocator]
 static MEMORY: Cap<std::alloc::System> = Cap::new(std::alloc::System, usize::MAX);
 
-/// The memory that the past may take.
-const PAST_BYTES: u64 = 128 << 20;
-/// The shortest time between two turns. Nobody sees what happens in between.
-const MIN_TURN: Duration = Duration::from_millis(16);
-/// The longest turn, in microseconds. Above it, the cluster is slower than its speed says.
-const MAX_TURN_MICROS: u64 = 20_000;
-/// After this much time in the cluster, a turn looks at the clock.
-const PART_OF_TURN: Duration = Duration::from_millis(100);
-/// How often the page learns how long the past is.
-const PAST_INTERVAL_MICROS: u64 = 500_000;
+/// The memory budget of the history.
+const HISTORY_BYTES: u64 = 128 << 20;
+/// The minimum interval between two iterations: about one display frame.
+const MIN_ITERATION_INTERVAL: Duration = Duration::from_millis(16);
+/// The wall-clock budget of one iteration. If it is exceeded, the cluster runs slower than the chosen speed.
+const MAX_ITERATION_MICROS: u64 = 20_000;
+/// How much virtual time may pass between checks of the wall clock.
+const CLOCK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How often the page gets an updated summary of the history.
+const HISTORY_INTERVAL_MICROS: u64 = 500_000;
 
 #[derive(Clone)]
 pub struct Cluster(Rc<RefCell<Inner>>);
 
 struct Inner {
-    timeline: Timeline<Watch>,
+    timeline: Timeline<PageWatcher>,
     pace: Pace,
     speed: Speed,
     is_paused: bool,
     /// Time passes as fast as it can until these goals are reached.
     until: Option<Progress>,
-    /// The cluster ran when the page left its end, so it goes on there.
+    /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
     mirror: Mirror,
     layout: Layout,
-    /// When the store had no space. Since then, the modelled disks are full too.
+    /// When the store ran out of space. While this is set, the modelled disks are full too.
     full_since_micros: Option<u64>,
-    /// Until here, everything is in the store and may have been seen.
-    settled: Position,
-    /// The store writes the changes of the last turn. Until that is done, no time passes.
+    /// Everything up to this position is in the store, and may have been sent to the page.
+    persisted: Position,
+    /// The changes of the last iteration are being written. No time passes until the write completes.
     is_writing: bool,
-    /// A turn was due while the store was writing.
-    has_missed_turn: bool,
-    /// What the page wants to have done in the next turn.
+    /// An iteration was due while the store was writing.
+    has_missed_iteration: bool,
+    /// The commands for the next iteration, with their ids.
     commands: Vec<(u32, Command)>,
-    /// What leaves the worker at the end of this turn.
+    /// The messages to send at the end of this iteration.
     messages: Vec<FromWorker>,
-    /// Commands whose outcome follows, by their actions.
-    awaited: BTreeMap<ActionId, u32>,
-    /// What each run has for the time bar.
-    courses: BTreeMap<u32, Course>,
-    run: u32,
-    past: Rc<Past>,
-    past_micros: u64,
+    /// The ids of the commands that wait for the result of an action.
+    pending_commands: BTreeMap<ActionId, u32>,
+    /// The throughput and events of each branch, for the time bar.
+    activities: BTreeMap<u32, Activity>,
+    branch: u32,
+    history: Rc<History>,
+    history_updated_micros: u64,
     screen: ScreenUpdates,
     programs: Programs,
-    /// For questions about brokers that are down.
+    /// For queries about brokers that are down.
     recovered: RecoveredLogs,
-    /// How far the learner has come, as the page knows it.
+    /// The lesson progress that was last sent to the page.
     progress: Option<shore_view::message::Progress>,
     /// The number of the newest timer. Older ones do nothing.
     timer: u64,
@@ -104,7 +105,7 @@ impl Cluster {
         let store = opened.mirror.store().clone();
         if let Some(mut changes) = opened.mirror.changes(&started.world) {
             match changes.write(&store).await {
-                Ok(()) => opened.mirror.note_written(changes),
+                Ok(()) => opened.mirror.mark_written(changes),
                 Err(error) => {
                     started = start::start(&opened, true)?;
                     full = Some(error);
@@ -112,7 +113,7 @@ impl Cluster {
             }
         }
         let cluster = Self::new(opened, started);
-        full.iter().for_each(|error| cluster.0.borrow_mut().note_full(error));
+        full.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
         Ok(cluster)
     }
 
@@ -129,19 +130,19 @@ impl Cluster {
         let Started { mut world, observer, progress } = started;
         let (speed, is_paused) = (world.speed(), world.is_paused());
         if is_paused {
-            // The timeline pauses, not its world.
+            // Pausing is handled by `is_paused`. The world's own clock must keep running.
             let _ = world.act(Action::Clock(ClockAction::Resume));
         }
         let kind = if mirror.store().is_in_memory() { "memory" } else { "IndexedDB" };
         let is_lesson = progress.is_some();
         let storage =
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
-        let mut course = Course::default();
-        course.note(&[], &observer);
-        let watch = Watch { observer, progress, step_began: world.now() };
-        let timeline = Timeline::new(world, watch, PAST_BYTES, || MEMORY.allocated() as u64);
+        let mut activity = Activity::default();
+        activity.record(&[], &observer);
+        let watcher = PageWatcher { observer, progress, step_began: world.now() };
+        let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
-            settled: timeline.position(),
+            persisted: timeline.position(),
             timeline,
             pace: Pace::new(now_micros()),
             speed,
@@ -152,14 +153,14 @@ impl Cluster {
             layout,
             full_since_micros: None,
             is_writing: false,
-            has_missed_turn: false,
+            has_missed_iteration: false,
             commands: Vec::new(),
             messages: Vec::new(),
-            awaited: BTreeMap::new(),
-            courses: [(1, course)].into(),
-            run: 1,
-            past: Rc::default(),
-            past_micros: 0,
+            pending_commands: BTreeMap::new(),
+            activities: [(1, activity)].into(),
+            branch: 1,
+            history: Rc::default(),
+            history_updated_micros: 0,
             screen: ScreenUpdates::new(storage),
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
@@ -173,27 +174,27 @@ impl Cluster {
     pub async fn stop(self) {
         self.0.borrow_mut().is_stopped = true;
         while self.0.borrow().is_writing {
-            port::sleep(Duration::from_millis(5)).await;
+            TimeoutFuture::new(5).await;
         }
         let store = self.0.borrow().mirror.store().clone();
         let _ = store.close().await;
     }
 
-    pub fn turn(&self) {
+    pub fn run_iteration(&self) {
         let mut inner = self.0.borrow_mut();
-        inner.has_missed_turn = inner.is_writing;
+        inner.has_missed_iteration = inner.is_writing;
         if inner.is_stopped || inner.is_writing {
             return;
         }
-        inner.take_answers();
-        inner.pass_time();
+        inner.apply_program_responses();
+        inner.advance_time();
         for (id, command) in std::mem::take(&mut inner.commands) {
-            inner.carry_out(id, command);
+            inner.execute(id, command);
         }
         inner.end_programs();
-        inner.try_space();
+        inner.retry_full_store();
         let Some(mut changes) = inner.mirror.changes(inner.timeline.last_world()) else {
-            return self.settle(inner);
+            return self.finish_iteration(inner);
         };
         inner.is_writing = true;
         let (cluster, store) = (self.clone(), inner.mirror.store().clone());
@@ -204,37 +205,40 @@ impl Cluster {
             inner.is_writing = false;
             match result {
                 Ok(()) => {
-                    inner.mirror.note_written(changes);
+                    inner.mirror.mark_written(changes);
                     inner.screen.storage.full = None;
                 }
                 Err(error) => inner.handle_failed_write(&error),
             }
-            cluster.settle(inner);
+            cluster.finish_iteration(inner);
         });
     }
 
-    /// Ends a turn: lets out what has happened, and plans the next turn.
-    fn settle(&self, mut inner: RefMut<'_, Inner>) {
-        inner.settled = inner.timeline.position();
-        inner.note_progress();
+    /// Sends the results of this iteration, and schedules the next one.
+    fn finish_iteration(&self, mut inner: RefMut<'_, Inner>) {
+        inner.persisted = inner.timeline.position();
+        inner.send_progress();
         inner.send_ticks();
         std::mem::take(&mut inner.messages).iter().for_each(port::post);
-        let sleep =
-            if inner.commands.is_empty() && !inner.has_missed_turn { inner.sleep() } else { Some(Duration::ZERO) };
+        let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration {
+            inner.next_delay()
+        } else {
+            Some(Duration::ZERO)
+        };
         if let Some(sleep) = sleep {
-            self.plan_turn(inner, sleep);
+            self.schedule_iteration(inner, sleep);
         } else {
             drop(inner);
         }
         self.update_screen();
     }
 
-    fn plan_turn(&self, mut inner: RefMut<'_, Inner>, sleep: Duration) {
+    fn schedule_iteration(&self, mut inner: RefMut<'_, Inner>, sleep: Duration) {
         inner.timer += 1;
         let (cluster, timer) = (self.clone(), inner.timer);
         port::after(sleep, move || {
             if cluster.0.borrow().timer == timer {
-                cluster.turn();
+                cluster.run_iteration();
             }
         });
     }
@@ -253,11 +257,11 @@ impl Cluster {
         }
         match inner.screen.next_update() {
             Some(Duration::ZERO) => inner.send_screen(),
-            Some(wait) if !inner.screen.is_planned => {
-                inner.screen.is_planned = true;
+            Some(wait) if !inner.screen.is_scheduled => {
+                inner.screen.is_scheduled = true;
                 let cluster = self.clone();
                 port::after(wait, move || {
-                    cluster.0.borrow_mut().screen.is_planned = false;
+                    cluster.0.borrow_mut().screen.is_scheduled = false;
                     cluster.update_screen();
                 });
             }
@@ -273,11 +277,13 @@ impl Cluster {
     pub fn set_space(&self, used: u64, quota: u64, persisted: bool) {
         let storage = &mut self.0.borrow_mut().screen.storage;
         if storage.memory_only.is_none() {
-            (storage.used, storage.quota, storage.persisted) = (used, quota, persisted);
+            storage.used = used;
+            storage.quota = quota;
+            storage.persisted = persisted;
         }
     }
 
-    /// The shown moment.
+    /// The world at the point in time that is shown.
     pub fn world(&self) -> World {
         self.0.borrow().timeline.world().clone()
     }
@@ -288,26 +294,26 @@ impl Cluster {
 
     pub fn command(&self, id: u32, command: Command) {
         let mut inner = self.0.borrow_mut();
-        // While a visitor drags the knob of the time bar, only the newest moment matters.
+        // While a visitor drags the knob of the time bar, only the latest target matters.
         if let (Command::GoTo { .. }, Some((_, Command::GoTo { .. }))) = (&command, inner.commands.last()) {
             inner.commands.pop();
         }
         inner.commands.push((id, command));
-        self.plan_turn(inner, Duration::ZERO);
+        self.schedule_iteration(inner, Duration::ZERO);
     }
 
-    pub fn ask(&self, id: u32, question: &Question) {
+    pub fn handle_query(&self, id: u32, query: &Query) {
         let mut inner = self.0.borrow_mut();
         let Inner { timeline, recovered, .. } = &mut *inner;
-        let details = questions::answer(question, timeline.world(), &timeline.watcher().observer, recovered);
+        let details = queries::respond(query, timeline.world(), &timeline.watcher().observer, recovered);
         let message = FromWorker::Details { id, details };
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
     }
 }
 
 impl Inner {
-    /// The real time since the last turn passes.
-    fn pass_time(&mut self) {
+    /// Advances the world by the real time since the last iteration, scaled by the speed.
+    fn advance_time(&mut self) {
         let begin = now_micros();
         let step = self.pace.step(begin);
         if self.is_paused {
@@ -321,23 +327,24 @@ impl Inner {
         self.programs.hold_clock = limit < until;
         let until = until.min(limit);
         while !self.is_paused {
-            let part = until.min(self.timeline.world().now() + PART_OF_TURN);
+            let part = until.min(self.timeline.world().now() + CLOCK_CHECK_INTERVAL);
             let is_live = self.timeline.is_live();
             let events = self.timeline.advance(part);
-            self.handle(&events, is_live);
-            if self.timeline.world().now() >= until || now_micros() - begin > MAX_TURN_MICROS {
+            self.handle_events(&events, is_live);
+            if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
         }
         if step.lost > Duration::ZERO && self.timeline.is_live() {
-            // Records carry the time of day, whatever the cluster missed.
+            // Advance the wall clock by the time that the cluster skipped, so that record timestamps match the real
+            // time.
             let wall = self.timeline.world().wall().as_millis() + step.lost.as_millis() as i64;
             let _ = self.timeline.input(Input::SetWall(Wall::from_millis(wall)));
         }
     }
 
     /// How long to sleep until something is due. `None` if only the page can make progress.
-    fn sleep(&mut self) -> Option<Duration> {
+    fn next_delay(&mut self) -> Option<Duration> {
         if self.is_paused {
             return None;
         }
@@ -346,16 +353,16 @@ impl Inner {
         }
         if !self.programs.is_empty() {
             // Only the programs know when their timers are due.
-            return Some(self.pace.sleep(MIN_TURN, true));
+            return Some(self.pace.sleep(MIN_ITERATION_INTERVAL, true));
         }
         const LONGEST: Duration = Duration::from_secs(1_000);
         let now = self.timeline.world().now();
         let wait = self.timeline.world().next_due().map_or(LONGEST, |(due, _)| due.since(now).min(LONGEST));
-        Some(self.pace.sleep(self.speed.unscale(wait).max(MIN_TURN), true))
+        Some(self.pace.sleep(self.speed.unscale(wait).max(MIN_ITERATION_INTERVAL), true))
     }
 
-    /// Follows what has happened. `is_new` is false if it was repeated.
-    fn handle(&mut self, events: &[Event], is_new: bool) {
+    /// Processes the world's events. `is_new` is false during a replay.
+    fn handle_events(&mut self, events: &[Event], is_new: bool) {
         if let Some(until) = &mut self.until {
             events.iter().for_each(|event| until.note(event));
             until.check(self.timeline.world());
@@ -364,33 +371,33 @@ impl Inner {
         if !is_new {
             return;
         }
-        if let Some(course) = self.courses.get_mut(&self.timeline.run_number()) {
-            course.note(events, &self.timeline.watcher().observer);
+        if let Some(activity) = self.activities.get_mut(&self.timeline.branch_number()) {
+            activity.record(events, &self.timeline.watcher().observer);
         }
         for event in events {
-            self.programs.note(event);
+            self.programs.handle_event(event);
             if let EventKind::Actor { event: ActorEvent::Done { action, result }, .. } = &event.kind {
-                let id = self.awaited.remove(action).unwrap_or(0);
-                self.answer(id, result.clone());
+                let id = self.pending_commands.remove(action).unwrap_or(0);
+                self.respond(id, result.clone());
             }
         }
     }
 
-    /// Pauses where the awaited condition holds.
+    /// Pauses the cluster if the condition of "Run until" holds.
     fn stop_if_reached(&mut self) {
         if let Some(until) = self.until.take_if(|until| until.is_done()) {
             self.is_paused = true;
             let goals: Vec<&str> = until.goals().iter().map(|goal| goal.text.as_str()).collect();
-            self.answer(0, Ok(goals.join("; ")));
+            self.respond(0, Ok(goals.join("; ")));
         }
     }
 
-    fn answer(&mut self, id: u32, result: Result<String, String>) {
+    fn respond(&mut self, id: u32, result: Result<String, String>) {
         self.messages.push(FromWorker::Done { id, result: result.map(Into::into).map_err(Into::into) });
     }
 
-    /// Tells the page how far the learner has come.
-    fn note_progress(&mut self) {
+    /// Sends the lesson progress to the page if it has changed.
+    fn send_progress(&mut self) {
         let progress = self.timeline.watcher().progress.as_ref().map(lesson::progress);
         if progress != self.progress {
             self.messages.extend(progress.clone().map(FromWorker::Progress));
@@ -399,32 +406,32 @@ impl Inner {
     }
 
     fn send_screen(&mut self) {
-        if now_micros() - self.past_micros > PAST_INTERVAL_MICROS {
-            self.past_micros = now_micros();
-            self.past = Rc::new(self.past());
+        if now_micros() - self.history_updated_micros > HISTORY_INTERVAL_MICROS {
+            self.history_updated_micros = now_micros();
+            self.history = Rc::new(self.summarize_history());
         }
         self.screen.storage.used = self.screen.storage.used.max(self.mirror.store().bytes());
-        let Watch { observer, .. } = self.timeline.watcher();
-        self.screen.send(self.timeline.world(), observer, self.past.clone(), self.speed, self.is_paused);
+        let PageWatcher { observer, .. } = self.timeline.watcher();
+        self.screen.send(self.timeline.world(), observer, self.history.clone(), self.speed, self.is_paused);
     }
 
-    fn past(&self) -> Past {
-        let (timeline, run) = (&self.timeline, self.timeline.run_number());
+    fn summarize_history(&self) -> History {
+        let (timeline, branch) = (&self.timeline, self.timeline.branch_number());
         let (begin, end) = (timeline.beginning(), timeline.end().at);
-        let course = self.courses.get(&run);
-        let summary = |run: shore_sim::timeline::RunSummary| Run {
-            number: run.number,
-            left: run.left.map(|(run, at)| (run, at.as_micros())),
-            end_micros: run.end.as_micros(),
+        let activity = self.activities.get(&branch);
+        let summary = |branch: shore_sim::timeline::BranchSummary| Branch {
+            number: branch.number,
+            parent: branch.forked_from.map(|(branch, at)| (branch, at.as_micros())),
+            end_micros: branch.end.as_micros(),
         };
-        Past {
+        History {
             begin_micros: begin.as_micros(),
             end_micros: end.as_micros(),
             is_live: timeline.is_live(),
-            run,
-            runs: timeline.runs().into_iter().map(summary).collect(),
-            flow: course.map(|course| course.flow(begin, end)).unwrap_or_default(),
-            marks: course.map(Course::marks).unwrap_or_default(),
+            branch,
+            branches: timeline.branches().into_iter().map(summary).collect(),
+            throughput: activity.map(|activity| activity.throughput(begin, end)).unwrap_or_default(),
+            marks: activity.map(Activity::marks).unwrap_or_default(),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! The programs of the Code tab. Each has a port to its sandbox.
 //!
-//! A program gets a tick at the end of a turn, and its answer goes into the world at the start of a later one. It gets no other
-//! tick in between, and none in the past. A message that is not bytes ends the program: from here, it is the reason.
+//! A program gets a tick at the end of an iteration, and its response is applied to the world at the start of a later
+//! one. It gets no other tick in between, and none while the history is shown. In either direction, a message that is
+//! not a byte array ends the program. The worker sends the reason as that message.
 
 use js_sys::Uint8Array;
 use shore_base::{Duration, Instant};
@@ -17,19 +18,19 @@ use super::{Cluster, Inner};
 /// How far the cluster runs ahead of a program. At a high speed, the program's sessions would expire otherwise.
 const MAX_LEAD: Duration = Duration::from_millis(250);
 /// The cluster does not wait for a program that is silent for this long. It may be in an endless loop.
-const PATIENCE_MICROS: u64 = 1_000_000;
+const RESPONSE_TIMEOUT_MICROS: u64 = 1_000_000;
 /// The most that a program may send in total, because the timeline keeps it all.
 const MAX_BYTES: usize = 64 << 20;
-/// The memory that a report takes in the timeline beside its content.
+/// The memory overhead of one report in the timeline.
 const REPORT_BYTES: usize = 100;
 
 #[derive(Default)]
 pub struct Programs {
     running: Vec<Program>,
     last_id: u32,
-    /// A program has started since the last turn.
+    /// A program has started since the last iteration.
     has_new: bool,
-    /// The last turn would have let more time pass without the programs.
+    /// The programs limited how far the last iteration advanced the clock.
     pub hold_clock: bool,
 }
 
@@ -37,26 +38,26 @@ struct Program {
     id: ProgramId,
     port: MessagePort,
     _on_message: Closure<dyn Fn(MessageEvent)>,
-    /// The run that the program belongs to. `None` before its first turn.
-    run: Option<u32>,
+    /// The branch that the program belongs to. `None` before its first iteration.
+    branch: Option<u32>,
     /// The time in the last tick.
-    told: Option<Instant>,
-    exchange: Exchange,
+    last_tick: Option<Instant>,
+    tick_state: TickState,
     arrivals: Vec<(u32, Arrival)>,
-    /// This many arrivals are from earlier turns, which cannot be taken back.
-    settled: usize,
+    /// The number of arrivals from earlier iterations, which cannot be rolled back.
+    persisted_arrivals: usize,
     sent_bytes: usize,
-    /// The reason why the program ends with this turn.
+    /// The reason why the program ends in this iteration.
     end: Option<String>,
 }
 
-enum Exchange {
-    /// A new program begins here too: its first answer says that it is ready.
-    Asked {
+enum TickState {
+    /// Also the initial state: a program's first response signals that it is ready.
+    Waiting {
         since_micros: u64,
     },
-    Answered(Uint8Array),
-    Done,
+    Responded(Uint8Array),
+    Idle,
 }
 
 impl Cluster {
@@ -73,40 +74,40 @@ impl Cluster {
             id,
             port,
             _on_message: on_message,
-            run: None,
-            told: None,
-            exchange: Exchange::Asked { since_micros: 0 },
+            branch: None,
+            last_tick: None,
+            tick_state: TickState::Waiting { since_micros: 0 },
             arrivals: Vec::new(),
-            settled: 0,
+            persisted_arrivals: 0,
             sent_bytes: 0,
             end: None,
         });
-        self.plan_turn(inner, Duration::ZERO);
+        self.schedule_iteration(inner, Duration::ZERO);
     }
 
     fn receive(&self, id: ProgramId, message: JsValue) {
         let mut inner = self.0.borrow_mut();
         let Some(program) = inner.programs.find(id) else { return };
-        match (&program.exchange, message.dyn_into()) {
-            (Exchange::Asked { .. }, Ok(bytes)) => program.exchange = Exchange::Answered(bytes),
+        match (&program.tick_state, message.dyn_into()) {
+            (TickState::Waiting { .. }, Ok(bytes)) => program.tick_state = TickState::Responded(bytes),
             _ => program.end = Some("the program has ended".into()),
         }
         if inner.is_paused || inner.programs.hold_clock {
-            self.plan_turn(inner, Duration::ZERO);
+            self.schedule_iteration(inner, Duration::ZERO);
         }
     }
 }
 
 impl Inner {
-    /// Puts the answers of the programs into the world.
-    pub(super) fn take_answers(&mut self) {
-        // Starting a program is a change, so in the past it begins a new run.
+    /// Applies the programs' responses to the world.
+    pub(super) fn apply_program_responses(&mut self) {
+        // Starting a program changes the world, so it forks a new branch if the history is shown.
         if std::mem::take(&mut self.programs.has_new) && self.timeline.fork() {
-            self.note_fork();
+            self.handle_branch_change();
         }
-        let run = self.timeline.run_number();
+        let branch = self.timeline.branch_number();
         for program in &mut self.programs.running {
-            if *program.run.get_or_insert(run) != run || !self.timeline.is_live() {
+            if *program.branch.get_or_insert(branch) != branch || !self.timeline.is_live() {
                 continue;
             }
             let result = program.take_reports().and_then(|reports| match reports.is_empty() {
@@ -128,7 +129,8 @@ impl Inner {
             program.port.close();
             false
         });
-        // The past stays as it was. A fork there finds the clients of programs that have ended long ago.
+        // The history is immutable. A branch forked from it may still contain the clients of programs that ended long
+        // ago.
         while self.timeline.is_live() {
             let ended = self.timeline.world().programs().find(|id| self.programs.find(*id).is_none());
             let Some(ended) = ended else { break };
@@ -136,17 +138,18 @@ impl Inner {
         }
     }
 
-    /// Tells the programs what has happened. All of it must be in the store.
+    /// Sends each program a tick with its new arrivals. Call this only after the changes are in the store.
     pub(super) fn send_ticks(&mut self) {
         let world = self.timeline.world();
         for program in &mut self.programs.running {
-            let has_news = program.told != Some(world.now()) || !program.arrivals.is_empty();
-            if has_news && self.timeline.is_live() && matches!(program.exchange, Exchange::Done) {
+            let has_update = program.last_tick != Some(world.now()) || !program.arrivals.is_empty();
+            if has_update && self.timeline.is_live() && matches!(program.tick_state, TickState::Idle) {
                 let tick = world.tick(std::mem::take(&mut program.arrivals));
                 let _ = program.port.post_message(&Uint8Array::from(&tick.encode()[..]));
-                (program.told, program.exchange) = (Some(world.now()), Exchange::Asked { since_micros: now_micros() });
+                program.last_tick = Some(world.now());
+                program.tick_state = TickState::Waiting { since_micros: now_micros() };
             }
-            program.settled = program.arrivals.len();
+            program.persisted_arrivals = program.arrivals.len();
         }
     }
 }
@@ -158,16 +161,16 @@ impl Programs {
 
     /// The time until which the cluster may run.
     pub fn time_limit(&self) -> Instant {
-        let is_awaited = |program: &&Program| match program.exchange {
-            Exchange::Asked { since_micros } => now_micros() - since_micros < PATIENCE_MICROS,
+        let is_awaited = |program: &&Program| match program.tick_state {
+            TickState::Waiting { since_micros } => now_micros() - since_micros < RESPONSE_TIMEOUT_MICROS,
             _ => true,
         };
-        let slowest = self.running.iter().filter(is_awaited).filter_map(|program| program.told).min();
-        slowest.map_or(Instant::MAX, |told| told + MAX_LEAD)
+        let slowest = self.running.iter().filter(is_awaited).filter_map(|program| program.last_tick).min();
+        slowest.map_or(Instant::MAX, |last_tick| last_tick + MAX_LEAD)
     }
 
-    /// Follows an event that happens for the first time.
-    pub fn note(&mut self, event: &Event) {
+    /// Handles a live event. Replayed events must not be passed in.
+    pub fn handle_event(&mut self, event: &Event) {
         match &event.kind {
             EventKind::Actor { event: ActorEvent::Arrived { program, client, arrival }, .. } => {
                 if let Some(program) = self.find(*program) {
@@ -183,16 +186,17 @@ impl Programs {
         }
     }
 
-    /// Forgets what has arrived in a turn that is taken back. The answers stay in the world, because they came before it.
-    pub fn take_back(&mut self) {
-        self.running.iter_mut().for_each(|program| program.arrivals.truncate(program.settled));
+    /// Discards the arrivals of an iteration that is rolled back. The programs' responses stay in the world, because
+    /// they were applied before the rollback point.
+    pub fn roll_back(&mut self) {
+        self.running.iter_mut().for_each(|program| program.arrivals.truncate(program.persisted_arrivals));
     }
 
-    /// Ends the programs of other runs. Returns whether there were any.
-    pub fn follow_run(&mut self, run: u32) -> bool {
+    /// Ends the programs of other branches. Returns whether there were any.
+    pub fn end_programs_of_other_branches(&mut self, branch: u32) -> bool {
         let mut has_ended = false;
-        for program in self.running.iter_mut().filter(|program| program.run.is_some_and(|own| own != run)) {
-            program.end = Some(format!("the cluster went on in run {run}, and a program cannot be rewound"));
+        for program in self.running.iter_mut().filter(|program| program.branch.is_some_and(|own| own != branch)) {
+            program.end = Some(format!("the cluster went on in run {branch}, and a program cannot be rewound"));
             has_ended = true;
         }
         has_ended
@@ -204,9 +208,9 @@ impl Programs {
 }
 
 impl Program {
-    /// Empty if the program has not answered, or has nothing to report.
+    /// Empty if the program has not responded, or has nothing to report.
     fn take_reports(&mut self) -> Result<Reports, String> {
-        let Exchange::Answered(bytes) = &self.exchange else { return Ok(Vec::new()) };
+        let TickState::Responded(bytes) = &self.tick_state else { return Ok(Vec::new()) };
         let len = bytes.length() as usize;
         if self.sent_bytes.saturating_add(len) > MAX_BYTES {
             return Err("the program has sent 64 MiB, which is all that the page keeps for rewinding".into());
@@ -215,7 +219,7 @@ impl Program {
         if !reports.is_empty() {
             self.sent_bytes += len + reports.len() * REPORT_BYTES;
         }
-        self.exchange = Exchange::Done;
+        self.tick_state = TickState::Idle;
         Ok(reports)
     }
 }

@@ -12,8 +12,8 @@ use super::Inner;
 const SPACE_INTERVAL_MICROS: u64 = 2_000_000;
 
 impl Inner {
-    /// Lets the disks accept writes again from time to time. If the store still refuses them, they are taken back.
-    pub(super) fn try_space(&mut self) {
+    /// Periodically lets the disks accept writes again. If the store is still full, those writes are rolled back.
+    pub(super) fn retry_full_store(&mut self) {
         let is_due = |since| now_micros() - since > SPACE_INTERVAL_MICROS;
         if self.full_since_micros.is_some_and(is_due) && self.timeline.is_live() {
             self.full_since_micros = None;
@@ -21,24 +21,24 @@ impl Inner {
         }
     }
 
-    pub(super) fn note_full(&mut self, error: &StoreError) {
-        web_sys::console::warn_1(&format!("store: {error}").into());
+    pub(super) fn mark_store_full(&mut self, error: &StoreError) {
+        gloo::console::warn!(format!("store: {error}"));
         self.screen.storage.full = Some(error.to_string().into());
         self.full_since_micros = Some(now_micros());
     }
 
-    /// Nobody has seen what could not be written, so it is taken back. From there on, the disks are full.
+    /// Rolls back the changes that could not be written, which nobody has seen yet, and marks the disks as full.
     pub(super) fn handle_failed_write(&mut self, error: &StoreError) {
         let was_full = self.full_since_micros.is_some();
-        self.note_full(error);
+        self.mark_store_full(error);
         if was_full || !self.timeline.is_live() {
             return;
         }
-        self.timeline.take_back(self.settled);
-        self.programs.take_back();
+        self.timeline.roll_back(self.persisted);
+        self.programs.roll_back();
         let now = self.timeline.world().now();
-        if let Some(course) = self.courses.get_mut(&self.timeline.run_number()) {
-            course.cut(now, &self.timeline.watcher().observer);
+        if let Some(activity) = self.activities.get_mut(&self.timeline.branch_number()) {
+            activity.truncate(now, &self.timeline.watcher().observer);
         }
         self.set_disks_full(true);
         let why = format!("the store is full: {error}");
@@ -47,8 +47,8 @@ impl Inner {
                 *result = Err(why.as_str().into());
             }
         }
-        for (_, id) in std::mem::take(&mut self.awaited) {
-            self.answer(id, Err(why.clone()));
+        for (_, id) in std::mem::take(&mut self.pending_commands) {
+            self.respond(id, Err(why.clone()));
         }
     }
 

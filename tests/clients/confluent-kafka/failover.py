@@ -12,7 +12,8 @@ COMMON = {"bootstrap.servers": os.environ["BOOTSTRAP"], "client.id": TOPIC}
 admin = AdminClient(COMMON)
 admin.create_topics([NewTopic(TOPIC, num_partitions=3)])[TOPIC].result(30)
 
-acknowledged, found = [], {}
+acknowledged = []
+found = {}
 
 
 def note(error, message):
@@ -31,7 +32,8 @@ def read(seconds):
 
 
 producer = Producer(COMMON | {"enable.idempotence": True})
-start, sent = time.monotonic(), 0
+start = time.monotonic()
+sent = 0
 while (elapsed := time.monotonic() - start) < SECONDS:
     if sent < elapsed * 200:
         producer.produce(TOPIC, value=str(sent), on_delivery=note)

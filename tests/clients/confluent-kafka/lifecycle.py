@@ -32,17 +32,18 @@ producers = {
 }
 
 # The acknowledged records, and the members that read them, by partition and offset.
-acked, seen = {}, {}
+acked = {}
+seen = {}
 
 
 def produce(phase):
     for codec, producer in producers.items():
         def delivered(error, message, sent):
             assert error is None, error
-            place = (message.partition(), message.offset())
-            assert message.partition() == PARTITION_OF[sent["key"]], (place, sent["key"])
-            assert place not in acked, f"{place} was acknowledged twice"
-            acked[place] = sent
+            position = (message.partition(), message.offset())
+            assert message.partition() == PARTITION_OF[sent["key"]], (position, sent["key"])
+            assert position not in acked, f"{position} was acknowledged twice"
+            acked[position] = sent
 
         for index in range(PER_CODEC):
             sent = {
@@ -82,13 +83,13 @@ class Member:
             return
         if message.error():
             raise KafkaException(message.error())
-        place = (message.partition(), message.offset())
-        sent = acked[place]
-        assert place not in seen, f"{place} was read by {seen[place]} and {self.name}"
+        position = (message.partition(), message.offset())
+        sent = acked[position]
+        assert position not in seen, f"{position} was read by {seen[position]} and {self.name}"
         assert message.key().decode() == sent["key"]
         assert (message.value() and message.value().decode()) == sent["value"]
         assert message.headers() == sent["headers"]
-        seen[place] = self.name
+        seen[position] = self.name
 
     def assigned(self):
         return sorted(partition.partition for partition in self.consumer.assignment())

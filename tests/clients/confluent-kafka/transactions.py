@@ -110,7 +110,7 @@ try:
     first.commit_transaction(30)
     sys.exit("a fenced producer committed")
 except KafkaException as fenced:
-    # It is _FATAL if the broker has answered before the last call of produce().
+    # It is _FATAL if the broker has responded before the last call of produce().
     assert fenced.args[0].name() in ("_FENCED", "_FATAL", "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"), fenced
 second.begin_transaction()
 send(second, "second")

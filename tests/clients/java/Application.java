@@ -8,15 +8,15 @@ class Application implements AutoCloseable {
     private final Process process;
     private final Path log;
 
-    /** Writes its files to `home`, which the caller deletes. */
-    Application(Path home, String name, Class<?> main, Map<String, ?> settings) throws IOException {
+    /** Writes its files to `workDir`, which the caller deletes. */
+    Application(Path workDir, String name, Class<?> main, Map<String, ?> settings) throws IOException {
         var properties = new Properties();
         settings.forEach((key, value) -> properties.setProperty(key, value.toString()));
-        var file = home.resolve(name + ".properties");
+        var file = workDir.resolve(name + ".properties");
         try (var out = Files.newOutputStream(file)) {
             properties.store(out, null);
         }
-        log = home.resolve(name + ".log");
+        log = workDir.resolve(name + ".log");
         var client = System.getenv("CLIENT_HOME");
         process = new ProcessBuilder("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
             "-cp", client + "/log/*:" + client + "/lib/*", main.getName(), file.toString())

@@ -25,14 +25,14 @@ public class Connect {
     static final HttpClient HTTP = HttpClient.newHttpClient();
 
     static final List<String> written = new ArrayList<>();
-    static Path home, source, sink;
+    static Path workDir, source, sink;
     static int port;
     static Application worker;
 
     public static void main(String[] args) throws Exception {
-        home = Files.createTempDirectory("connect-");
-        source = home.resolve("source.txt");
-        sink = home.resolve("sink.txt");
+        workDir = Files.createTempDirectory("connect-");
+        source = workDir.resolve("source.txt");
+        sink = workDir.resolve("sink.txt");
         try (var socket = new ServerSocket(0)) {
             port = socket.getLocalPort();
         }
@@ -41,7 +41,7 @@ public class Connect {
             admin.deleteTopics(List.of(TOPIC, OFFSETS, CONFIGS, STATUSES)).all().get();
         } finally {
             if (worker != null) worker.kill();
-            try (var files = Files.walk(home)) {
+            try (var files = Files.walk(workDir)) {
                 files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
             }
         }
@@ -107,7 +107,10 @@ public class Connect {
         worker.close();
     }
 
-    /** Starts a worker that commits source offsets and records in one transaction. Its sinks read committed records only. */
+    /**
+     * Starts a worker that commits source offsets and records in one transaction. Its sinks read committed records
+     * only.
+     */
     static void start(String name) throws Exception {
         var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", Tools.BOOTSTRAP, "group.id", RUN,
             "listeners", "http://127.0.0.1:" + port, "plugin.discovery", "service_load",
@@ -117,8 +120,8 @@ public class Connect {
         for (var side : List.of("key", "value")) settings.put(side + ".converter", "org.apache.kafka.connect.storage.StringConverter");
         settings.putAll(Map.of("offset.flush.interval.ms", 500, "session.timeout.ms", 6000, "heartbeat.interval.ms", 500,
             "scheduled.rebalance.max.delay.ms", 0, "consumer.session.timeout.ms", 6000, "consumer.heartbeat.interval.ms", 500));
-        worker = new Application(home, name, ConnectDistributed.class, settings);
-        until("the worker answers", () -> {
+        worker = new Application(workDir, name, ConnectDistributed.class, settings);
+        until("the worker responds", () -> {
             try {
                 return call("GET", "/connectors", null).statusCode() == 200;
             } catch (IOException notYet) {
@@ -155,15 +158,15 @@ public class Connect {
         return ask("GET", "/connectors/" + name + "/status", null).at("/connector/state").asText();
     }
 
-    /** Calls the REST API, and repeats the call during a rebalance. */
+    /** Calls the REST API, and retries the call during a rebalance. */
     static JsonNode ask(String method, String path, ObjectNode body) {
         var deadline = System.nanoTime() + Duration.ofSeconds(60).toNanos();
         try {
             while (true) {
-                var answer = call(method, path, body);
-                if (answer.statusCode() < 300) return JSON.readTree(answer.body().isEmpty() ? "{}" : answer.body());
-                var wait = answer.statusCode() == 409 || answer.statusCode() == 404 || answer.statusCode() >= 500;
-                check(wait && System.nanoTime() < deadline, method + " " + path + " is answered " + answer.statusCode() + " " + answer.body());
+                var response = call(method, path, body);
+                if (response.statusCode() < 300) return JSON.readTree(response.body().isEmpty() ? "{}" : response.body());
+                var wait = response.statusCode() == 409 || response.statusCode() == 404 || response.statusCode() >= 500;
+                check(wait && System.nanoTime() < deadline, method + " " + path + " returned " + response.statusCode() + " " + response.body());
                 Thread.sleep(100);
             }
         } catch (IOException | InterruptedException error) {

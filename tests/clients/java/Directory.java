@@ -15,9 +15,9 @@ import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.tools.DumpLogSegments;
 
 /**
- * Apache Kafka and kafka-shore take turns with one log directory: Apache Kafka, kafka-shore until it is killed, kafka-shore
- * again, and Apache Kafka again. Each finds everything that was written before. DumpLogSegments reads the files of
- * kafka-shore.
+ * Apache Kafka and kafka-shore alternate on one log directory: Apache Kafka, kafka-shore until it is killed,
+ * kafka-shore again, and Apache Kafka again. Each finds everything that was written before. DumpLogSegments reads the
+ * files of kafka-shore.
  */
 public class Directory {
     static final int PARTITIONS = 3;
@@ -26,32 +26,32 @@ public class Directory {
 
     /** The values that the topics must contain. `atomic` has committed transactions only. */
     static final Set<String> plain = new TreeSet<>(), atomic = new TreeSet<>();
-    static Path home, data;
+    static Path workDir, data;
     static String address;
 
     public static void main(String[] args) throws Exception {
-        home = Files.createTempDirectory("shore-directory");
-        data = home.resolve("data");
+        workDir = Files.createTempDirectory("shore-directory");
+        data = workDir.resolve("data");
         try {
             var kafka = kafkaSettings();
             format(kafka);
-            try (var broker = new Application(home, "kafka", kafka.Kafka.class, kafka)) {
+            try (var broker = new Application(workDir, "kafka", kafka.Kafka.class, kafka)) {
                 firstTurn();
             }
             try (var broker = new Shore(args[0])) {
-                turn("ours", 1);
+                phase("ours", 1);
                 broker.kill();
             }
             try (var broker = new Shore(args[0])) {
-                turn("ours again", 2);
+                phase("ours again", 2);
             }
             int files = dump();
-            try (var broker = new Application(home, "kafka", kafka.Kafka.class, kafka)) {
-                turn("theirs again", 3);
+            try (var broker = new Application(workDir, "kafka", kafka.Kafka.class, kafka)) {
+                phase("theirs again", 3);
             }
             System.out.println(plain.size() + atomic.size() + " records of four turns, " + files + " files dumped");
         } finally {
-            try (Stream<Path> all = Files.walk(home)) {
+            try (Stream<Path> all = Files.walk(workDir)) {
                 all.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);
             }
         }
@@ -71,16 +71,16 @@ public class Directory {
         commit(1);
     }
 
-    /** Checks the data of all earlier turns, adds more, and checks again. */
-    static void turn(String name, int number) throws Exception {
+    /** Checks the data of all earlier phases, adds more, and checks again. */
+    static void phase(String name, int number) throws Exception {
         find("before " + name);
         try (var admin = admin(); var consumer = consumer()) {
             var committed = consumer.committed(Set.of(new TopicPartition("plain", 0))).values().iterator().next();
-            check(committed != null && committed.offset() == number && committed.metadata().equals("turn " + number), "committed: " + committed);
+            check(committed != null && committed.offset() == number && committed.metadata().equals("phase " + number), "committed: " + committed);
             var kept = admin.describeConfigs(List.of(CONFIGS)).all().get().get(CONFIGS).get("segment.bytes").value();
             check(kept.equals("1048576"), "segment.bytes is " + kept);
             check(admin.listTopics().names().get().equals(topicsBy(number)), admin.listTopics().names().get().toString());
-            admin.createTopics(List.of(new NewTopic("of-turn-" + number, 1, (short) 1))).all().get();
+            admin.createTopics(List.of(new NewTopic("of-phase-" + number, 1, (short) 1))).all().get();
         }
         write(name);
         find("after " + name);
@@ -89,16 +89,16 @@ public class Directory {
 
     static Set<String> topicsBy(int number) {
         var topics = new TreeSet<>(Set.of("plain", "atomic"));
-        for (int before = 1; before < number; before++) topics.add("of-turn-" + before);
+        for (int before = 1; before < number; before++) topics.add("of-phase-" + before);
         return topics;
     }
 
     /** Writes records with each codec, an aborted transaction and a committed one. Large records fill the segments. */
-    static void write(String turn) throws Exception {
+    static void write(String phase) throws Exception {
         for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
             try (var producer = producer(Map.of("compression.type", codec))) {
                 for (int at = 0; at < 40; at++) {
-                    var value = turn + " " + codec + " " + at + " " + "x".repeat(at % 10 == 0 ? 50_000 : 10);
+                    var value = phase + " " + codec + " " + at + " " + "x".repeat(at % 10 == 0 ? 50_000 : 10);
                     producer.send(new ProducerRecord<>("plain", at % PARTITIONS, "key " + at, value));
                     plain.add(value);
                 }
@@ -108,12 +108,12 @@ public class Directory {
             producer.initTransactions();
             for (String end : List.of("aborted", "committed")) {
                 producer.beginTransaction();
-                for (int at = 0; at < 5; at++) producer.send(new ProducerRecord<>("atomic", end + " in " + turn + " " + at));
+                for (int at = 0; at < 5; at++) producer.send(new ProducerRecord<>("atomic", end + " in " + phase + " " + at));
                 producer.flush();
                 if (end.equals("aborted")) producer.abortTransaction();
                 else producer.commitTransaction();
             }
-            for (int at = 0; at < 5; at++) atomic.add("committed in " + turn + " " + at);
+            for (int at = 0; at < 5; at++) atomic.add("committed in " + phase + " " + at);
         }
     }
 
@@ -140,7 +140,7 @@ public class Directory {
 
     static void commit(int number) {
         try (var consumer = consumer()) {
-            consumer.commitSync(Map.of(new TopicPartition("plain", 0), new OffsetAndMetadata(number, "turn " + number)));
+            consumer.commitSync(Map.of(new TopicPartition("plain", 0), new OffsetAndMetadata(number, "phase " + number)));
         }
     }
 
@@ -200,7 +200,7 @@ public class Directory {
     static void format(Map<String, ?> settings) throws Exception {
         var properties = new Properties();
         settings.forEach((key, value) -> properties.setProperty(key, value.toString()));
-        var file = home.resolve("format.properties");
+        var file = workDir.resolve("format.properties");
         try (var out = Files.newOutputStream(file)) {
             properties.store(out, null);
         }

@@ -10,7 +10,10 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.serialization.*;
 
-/** The failover test (see tests/clients/README.md) with Apache Kafka's own client. With an argument, it uses transactions. */
+/**
+ * The failover test (see tests/clients/README.md) with Apache Kafka's own client. With an argument, it uses
+ * transactions.
+ */
 public class Failover {
     static final String TOPIC = "failover";
     static final Map<String, Object> COMMON = Map.of("bootstrap.servers", System.getenv("BOOTSTRAP"));

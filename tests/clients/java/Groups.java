@@ -33,7 +33,8 @@ public class Groups {
                 new TopicPartition(other, 0), new OffsetAndMetadata(0, "mine")));
             testActiveGroup();
         }
-        // A static member stays in the group after it closes, until its session times out or an administrator removes it.
+        // A static member stays in the group after it closes, until its session times out or an administrator removes
+        // it.
         checkRow(output("--describe", "--group", group, "--state"), "Stable", "1");
         try (var admin = Admin.create(Map.<String, Object>of("bootstrap.servers", Tools.BOOTSTRAP))) {
             var leaves = new RemoveMembersFromConsumerGroupOptions(List.of(new MemberToRemove("one")));
@@ -116,7 +117,10 @@ public class Groups {
         for (var name : List.of(topic, other)) Tools.output(Tools::topics, "--delete", "--topic", name);
     }
 
-    /** Checks the committed offset, the end offset and the lag of each partition. `null` means that nothing is committed. */
+    /**
+     * Checks the committed offset, the end offset and the lag of each partition. `null` means that nothing is
+     * committed.
+     */
     static void checkOffsets(String... expected) throws Exception {
         var output = output("--describe", "--group", group);
         for (int partition = 0; partition < expected.length; partition++) {

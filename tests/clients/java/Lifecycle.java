@@ -94,8 +94,8 @@ public class Lifecycle {
         back.consumer.close();
 
         var latest = acked.keySet().stream().collect(Collectors.toMap(partition -> partition, partition -> OffsetSpec.latest()));
-        admin.listOffsets(latest).all().get().forEach((partition, place) ->
-            check(place.offset() == acked.get(partition).size(), partition + " ends at " + place.offset()));
+        admin.listOffsets(latest).all().get().forEach((partition, end) ->
+            check(end.offset() == acked.get(partition).size(), partition + " ends at " + end.offset()));
         var state = admin.describeConsumerGroups(List.of(GROUP)).all().get().get(GROUP).groupState();
         check(state == GroupState.EMPTY, "the group is " + state);
     }
@@ -149,13 +149,13 @@ public class Lifecycle {
         void poll() {
             for (var record : consumer.poll(Duration.ofMillis(20))) {
                 var partition = new TopicPartition(TOPIC, record.partition());
-                var place = partition + "@" + record.offset();
+                var position = partition + "@" + record.offset();
                 var sent = acked.get(partition).get((int) record.offset());
                 var other = seen.get(partition).put(record.offset(), name);
-                check(other == null, place + " was read by " + other + " and " + name);
-                check(record.key().equals(sent.key()) && Objects.equals(record.value(), sent.value()), place + " differs");
-                check(record.timestamp() == sent.timestamp(), place + " has timestamp " + record.timestamp());
-                check(Arrays.equals(record.headers().toArray(), sent.headers().toArray()), place + " has headers " + record.headers());
+                check(other == null, position + " was read by " + other + " and " + name);
+                check(record.key().equals(sent.key()) && Objects.equals(record.value(), sent.value()), position + " differs");
+                check(record.timestamp() == sent.timestamp(), position + " has timestamp " + record.timestamp());
+                check(Arrays.equals(record.headers().toArray(), sent.headers().toArray()), position + " has headers " + record.headers());
             }
         }
 

@@ -25,8 +25,8 @@ import org.apache.kafka.storage.log.metrics.BrokerTopicStats;
 import org.apache.kafka.tools.DumpLogSegments;
 
 /**
- * Compaction in Apache Kafka and in kafka-shore. Both clean copies of the same log. After each round, their files must be
- * identical.
+ * Compaction in Apache Kafka and in kafka-shore. Both clean copies of the same log. After each round, their files must
+ * be identical.
  */
 public class LogFiles {
     static final long NOW = 1_700_000_000_000L;
@@ -79,7 +79,10 @@ public class LogFiles {
         scheduler.shutdown();
     }
 
-    /** Compares all files except snapshots: Apache Kafka keeps one for each segment, and kafka-shore only those that recovery may need. */
+    /**
+     * Compares all files except snapshots: Apache Kafka keeps one for each segment, and kafka-shore only those that
+     * recovery may need.
+     */
     static int compareFiles(Path left, Path right) throws IOException {
         List<String> names = names(left);
         check(names.equals(names(right)), left + " has " + names + ", " + right + " has " + names(right));

@@ -26,12 +26,12 @@ public class Streams {
 
     static final Map<String, Long> sent = new TreeMap<>(), counted = new TreeMap<>();
     static final List<Application> instances = new ArrayList<>();
-    static Path home;
+    static Path workDir;
     static Producer<String, String> producer;
     static Consumer<String, Long> reader;
 
     public static void main(String[] args) throws Exception {
-        home = Files.createTempDirectory("streams-");
+        workDir = Files.createTempDirectory("streams-");
         Map<String, Object> server = Map.of("bootstrap.servers", Tools.BOOTSTRAP);
         try (var admin = Admin.create(server);
              var sends = new KafkaProducer<>(server, new StringSerializer(), new StringSerializer());
@@ -50,7 +50,7 @@ public class Streams {
             admin.deleteTopics(List.of(INPUT, OUTPUT)).all().get();
         } finally {
             for (var instance : instances) instance.kill();
-            try (var files = Files.walk(home)) {
+            try (var files = Files.walk(workDir)) {
                 files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
             }
         }
@@ -83,9 +83,9 @@ public class Streams {
     }
 
     static Application start(String name, String state) throws Exception {
-        var instance = new Application(home, name, WordCountDemo.class, Map.of("bootstrap.servers", Tools.BOOTSTRAP,
+        var instance = new Application(workDir, name, WordCountDemo.class, Map.of("bootstrap.servers", Tools.BOOTSTRAP,
             "application.id", APPLICATION, "processing.guarantee", "exactly_once_v2", "num.stream.threads", 2,
-            "state.dir", home.resolve(state), "repartition.purge.interval.ms", 500,
+            "state.dir", workDir.resolve(state), "repartition.purge.interval.ms", 500,
             "consumer.session.timeout.ms", 6000, "consumer.heartbeat.interval.ms", 500,
             "default.key.serde", Serdes.StringSerde.class.getName(), "default.value.serde", Serdes.StringSerde.class.getName()));
         instances.add(instance);

@@ -65,10 +65,10 @@ async function consume(count) {
     { kafkaHost, groupId, fromOffset: 'earliest', autoCommit: false, sessionTimeout: 10_000, fetchMaxWaitMs: 100 },
     [topic])
   consumer.on('message', ({ partition, offset, key, value }) => {
-    const place = `${partition}@${offset}`
-    assert.ok(!seen.has(place), `${place} was read twice`)
-    assert.deepEqual({ key: key.toString(), value }, acked.get(place), place)
-    seen.set(place, value)
+    const position = `${partition}@${offset}`
+    assert.ok(!seen.has(position), `${position} was read twice`)
+    assert.deepEqual({ key: key.toString(), value }, acked.get(position), position)
+    seen.set(position, value)
   })
   let failure
   consumer.on('error', error => (failure = error))

@@ -24,7 +24,8 @@ producers = {
 }
 
 # The acknowledged records, and the members that read them, by partition and offset.
-acked, seen = {}, {}
+acked = {}
+seen = {}
 
 
 def produce(phase):
@@ -41,10 +42,10 @@ def produce(phase):
         producer.flush(30)
         for future, sent in waiting:
             done = future.get(30)
-            place = (done.partition, done.offset)
-            assert done.partition == PARTITION_OF[sent["key"].decode()], (place, sent["key"])
-            assert place not in acked, f"{place} was acknowledged twice"
-            acked[place] = sent
+            position = (done.partition, done.offset)
+            assert done.partition == PARTITION_OF[sent["key"].decode()], (position, sent["key"])
+            assert position not in acked, f"{position} was acknowledged twice"
+            acked[position] = sent
     for partition in range(PARTITIONS):
         offsets = sorted(offset for where, offset in acked if where == partition)
         assert offsets == list(range(len(offsets))), f"missing offsets in partition {partition}"
@@ -65,12 +66,12 @@ class Member:
         # If this timeout ends while the client joins its group, the client can forget its partitions.
         for messages in self.consumer.poll(timeout_ms=1000).values():
             for message in messages:
-                place = (message.partition, message.offset)
-                sent = acked[place]
-                assert place not in seen, f"{place} was read by {seen[place]} and {self.name}"
+                position = (message.partition, message.offset)
+                sent = acked[position]
+                assert position not in seen, f"{position} was read by {seen[position]} and {self.name}"
                 assert (message.key, message.value) == (sent["key"], sent["value"])
                 assert list(message.headers) == sent["headers"]
-                seen[place] = self.name
+                seen[position] = self.name
 
     def assigned(self):
         return sorted(partition.partition for partition in self.consumer.assignment())
@@ -129,9 +130,9 @@ assert {each.metadata for each in committed.values()} == {"by first"}
 produce("back")
 back = Member("back")
 until("the new member reads the new records", [back], has_read_all)
-places = [TopicPartition(TOPIC, partition) for partition in range(PARTITIONS)]
-assert {where.partition: end for where, end in back.consumer.end_offsets(places).items()} == ends()
-assert set(back.consumer.beginning_offsets(places).values()) == {0}
+topic_partitions = [TopicPartition(TOPIC, partition) for partition in range(PARTITIONS)]
+assert {where.partition: end for where, end in back.consumer.end_offsets(topic_partitions).items()} == ends()
+assert set(back.consumer.beginning_offsets(topic_partitions).values()) == {0}
 back.consumer.close()
 admin.delete_topics([TOPIC])
 print(f"{len(acked)} records, {' '.join(codec or 'none' for codec in CODECS)}")

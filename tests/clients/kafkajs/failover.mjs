@@ -33,8 +33,8 @@ const acknowledged = []
 const end = Date.now() + SECONDS * 1000
 for (let next = 0; Date.now() < end; next += 10) {
   const values = Array.from({ length: 10 }, (_, at) => `${next + at}`)
-  // Only one partition at a time: if a leader moves while kafkajs sends to several brokers, it skips records in the second
-  // attempt and reports success.
+  // Only one partition at a time: if a leader moves while kafkajs sends to several brokers, it skips records in the
+  // second attempt and reports success.
   await producer.send({ topic, messages: values.map(value => ({ partition: (next / 10) % 3, value })) })
   acknowledged.push(...values)
   await pause(50)

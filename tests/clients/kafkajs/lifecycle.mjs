@@ -53,15 +53,15 @@ async function produce(phase) {
 const seen = new Map()
 
 function checkRecord(member, partition, message) {
-  const place = `${partition}@${message.offset}`
-  const sent = acked.get(place) ?? assert.fail(`${place} was not acknowledged`)
-  assert.ok(!seen.has(place), `${place} was read by ${seen.get(place)} and ${member}`)
+  const position = `${partition}@${message.offset}`
+  const sent = acked.get(position) ?? assert.fail(`${position} was not acknowledged`)
+  assert.ok(!seen.has(position), `${position} was read by ${seen.get(position)} and ${member}`)
   assert.equal(message.key.toString(), sent.key)
   assert.equal(message.value && message.value.toString(), sent.value)
   assert.equal(message.headers.id.toString(), sent.headers.id)
   assert.deepEqual(message.headers.bytes, sent.headers.bytes)
   assert.equal(message.headers.none.toString(), '')
-  seen.set(place, member)
+  seen.set(position, member)
 }
 
 async function until(what, condition) {
@@ -103,10 +103,10 @@ await until('two members share the partitions', half)
 assert.deepEqual([...first.assigned, ...second.assigned].sort(), [...Array(partitions).keys()])
 await produce('together')
 await until('two members read everything', hasReadAll)
-for (const [place, message] of acked) {
+for (const [position, message] of acked) {
   if (!message.headers.id.startsWith('together')) continue
-  const owner = first.assigned.includes(Number(place.split('@')[0])) ? 'first' : 'second'
-  assert.equal(seen.get(place), owner, `${place} was read by its owner`)
+  const owner = first.assigned.includes(Number(position.split('@')[0])) ? 'first' : 'second'
+  assert.equal(seen.get(position), owner, `${position} was read by its owner`)
 }
 await commitAll(first)
 await commitAll(second)
@@ -130,8 +130,8 @@ const back = await join('back')
 await until('the new member reads the new records', hasReadAll)
 await back.consumer.disconnect()
 
-const places = await admin.fetchTopicOffsets(topic)
-for (const { partition, high, low } of places) assert.deepEqual([Number(low), Number(high)], [0, ends[partition]])
+const topicOffsets = await admin.fetchTopicOffsets(topic)
+for (const { partition, high, low } of topicOffsets) assert.deepEqual([Number(low), Number(high)], [0, ends[partition]])
 const { groups: [described] } = await admin.describeGroups([groupId])
 assert.equal(described.state, 'Empty')
 await admin.deleteTopics({ topics: [topic] })

@@ -101,7 +101,8 @@ await plain.send({ topic: input, messages: Array.from({ length: INPUTS }, (_, at
 const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 50, maxBytesPerPartition: 4096 })
 await consumer.connect()
 await consumer.subscribe({ topics: [input], fromBeginning: true })
-let [batches, done] = [0, 0]
+let batches = 0
+let done = 0
 await consumer.run({
   autoCommit: false,
   eachBatchAutoResolve: false,

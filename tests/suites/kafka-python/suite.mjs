@@ -15,41 +15,50 @@ export const atOnce = 3
  * several brokers in one response. */
 export const three = {
   all: /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/,
-  quick: /^admin::.*(elect|describe_topic|metadata_quorum|partition_reassign|partition_offsets)|^consumer::test_group|^producer::.*transactional/,
+  quick:
+    /^admin::.*(elect|describe_topic|metadata_quorum|partition_reassign|partition_offsets)|^consumer::test_group|^producer::.*transactional/,
 }
 
 /** Some tests use session timeouts of three seconds. */
 export const settings = { default: { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 } }
 
-const pytest = home => [join(home, 'venv/bin/python'), ['-m', 'pytest', '-p', 'no:cacheprovider', '-o', 'addopts=', '-o', 'log_level=INFO']]
+const pytest = dir => [
+  join(dir, 'venv/bin/python'),
+  ['-m', 'pytest', '-p', 'no:cacheprovider', '-o', 'addopts=', '-o', 'log_level=INFO'],
+]
 
-const env = home => ({ KAFKA_VERSION: VERSION, KAFKA_ROOT: home, PYTHONPATH: join(home, 'source') })
+const env = dir => ({ KAFKA_VERSION: VERSION, KAFKA_ROOT: dir, PYTHONPATH: join(dir, 'source') })
 
 /** Names consist of file and function: `admin::test_delete_records`. */
-export function tests(home) {
-  const [python, args] = pytest(home)
-  const lines = run(join(home, 'source'), python, [...args, '--collect-only', '-q', FOLDER], env(home)).split('\n')
-  return lines.filter(line => line.includes('::')).map(id => {
-    const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '')
-    // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
-    return { name, id, alone: name.includes('transactional'), subset: !/^(sasl|ssl)::/.test(name) && !notes[name] }
-  })
+export function tests(dir) {
+  const [python, args] = pytest(dir)
+  const lines = run(join(dir, 'source'), python, [...args, '--collect-only', '-q', FOLDER], env(dir)).split('\n')
+  return lines
+    .filter(line => line.includes('::'))
+    .map(id => {
+      const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '')
+      // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
+      return { name, id, alone: name.includes('transactional'), subset: !/^(sasl|ssl)::/.test(name) && !notes[name] }
+    })
 }
 
-export function command(test, bootstrap, home) {
-  const [python, args] = pytest(home)
+export function command(test, bootstrap, dir) {
+  const [python, args] = pytest(dir)
   return {
     command: python,
     args: [...args, '-rs', '-q', test.id],
-    env: { ...env(home), KAFKA_URI: `kafka://${bootstrap.split(',')[0]}` },
-    cwd: join(home, 'source'),
+    env: { ...env(dir), KAFKA_URI: `kafka://${bootstrap.split(',')[0]}` },
+    cwd: join(dir, 'source'),
   }
 }
 
 export function verdict(_, { code, signal, out }) {
   const skipped = out.match(/^SKIPPED \[\d+\] \S+ (.*)$/m)
   if (code === 0) return skipped ? { verdict: 'skipped', why: skipped[1] } : { verdict: 'passes' }
-  return { verdict: 'fails', why: out.match(/^E +(?!\s*\[)(.*)$/m)?.[1].slice(0, 200) ?? `exited with ${signal ?? code}` }
+  return {
+    verdict: 'fails',
+    why: out.match(/^E +(?!\s*\[)(.*)$/m)?.[1].slice(0, 200) ?? `exited with ${signal ?? code}`,
+  }
 }
 
 /** Why tests fail or are skipped with both brokers. */

@@ -9,15 +9,17 @@ import java.util.*;
 import org.apache.kafka.common.utils.Exit;
 
 /**
- * `Shell SESSION BROKER LOGS LAG [CONTROL]` runs the commands of a session (see README.md) in one JVM, and prints the session
- * with their output. It waits `LAG` milliseconds after each command. With several brokers, the socket `CONTROL` kills and
- * starts them, and waits until they all know what a command has changed.
+ * `Shell SESSION BROKER LOGS LAG [CONTROL]` runs the commands of a session (see README.md) in one JVM, and prints the
+ * session with their output. It waits `LAG` milliseconds after each command. With several brokers, the socket `CONTROL`
+ * kills and starts them, and waits until they all know what a command has changed.
  */
 public class Shell {
-    /** The class of a tool, and the option for the broker's address, which comes before or after the other arguments. */
-    record Tool(String main, Place place, String option) {}
+    /**
+     * The class of a tool, and the option for the broker's address, which comes before or after the other arguments.
+     */
+    record Tool(String main, Position position, String option) {}
 
-    enum Place { BEFORE, AFTER, NOWHERE }
+    enum Position { BEFORE, AFTER, NOWHERE }
 
     static final Map<String, Tool> TOOLS = new HashMap<>();
     /** Tools that call `System.exit` or print in a shutdown hook. They need their own JVM. */
@@ -25,42 +27,42 @@ public class Shell {
     /** Tools that never end, and the output after which they are killed. */
     static final Map<String, String> STOPPED_AT = Map.of("kafka-replica-verification", "max lag is");
 
-    static void tool(String name, String main, Place place, String option) {
-        TOOLS.put(name, new Tool(main, place, option));
+    static void tool(String name, String main, Position position, String option) {
+        TOOLS.put(name, new Tool(main, position, option));
     }
 
     static {
         var tools = "org.apache.kafka.tools.";
         var server = "--bootstrap-server";
-        tool("kafka-acls", tools + "AclCommand", Place.AFTER, server);
-        tool("kafka-broker-api-versions", tools + "BrokerApiVersionsCommand", Place.AFTER, server);
-        tool("kafka-client-compatibility", tools + "ClientCompatibilityTest", Place.AFTER, server);
-        tool("kafka-client-metrics", tools + "ClientMetricsCommand", Place.AFTER, server);
-        tool("kafka-cluster", tools + "ClusterTool", Place.AFTER, server);
-        tool("kafka-configs", "kafka.admin.ConfigCommand", Place.AFTER, server);
-        tool("kafka-console-consumer", tools + "consumer.ConsoleConsumer", Place.AFTER, server);
-        tool("kafka-console-producer", tools + "ConsoleProducer", Place.AFTER, server);
-        tool("kafka-consumer-groups", tools + "consumer.group.ConsumerGroupCommand", Place.AFTER, server);
-        tool("kafka-consumer-perf-test", tools + "ConsumerPerformance", Place.AFTER, server);
-        tool("kafka-delegation-tokens", tools + "DelegationTokenCommand", Place.AFTER, server);
-        tool("kafka-delete-records", tools + "DeleteRecordsCommand", Place.AFTER, server);
-        tool("kafka-dump-log", tools + "DumpLogSegments", Place.NOWHERE, "");
-        tool("kafka-e2e-latency", tools + "EndToEndLatency", Place.AFTER, server);
-        tool("kafka-features", tools + "FeatureCommand", Place.BEFORE, server);
-        tool("kafka-get-offsets", tools + "GetOffsetShell", Place.AFTER, server);
-        tool("kafka-groups", tools + "GroupsCommand", Place.AFTER, server);
-        tool("kafka-leader-election", tools + "LeaderElectionCommand", Place.AFTER, server);
-        tool("kafka-log-dirs", tools + "LogDirsCommand", Place.AFTER, server);
-        tool("kafka-metadata-quorum", tools + "MetadataQuorumCommand", Place.BEFORE, server);
-        tool("kafka-producer-perf-test", tools + "ProducerPerformance", Place.AFTER, server);
-        tool("kafka-reassign-partitions", tools + "reassign.ReassignPartitionsCommand", Place.AFTER, server);
-        tool("kafka-replica-verification", tools + "ReplicaVerificationTool", Place.AFTER, "--broker-list");
-        tool("kafka-streams-application-reset", tools + "StreamsResetter", Place.AFTER, server);
-        tool("kafka-topics", tools + "TopicCommand", Place.AFTER, server);
-        tool("kafka-transactional-copier", tools + "TransactionalMessageCopier", Place.AFTER, "--broker-list");
-        tool("kafka-transactions", tools + "TransactionsCommand", Place.BEFORE, server);
-        tool("kafka-verifiable-consumer", tools + "VerifiableConsumer", Place.AFTER, server);
-        tool("kafka-verifiable-producer", tools + "VerifiableProducer", Place.AFTER, server);
+        tool("kafka-acls", tools + "AclCommand", Position.AFTER, server);
+        tool("kafka-broker-api-versions", tools + "BrokerApiVersionsCommand", Position.AFTER, server);
+        tool("kafka-client-compatibility", tools + "ClientCompatibilityTest", Position.AFTER, server);
+        tool("kafka-client-metrics", tools + "ClientMetricsCommand", Position.AFTER, server);
+        tool("kafka-cluster", tools + "ClusterTool", Position.AFTER, server);
+        tool("kafka-configs", "kafka.admin.ConfigCommand", Position.AFTER, server);
+        tool("kafka-console-consumer", tools + "consumer.ConsoleConsumer", Position.AFTER, server);
+        tool("kafka-console-producer", tools + "ConsoleProducer", Position.AFTER, server);
+        tool("kafka-consumer-groups", tools + "consumer.group.ConsumerGroupCommand", Position.AFTER, server);
+        tool("kafka-consumer-perf-test", tools + "ConsumerPerformance", Position.AFTER, server);
+        tool("kafka-delegation-tokens", tools + "DelegationTokenCommand", Position.AFTER, server);
+        tool("kafka-delete-records", tools + "DeleteRecordsCommand", Position.AFTER, server);
+        tool("kafka-dump-log", tools + "DumpLogSegments", Position.NOWHERE, "");
+        tool("kafka-e2e-latency", tools + "EndToEndLatency", Position.AFTER, server);
+        tool("kafka-features", tools + "FeatureCommand", Position.BEFORE, server);
+        tool("kafka-get-offsets", tools + "GetOffsetShell", Position.AFTER, server);
+        tool("kafka-groups", tools + "GroupsCommand", Position.AFTER, server);
+        tool("kafka-leader-election", tools + "LeaderElectionCommand", Position.AFTER, server);
+        tool("kafka-log-dirs", tools + "LogDirsCommand", Position.AFTER, server);
+        tool("kafka-metadata-quorum", tools + "MetadataQuorumCommand", Position.BEFORE, server);
+        tool("kafka-producer-perf-test", tools + "ProducerPerformance", Position.AFTER, server);
+        tool("kafka-reassign-partitions", tools + "reassign.ReassignPartitionsCommand", Position.AFTER, server);
+        tool("kafka-replica-verification", tools + "ReplicaVerificationTool", Position.AFTER, "--broker-list");
+        tool("kafka-streams-application-reset", tools + "StreamsResetter", Position.AFTER, server);
+        tool("kafka-topics", tools + "TopicCommand", Position.AFTER, server);
+        tool("kafka-transactional-copier", tools + "TransactionalMessageCopier", Position.AFTER, "--broker-list");
+        tool("kafka-transactions", tools + "TransactionsCommand", Position.BEFORE, server);
+        tool("kafka-verifiable-consumer", tools + "VerifiableConsumer", Position.AFTER, server);
+        tool("kafka-verifiable-producer", tools + "VerifiableProducer", Position.AFTER, server);
     }
 
     static final long LIMIT_MS = 60_000;
@@ -100,7 +102,7 @@ public class Shell {
         return played;
     }
 
-    /** Sends a request to the socket `control`, and waits for the answer. */
+    /** Sends a request to the socket `control`, and waits for the response. */
     static void control(String request) throws IOException {
         try (var socket = SocketChannel.open(UnixDomainSocketAddress.of(control))) {
             socket.write(ByteBuffer.wrap(request.getBytes(StandardCharsets.UTF_8)));
@@ -116,7 +118,7 @@ public class Shell {
         var tool = TOOLS.get(name);
         if (tool == null) throw new IllegalArgumentException("unknown tool " + name);
         if (!command.contains("@broker")) {
-            switch (tool.place) {
+            switch (tool.position) {
                 case BEFORE -> words.addAll(0, List.of(tool.option, broker));
                 case AFTER -> words.addAll(List.of(tool.option, broker));
                 case NOWHERE -> { }

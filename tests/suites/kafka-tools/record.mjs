@@ -10,12 +10,12 @@ import { installOnce } from '../../programs.mjs'
 import { file, normalized } from './session.mjs'
 import { command, install, locks, settings, tests } from './suite.mjs'
 
-const home = join(TARGET, 'suites/kafka-tools')
+const dir = join(TARGET, 'suites/kafka-tools')
 const wanted = process.argv.slice(2)
-installOnce(home, locks.map(name => fileURLToPath(new URL(name, import.meta.url))), install)
+installOnce(dir, locks.map(name => fileURLToPath(new URL(name, import.meta.url))), install)
 for (const test of tests().filter(({ name }) => wanted.length === 0 || wanted.includes(name))) {
   const kafka = await (test.onThree ? startKafkaCluster : startKafka)('4.3.1', settings[test.name])
-  const { command: java, args } = command(test, kafka.address, home, kafka)
+  const { command: java, args } = command(test, kafka.address, dir, kafka)
   const { stdout } = await promisify(execFile)(java, args, { maxBuffer: 1 << 28 })
   await kafka.stop()
   writeFileSync(file(test.name), normalized(stdout))

@@ -38,7 +38,7 @@ const PLACEHOLDERS = [
 ]
 
 /** Normalizes a line of output. The width of columns depends on their content, so spaces are collapsed. */
-function normal(line) {
+function normalizeLine(line) {
   for (const [what, name] of PLACEHOLDERS) line = line.replace(what, name)
   line = line.replace(/(?<=^\| CurrentObservers: +\[).*(?=\]$)/, observers => observers.split(/, (?=\{)/).sort().join(', '))
   return line.replace(/ {2,}/g, '  ').replace(/-{4,}/g, '----').trimEnd()
@@ -51,12 +51,12 @@ export function normalized(session) {
   for (const line of session.split('\n')) {
     if (!line.startsWith('|')) table = false
     else if (/^\| Option +Description$/.test(line)) table = true
-    const text = line.startsWith('|') ? normal(line) : line
+    const text = line.startsWith('|') ? normalizeLine(line) : line
     // The number of progress messages depends on the speed.
-    const again = text === kept.at(-1) && text.includes('"stage":"ProcessLoop"')
-    if (!table && !again && !/^\| \t(at |\.\.\. )/.test(line)) kept.push(text)
+    const isRepeated = text === kept.at(-1) && text.includes('"stage":"ProcessLoop"')
+    if (!table && !isRepeated && !/^\| \t(at |\.\.\. )/.test(line)) kept.push(text)
   }
-  // Apache Kafka has them in a hash map.
+  // Apache Kafka lists observers in the order of a hash map.
   const observers = kept.filter(line => line.endsWith('Observer')).sort()
   return kept.map(line => (line.endsWith('Observer') ? observers.shift() : line)).join('\n')
 }
@@ -65,20 +65,22 @@ export function normalized(session) {
 function commands(session) {
   const found = []
   for (const line of session.split('\n')) {
-    if (line.startsWith('$ ')) found.push({ command: line.slice(2), why: '', said: [] })
+    if (line.startsWith('$ ')) found.push({ command: line.slice(2), why: '', output: [] })
     else if (line.startsWith('~ ')) found.at(-1).why = line.slice(2)
-    else if (/^(\||\? )/.test(line)) found.at(-1).said.push(line)
+    else if (/^(\||\? )/.test(line)) found.at(-1).output.push(line)
   }
   return found
 }
 
-/** Returns the commands whose output differs from the recorded one, and those that lack an expected difference (`why`). */
+/**
+ * Returns the commands whose output differs from the recorded one, and those that lack an expected difference (`why`).
+ */
 export function compare(name, played, { ours }) {
   const differs = []
   const now = commands(normalized(played))
-  for (const [at, { command, why, said }] of commands(readFileSync(file(name), 'utf8')).entries()) {
-    const same = now[at]?.said.join('\n') === said.join('\n')
-    if (ours && why ? same : !same) differs.push({ command, expected: said, said: now[at]?.said ?? [], why: ours ? why : '' })
+  for (const [at, { command, why, output }] of commands(readFileSync(file(name), 'utf8')).entries()) {
+    const same = now[at]?.output.join('\n') === output.join('\n')
+    if (ours && why ? same : !same) differs.push({ command, expected: output, output: now[at]?.output ?? [], why: ours ? why : '' })
   }
   return differs
 }

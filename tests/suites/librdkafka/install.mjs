@@ -14,29 +14,47 @@ const SCRIPTS = {
   'kafka-topics.sh': 'org.apache.kafka.tools.TopicCommand',
 }
 
-export function install(home) {
-  const metadata = JSON.parse(run(home, 'cargo', ['metadata', '--locked', '--format-version', '1', '--manifest-path', MANIFEST]))
+export function install(dir) {
+  const metadata = JSON.parse(
+    run(dir, 'cargo', ['metadata', '--locked', '--format-version', '1', '--manifest-path', MANIFEST]),
+  )
   const crate = metadata.packages.find(({ name }) => name === 'rdkafka-sys')
-  const source = join(home, 'source')
+  const source = join(dir, 'source')
   cpSync(join(dirname(crate.manifest_path), 'librdkafka'), source, { recursive: true })
   // CMake defines the macro as 0, so `#ifdef` is wrong here.
   replace(join(source, 'src/rdkafka_conf.c'), '#ifdef WITH_OAUTHBEARER_OIDC', '#if WITH_OAUTHBEARER_OIDC')
   // Some tests create topics with three replicas, but there is only one broker.
-  replace(join(source, 'tests/test.c'), 'NewTopic_new(topicname, partition_cnt, replication_factor,', 'NewTopic_new(topicname, partition_cnt, RD_MIN(replication_factor, 1),')
+  replace(
+    join(source, 'tests/test.c'),
+    'NewTopic_new(topicname, partition_cnt, replication_factor,',
+    'NewTopic_new(topicname, partition_cnt, RD_MIN(replication_factor, 1),',
+  )
   // Topic names contain __FILE__, here without its folders.
-  replace(join(source, 'tests/test.c'), '        if (!strncmp(suffix, "main_", 5))', '        if (strrchr(suffix, \'/\'))\n                suffix = strrchr(suffix, \'/\') + 1;\n        if (!strncmp(suffix, "main_", 5))')
+  replace(
+    join(source, 'tests/test.c'),
+    '        if (!strncmp(suffix, "main_", 5))',
+    "        if (strrchr(suffix, '/'))\n                suffix = strrchr(suffix, '/') + 1;\n        if (!strncmp(suffix, \"main_\", 5))",
+  )
   for (const [script, tool] of Object.entries(SCRIPTS)) {
-    mkdirSync(join(home, 'kafka/bin'), { recursive: true })
-    writeFileSync(join(home, 'kafka/bin', script), `#!/bin/sh\nexec java -cp "$KAFKA_LIB/*" ${tool} "$@"\n`, { mode: 0o755 })
+    mkdirSync(join(dir, 'kafka/bin'), { recursive: true })
+    writeFileSync(join(dir, 'kafka/bin', script), `#!/bin/sh\nexec java -cp "$KAFKA_LIB/*" ${tool} "$@"\n`, {
+      mode: 0o755,
+    })
   }
-  build(home)
+  build(dir)
 }
 
-function build(home) {
+function build(dir) {
   const off = ['RDKAFKA_BUILD_EXAMPLES', 'WITH_SSL', 'WITH_SASL', 'WITH_CURL', 'WITH_ZSTD', 'ENABLE_LZ4_EXT']
-  const flags = ['CMAKE_BUILD_TYPE=None', 'CMAKE_C_FLAGS=-O1', 'CMAKE_CXX_FLAGS=-O1', 'RDKAFKA_BUILD_STATIC=ON', ...off.map(name => `${name}=OFF`)]
-  run(home, 'cmake', ['-S', 'source', '-B', 'build', ...flags.map(flag => `-D${flag}`)])
-  run(home, 'cmake', ['--build', 'build', '--target', 'test-runner', '--parallel', '2'])
+  const flags = [
+    'CMAKE_BUILD_TYPE=None',
+    'CMAKE_C_FLAGS=-O1',
+    'CMAKE_CXX_FLAGS=-O1',
+    'RDKAFKA_BUILD_STATIC=ON',
+    ...off.map(name => `${name}=OFF`),
+  ]
+  run(dir, 'cmake', ['-S', 'source', '-B', 'build', ...flags.map(flag => `-D${flag}`)])
+  run(dir, 'cmake', ['--build', 'build', '--target', 'test-runner', '--parallel', '2'])
 }
 
 function replace(file, from, to) {

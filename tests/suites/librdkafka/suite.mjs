@@ -31,8 +31,8 @@ const CALL_TOOLS = ['0045', '0052', '0077', '0109', '0115', '0119']
  * librdkafka selects tests by number and scenario, so all functions with the same number are one test here. Leaves out
  * tests that need no broker, manual tests, and tests that are known to fail.
  */
-export function tests(home) {
-  const declared = readFileSync(join(home, 'source/tests/test.c'), 'utf8').matchAll(/^ +_TEST\((\w+),\s*([^,)]+)([^;]*?)\)(?=,\s*(?:_TEST|#|\/\*|\{NULL))/gm)
+export function tests(dir) {
+  const declared = readFileSync(join(dir, 'source/tests/test.c'), 'utf8').matchAll(/^ +_TEST\((\w+),\s*([^,)]+)([^;]*?)\)(?=,\s*(?:_TEST|#|\/\*|\{NULL))/gm)
   const found = new Map()
   for (const [, name, flags, rest] of declared) {
     if (/LOCAL|MANUAL|KNOWN_ISSUE\b/.test(flags) || name.endsWith('_mock')) continue
@@ -40,27 +40,27 @@ export function tests(home) {
     const key = `${name.split('_')[0]} ${setting}`
     if (!found.has(key)) found.set(key, { name: setting === 'default' ? name : `${name} (noautocreate)`, number: name.split('_')[0], setting })
   }
-  return [...found.values()].flatMap(test => divide(test, home)).map(test => ({ ...test, subset: SUBSET.includes(test.name) }))
+  return [...found.values()].flatMap(test => splitIntoSubtests(test, dir)).map(test => ({ ...test, subset: SUBSET.includes(test.name) }))
 }
 
-/** Returns the parts of a test that calls others, or the test itself. */
-function divide(test, home) {
+/** Returns the subtests of a test that calls others, or the test itself. */
+function splitIntoSubtests(test, dir) {
   const caller = CALLERS[test.number]
   if (!caller) return [test]
-  const file = readdirSync(join(home, 'source/tests')).find(file => file.startsWith(`${test.number}-`))
-  const body = readFileSync(join(home, 'source/tests', file), 'utf8').split(new RegExp(`^[\\w ]+ ${caller}\\([^;]*?\\{$`, 'm'))[1].split('\n}')[0]
+  const file = readdirSync(join(dir, 'source/tests')).find(file => file.startsWith(`${test.number}-`))
+  const body = readFileSync(join(dir, 'source/tests', file), 'utf8').split(new RegExp(`^[\\w ]+ ${caller}\\([^;]*?\\{$`, 'm'))[1].split('\n}')[0]
   const called = [...body.matchAll(/^ +((?:do_test|[a-z])_\w+)\(/gm)].map(([, name]) => name)
   return [...new Set(called)].map(part => ({ ...test, name: `${test.name}: ${part.replace('do_test_', '')}`, part, limit: LIMITS[part] }))
 }
 
-export function command(test, bootstrap, home) {
-  const run = join(home, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`)
+export function command(test, bootstrap, dir) {
+  const run = join(dir, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`)
   mkdirSync(run, { recursive: true })
   writeFileSync(join(run, 'test.conf'), `bootstrap.servers=${bootstrap}\ntest.topic.random=true\n`)
   const part = test.part && { SUBTESTS: test.part === 'a_assign_tests' ? 'assign_test' : `${test.part}:` }
-  const tools = CALL_TOOLS.includes(test.number) && { KAFKA_PATH: join(home, 'kafka'), KAFKA_LIB: kafkaJars('4.3.1'), BROKERS: bootstrap }
+  const tools = CALL_TOOLS.includes(test.number) && { KAFKA_PATH: join(dir, 'kafka'), KAFKA_LIB: kafkaJars('4.3.1'), BROKERS: bootstrap }
   const env = { TESTS: test.number, ...part, ...tools, TEST_SCENARIO: test.setting, TEST_KAFKA_VERSION: '4.3.1', CI: '' }
-  return { command: join(home, 'build/tests/test-runner'), args: ['-L', '-p1', '-K'], env, cwd: run }
+  return { command: join(dir, 'build/tests/test-runner'), args: ['-L', '-p1', '-K'], env, cwd: run }
 }
 
 /** A skipped test exits with code 0 and prints the reason. */
@@ -79,7 +79,7 @@ export function verdict(test, { code, signal, out }) {
   return { verdict: 'fails', why: failed ? `${failed[1]} ${failed[2]}`.slice(0, 200) : `exited with ${signal ?? code}` }
 }
 
-/** Seconds for tests that repeat themselves with many options. */
+/** Time limits in seconds for tests that repeat themselves with many options. */
 const LIMITS = { u_multiple_subscription_changes: 600 }
 
 /** Quick tests that cover most features. */

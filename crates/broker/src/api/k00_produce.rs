@@ -1,7 +1,8 @@
 //! Produce (key 0): appends batches to partitions.
 //!
-//! With acks=0 there is no response, and an error closes the connection. With acks=1 the response waits until the batches
-//! are durable, with acks=-1 until all in-sync replicas have them. With a single replica there is no difference.
+//! With acks=0 there is no response, and an error closes the connection. With acks=1 the response waits until the
+//! batches are durable, with acks=-1 until all in-sync replicas have them. With a single replica there is no
+//! difference.
 //!
 //! A request has one batch per partition. Before version 3 it has a message set of format 0 or 1 instead, which may be
 //! empty; the log converts it to a batch. zstd needs version 7. From version 13 on, topics are identified by id.
@@ -95,45 +96,45 @@ pub(super) fn produce(
     let mut first_error = None;
     for data in &request.topic_data {
         let topic = broker.find_topic(&parked.ctx, &data.name, from_wire(data.topic_id));
-        let mut answer = TopicProduceResponse::default();
+        let mut topic_response = TopicProduceResponse::default();
         if parked.ctx.has_topic_ids() {
-            answer.topic_id = data.topic_id;
+            topic_response.topic_id = data.topic_id;
         } else {
-            // Copy the name. A slice of the frame would keep the whole frame in memory while the answer waits.
-            answer.name = StrBytes::from(data.name.as_str());
+            // Copy the name. A slice of the frame would keep the whole frame in memory while the response waits.
+            topic_response.name = StrBytes::from(data.name.as_str());
         }
-        answer.partition_responses.reserve_exact(data.partition_data.len());
+        topic_response.partition_responses.reserve_exact(data.partition_data.len());
         for partition in &data.partition_data {
             let result = match &topic {
                 Err(error) => Err(Refusal::of(*error)),
                 Ok(topic) => append(broker, &parked.ctx, request.acks, *topic, partition, verified),
             };
-            let place = (parked.topics.len(), answer.partition_responses.len());
+            let indexes = (parked.topics.len(), topic_response.partition_responses.len());
             let (response, waits_for) = partition_response(partition.index, parked.ctx.api_version, result);
             if let Some(error) = ErrorCode::from_code(response.error_code).filter(|error| *error != ErrorCode::None) {
                 first_error.get_or_insert((partition.index, error));
             }
-            answer.partition_responses.push(response);
+            topic_response.partition_responses.push(response);
             if let (Some((id, end)), true) = (waits_for, request.acks != 0) {
                 let awaits = if request.acks == 1 { Awaits::Store } else { Awaits::Commit };
-                parked.wait(broker, place, id, end, awaits);
+                parked.wait(broker, indexes, id, end, awaits);
             }
         }
         // The response leaves out topics without partitions.
-        if !answer.partition_responses.is_empty() {
-            parked.topics.push(answer);
+        if !topic_response.partition_responses.is_empty() {
+            parked.topics.push(topic_response);
         }
     }
     if request.acks == 0 {
         return match first_error {
-            None => Served::Silent,
+            None => Served::NoResponse,
             Some((partition, error)) => {
                 Served::Close(format!("{} for partition {partition} of a request with acks=0", error.name()))
             }
         };
     }
     if parked.waiting == 0 {
-        return Served::Answer(parked.answer(broker));
+        return Served::Response(parked.into_response(broker));
     }
     let id = parked.ctx.id;
     broker.set_timer(parked.deadline, Timer::Request(id));
@@ -142,7 +143,7 @@ pub(super) fn produce(
 }
 
 /// The result of an append.
-struct Done {
+struct AppendResult {
     id: PartitionId,
     base_offset: i64,
     /// The offset after the batch.
@@ -158,7 +159,7 @@ fn append(
     topic: Uuid,
     data: &PartitionProduceData,
     verified: &Verified,
-) -> Result<Done, Refusal> {
+) -> Result<AppendResult, Refusal> {
     let id = PartitionId { topic, partition: data.index };
     let records = data.records.as_deref().ok_or(Refusal::of(ErrorCode::InvalidRecord))?;
     let (wall, observed) = (broker.wall, broker.observed);
@@ -181,7 +182,7 @@ fn append(
     }
     if ctx.api_version < BATCHES_VERSION && message_set::is_torn(records) {
         let log_start_offset = partition.log.start_offset();
-        return Ok(Done { id, base_offset: -1, end: 0, log_append_time: -1, log_start_offset });
+        return Ok(AppendResult { id, base_offset: -1, end: 0, log_append_time: -1, log_start_offset });
     }
     let appended = partition.append_produced(records, guard, wall);
     let log_start_offset = partition.log.start_offset();
@@ -196,7 +197,7 @@ fn append(
                 last_offset: appended.last_offset,
                 bytes: appended.bytes,
             });
-            Ok(Done {
+            Ok(AppendResult {
                 id,
                 base_offset: appended.base_offset,
                 end: appended.last_offset + 1,
@@ -278,7 +279,7 @@ impl Refusal {
     }
 
     fn from_log(error: AppendError, log_start_offset: i64) -> Self {
-        let is_before_the_log = matches!(
+        let is_rejected_early = matches!(
             error.code,
             ErrorCode::CorruptMessage
                 | ErrorCode::MessageTooLarge
@@ -289,7 +290,7 @@ impl Refusal {
             code: error.code,
             message: (!error.records.is_empty()).then_some(error.message),
             records: error.records,
-            log_start_offset: if is_before_the_log { -1 } else { log_start_offset },
+            log_start_offset: if is_rejected_early { -1 } else { log_start_offset },
         }
     }
 }
@@ -298,18 +299,18 @@ impl Refusal {
 fn partition_response(
     index: i32,
     version: i16,
-    result: Result<Done, Refusal>,
+    result: Result<AppendResult, Refusal>,
 ) -> (PartitionProduceResponse, Option<(PartitionId, i64)>) {
     let mut response = PartitionProduceResponse::default();
     response.index = index;
     match result {
-        Ok(done) => {
-            response.base_offset = done.base_offset;
-            response.log_append_time_ms = done.log_append_time;
+        Ok(appended) => {
+            response.base_offset = appended.base_offset;
+            response.log_append_time_ms = appended.log_append_time;
             if version >= 5 {
-                response.log_start_offset = done.log_start_offset;
+                response.log_start_offset = appended.log_start_offset;
             }
-            (response, Some((done.id, done.end)))
+            (response, Some((appended.id, appended.end)))
         }
         Err(error) => {
             refuse(&mut response, error.code);
@@ -322,10 +323,10 @@ fn partition_response(
                     .records
                     .iter()
                     .map(|record| {
-                        let mut answer = BatchIndexAndErrorMessage::default();
-                        answer.batch_index = record.index;
-                        answer.batch_index_error_message = Some(text(&record.message));
-                        answer
+                        let mut record_error = BatchIndexAndErrorMessage::default();
+                        record_error.batch_index = record.index;
+                        record_error.batch_index_error_message = Some(text(&record.message));
+                        record_error
                     })
                     .collect();
             }
@@ -334,8 +335,8 @@ fn partition_response(
     }
 }
 
-/// Names the leaders of the partitions that this broker does not lead.
-fn name_leaders(image: &MetadataImage, ctx: &RequestContext, response: &mut ProduceResponse) {
+/// Adds the current leaders of the partitions that this broker does not lead.
+fn add_current_leaders(image: &MetadataImage, ctx: &RequestContext, response: &mut ProduceResponse) {
     let mut leaders = BTreeSet::new();
     for topic in &mut response.responses {
         let id = if ctx.has_topic_ids() { Some(from_wire(topic.topic_id)) } else { image.topic_id(&topic.name) };
@@ -351,7 +352,9 @@ fn name_leaders(image: &MetadataImage, ctx: &RequestContext, response: &mut Prod
     }
     for (id, end_point) in leaders.into_iter().filter_map(|id| Some((id, image.end_point(id)?))) {
         let mut node = NodeEndpoint::default();
-        (node.node_id, node.host, node.port) = (id, text(&end_point.host), end_point.port.into());
+        node.node_id = id;
+        node.host = text(&end_point.host);
+        node.port = end_point.port.into();
         node.rack = image.brokers[&id].rack.as_deref().map(text);
         response.node_endpoints.push(node);
     }
@@ -378,32 +381,33 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
     let mut response = ProduceResponse::default();
     for data in request.topic_data.iter().filter(|data| !data.partition_data.is_empty()) {
         let mut topic = TopicProduceResponse::default();
-        (topic.name, topic.topic_id) = (data.name.clone(), data.topic_id);
+        topic.name = data.name.clone();
+        topic.topic_id = data.topic_id;
         for partition in &data.partition_data {
             let refusal = Refusal { message: message.map(str::to_owned), ..Refusal::of(error) };
             topic.partition_responses.push(partition_response(partition.index, ctx.api_version, Err(refusal)).0);
         }
         response.responses.push(topic);
     }
-    Served::Answer(ctx.respond(&response))
+    Served::Response(ctx.respond(&response))
 }
 
 impl ParkedProduce {
     /// Waits until the records before `end` are stored or committed.
-    fn wait(&mut self, broker: &mut Broker, place: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
+    fn wait(&mut self, broker: &mut Broker, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
         let waiter = Waiter::Produce { request: self.ctx.id, slot: self.slots.len() };
         let log = broker.replicas.get_mut_in_memory(id);
         if log.is_some_and(|log| log.wait(end, awaits, waiter)) {
-            self.slots.push(Slot { topic: place.0, partition: place.1, id, is_settled: false });
+            self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_settled: false });
             self.waiting += 1;
         }
     }
 
-    fn answer(self, broker: &Broker) -> shore_wire::frame::Frame {
+    fn into_response(self, broker: &Broker) -> shore_wire::frame::Frame {
         let mut response = ProduceResponse::default();
         response.responses = self.topics;
         if self.ctx.api_version >= LEADERS_VERSION {
-            name_leaders(&broker.image, &self.ctx, &mut response);
+            add_current_leaders(&broker.image, &self.ctx, &mut response);
         }
         self.ctx.respond(&response)
     }
@@ -420,33 +424,33 @@ impl Broker {
             refuse(&mut parked.topics[topic].partition_responses[partition], error);
         }
         if parked.waiting == 0 {
-            self.answer_produce(request);
+            self.send_produce_response(request);
         }
     }
 
-    /// Answers a request at its deadline. Its batches stay in the log and may still become durable.
+    /// Times out a request at its deadline. Its batches stay in the log and may still become durable.
     pub(crate) fn time_out_produce(&mut self, request: RequestId) {
         let Some(Parked::Produce(parked)) = self.parked.get_mut(&request) else { return };
-        let mut left = Vec::new();
+        let mut unsettled = Vec::new();
         for slot in parked.slots.iter_mut().filter(|slot| !slot.is_settled) {
             slot.is_settled = true;
-            left.push(slot.id);
+            unsettled.push(slot.id);
             let response = &mut parked.topics[slot.topic].partition_responses[slot.partition];
             refuse(response, ErrorCode::RequestTimedOut);
         }
-        for id in left {
+        for id in unsettled {
             if let Some(partition) = self.replicas.get_mut_in_memory(id) {
                 partition.drop_request(request);
             }
         }
-        self.answer_produce(request);
+        self.send_produce_response(request);
     }
 
-    fn answer_produce(&mut self, request: RequestId) {
+    fn send_produce_response(&mut self, request: RequestId) {
         if let Some(Parked::Produce(parked)) = self.parked.remove(&request) {
             self.cancel_timer(parked.deadline, Timer::Request(request));
-            let answer = parked.answer(self);
-            self.respond(request, answer);
+            let response = parked.into_response(self);
+            self.respond(request, response);
         }
     }
 

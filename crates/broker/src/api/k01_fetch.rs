@@ -1,8 +1,8 @@
 //! Fetch (key 1): reads records of partitions, and waits if there are too few.
 //!
 //! The response waits for `min_bytes`, an error, or the end of `max_wait_ms`. From version 3 on, the first batch of the
-//! response is complete even if it exceeds the limits. From version 11 on, followers serve consumers too. From version 13
-//! on, requests have topic ids.
+//! response is complete even if it exceeds the limits. From version 11 on, followers serve consumers too. From version
+//! 13 on, requests have topic ids.
 //!
 //! Versions 0 and 1 get message sets of format 0, versions 2 and 3 of format 1. They are converted when the response is
 //! written, one partition after the other.
@@ -41,14 +41,14 @@ pub(crate) struct ParkedFetch {
     max_bytes: i32,
     pub deadline: Instant,
     /// How many bytes have become readable since the fetch started to wait.
-    gathered: u64,
-    /// Whether the fetch is answered even with fewer than `min_bytes`.
+    accumulated_bytes: u64,
+    /// Whether the fetch completes even with fewer than `min_bytes`.
     is_due: bool,
     is_loading: bool,
     /// The partitions whose records the fetch waits for.
     waits_for: Vec<PartitionId>,
-    /// Whether the leader has noted the offsets of this fetch, which tell what a follower has stored.
-    is_noted: bool,
+    /// Whether the leader has recorded the offsets of this fetch, which tell what a follower has stored.
+    has_recorded_progress: bool,
 }
 
 impl ParkedFetch {
@@ -63,11 +63,11 @@ impl ParkedFetch {
 }
 
 /// The result of reading all partitions. An urgent result is sent even with fewer than `min_bytes`.
-enum Reading {
-    /// `ids` has the partition of each answer, if there is one.
+enum ReadOutcome {
+    /// `ids` has the partition of each result, if there is one.
     Done {
         ids: Vec<Option<PartitionId>>,
-        answers: Vec<FetchedPartition>,
+        results: Vec<FetchedPartition>,
         bytes: u64,
         is_urgent: bool,
     },
@@ -77,9 +77,9 @@ enum Reading {
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: FetchRequest = ctx.decode(body)?;
     if !matches!(request.isolation_level, 0 | 1) {
-        return Ok(Served::Answer(refuse_all(&ctx, &request, ErrorCode::UnknownServerError)));
+        return Ok(Served::Response(refuse_all(&ctx, &request, ErrorCode::UnknownServerError)));
     }
-    let most = broker.settings.int("fetch.max.bytes");
+    let max_bytes = broker.settings.int("fetch.max.bytes");
     let name_of = |id| broker.image.topics.get(&id).map(|topic| topic.name.clone());
     let session = broker.sessions.begin(broker.now, &request, ctx.api_version, &name_of);
     let parked = ParkedFetch {
@@ -89,14 +89,14 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
             _ => (request.replica_id, -1),
         },
-        min_bytes: request.min_bytes.clamp(0, most) as u64,
-        max_bytes: request.max_bytes.min(most),
+        min_bytes: request.min_bytes.clamp(0, max_bytes) as u64,
+        max_bytes: request.max_bytes.min(max_bytes),
         deadline: ctx.received_at + Duration::from_millis(request.max_wait_ms.max(0) as u64),
-        gathered: 0,
+        accumulated_bytes: 0,
         is_due: request.max_wait_ms <= 0,
         is_loading: false,
         waits_for: Vec::new(),
-        is_noted: false,
+        has_recorded_progress: false,
         ctx,
     };
     broker.try_fetch(parked);
@@ -126,30 +126,30 @@ fn refuse_all(ctx: &RequestContext, request: &FetchRequest, error: ErrorCode) ->
 }
 
 impl Broker {
-    /// Answers a fetch if it has enough records. Otherwise parks it.
+    /// Responds to a fetch if it has enough records. Otherwise parks it.
     fn try_fetch(&mut self, mut parked: ParkedFetch) {
         let request = parked.ctx.id;
         match self.read_fetch(&parked) {
-            Reading::Load(ranges) => {
+            ReadOutcome::Load(ranges) => {
                 parked.is_loading = true;
                 let reads = ranges.iter().map(|(_, range)| range.clone()).collect();
                 self.set_timer(parked.deadline, Timer::Request(request));
                 self.parked.insert(request, Parked::Fetch(parked));
                 self.load(LoadFor::Request { request, ranges }, reads);
             }
-            Reading::Done { ids, answers, bytes, is_urgent } => {
-                if parked.replica.0 >= 0 && !std::mem::replace(&mut parked.is_noted, true) {
-                    self.note_followers(&parked, &ids, &answers);
+            ReadOutcome::Done { ids, results, bytes, is_urgent } => {
+                if parked.replica.0 >= 0 && !std::mem::replace(&mut parked.has_recorded_progress, true) {
+                    self.record_follower_progress(&parked, &ids, &results);
                 }
                 let is_done = parked.is_due
                     || is_urgent
                     || bytes >= parked.min_bytes
-                    || answers.iter().all(|answer| missing_rank(answer) > 0);
+                    || results.iter().all(|result| missing_rank(result) > 0);
                 if is_done {
                     self.cancel_timer(parked.deadline, Timer::Request(request));
-                    self.answer_fetch(&parked, answers);
+                    self.send_fetch_response(&parked, results);
                 } else {
-                    parked.gathered = bytes;
+                    parked.accumulated_bytes = bytes;
                     parked.waits_for = ids.into_iter().flatten().collect();
                     if parked.replica.0 >= 0 {
                         self.follower_fetches.insert(request);
@@ -167,14 +167,19 @@ impl Broker {
         }
     }
 
-    /// Notes what a follower has stored of the partitions that it could read.
-    fn note_followers(&mut self, parked: &ParkedFetch, ids: &[Option<PartitionId>], answers: &[FetchedPartition]) {
-        for ((requested, id), answer) in parked.session.requested().iter().zip(ids).zip(answers) {
+    /// Records a follower's progress in the partitions that it could read.
+    fn record_follower_progress(
+        &mut self,
+        parked: &ParkedFetch,
+        ids: &[Option<PartitionId>],
+        results: &[FetchedPartition],
+    ) {
+        for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
             if let Some(id) = *id
-                && answer.error == ErrorCode::None
-                && answer.diverging_epoch.is_none()
+                && result.error == ErrorCode::None
+                && result.diverging_epoch.is_none()
             {
-                self.note_follower(id, parked.replica, requested.fetch_offset, requested.log_start_offset);
+                self.record_follower_fetch(id, parked.replica, requested.fetch_offset, requested.log_start_offset);
             }
         }
     }
@@ -200,13 +205,13 @@ impl Broker {
             }
             return;
         }
-        parked.gathered = parked.gathered.saturating_add(bytes);
-        if parked.gathered >= parked.min_bytes {
+        parked.accumulated_bytes = parked.accumulated_bytes.saturating_add(bytes);
+        if parked.accumulated_bytes >= parked.min_bytes {
             self.finish_fetch(request);
         }
     }
 
-    /// Answers a fetch with the records that it has.
+    /// Completes a fetch with the records that it has.
     pub(crate) fn finish_fetch(&mut self, request: RequestId) {
         let Some(Parked::Fetch(parked)) = self.parked.get_mut(&request) else { return };
         parked.is_due = true;
@@ -229,11 +234,11 @@ impl Broker {
             error,
             ..FetchedPartition::default()
         };
-        let answers = parked.session.requested().iter().map(refuse).collect();
-        self.answer_fetch(&parked, answers);
+        let results = parked.session.requested().iter().map(refuse).collect();
+        self.send_fetch_response(&parked, results);
     }
 
-    /// Removes a fetch from those that new records wake.
+    /// Unregisters a fetch, so that new records no longer wake it.
     pub(crate) fn stop_waiting(&mut self, parked: &ParkedFetch) {
         if parked.replica.0 >= 0 {
             self.follower_fetches.remove(&parked.ctx.id);
@@ -267,30 +272,37 @@ impl Broker {
         if is_requested { Ok(partition) } else { Err(ErrorCode::InconsistentTopicId) }
     }
 
-    fn read_fetch(&self, parked: &ParkedFetch) -> Reading {
+    fn read_fetch(&self, parked: &ParkedFetch) -> ReadOutcome {
         let requested = parked.session.requested();
-        let (mut ids, mut answers) = (Vec::with_capacity(requested.len()), Vec::with_capacity(requested.len()));
+        let mut ids = Vec::with_capacity(requested.len());
+        let mut results = Vec::with_capacity(requested.len());
         let mut loads = Vec::new();
-        let (mut bytes, mut is_urgent) = (0, false);
-        let mut left = parked.max_bytes;
+        let mut bytes = 0;
+        let mut is_urgent = false;
+        let mut remaining_bytes = parked.max_bytes;
         for requested in requested {
             let whole = bytes == 0 && parked.ctx.api_version >= WHOLE_BATCH_VERSION;
             let partition = self.fetched_partition(requested);
             ids.push(partition.ok().map(|partition| partition.id));
-            let answer = match partition {
-                Ok(partition) => match read_partition(partition, requested, parked, left, whole) {
-                    Ok((answer, spent)) => {
-                        left = if spent > 0 { left.saturating_sub_unsigned(spent).max(0) } else { left };
-                        let end = if parked.read_committed { answer.last_stable_offset } else { answer.high_watermark };
+            let result = match partition {
+                Ok(partition) => match read_partition(partition, requested, parked, remaining_bytes, whole) {
+                    Ok((result, counted_bytes)) => {
+                        remaining_bytes = if counted_bytes > 0 {
+                            remaining_bytes.saturating_sub_unsigned(counted_bytes).max(0)
+                        } else {
+                            remaining_bytes
+                        };
+                        let end = if parked.read_committed { result.last_stable_offset } else { result.high_watermark };
                         // A read ends with its segment, so waiting would bring no more records.
                         is_urgent |= partition.log.rolls_between(requested.fetch_offset, end);
-                        answer
+                        result
                     }
                     // Without this limit, a request could load more than fits into its response.
                     Err(ranges) => {
                         let to_load: u64 = ranges.iter().map(|range| range.len).sum();
                         bytes += to_load as usize;
-                        left = left.saturating_sub_unsigned(u32::try_from(to_load).unwrap_or(u32::MAX)).max(0);
+                        remaining_bytes =
+                            remaining_bytes.saturating_sub_unsigned(u32::try_from(to_load).unwrap_or(u32::MAX)).max(0);
                         loads.extend(ranges.into_iter().map(|range| (partition.id, range)));
                         continue;
                     }
@@ -302,15 +314,15 @@ impl Broker {
                     FetchedPartition { aborted_transactions, ..refused(requested.partition, error) }
                 }
             };
-            bytes += answer.records.iter().map(Bytes::len).sum::<usize>();
+            bytes += result.records.iter().map(Bytes::len).sum::<usize>();
             is_urgent |=
-                (answer.error != ErrorCode::None && missing_rank(&answer) == 0) || answer.diverging_epoch.is_some();
-            answers.push(answer);
+                (result.error != ErrorCode::None && missing_rank(&result) == 0) || result.diverging_epoch.is_some();
+            results.push(result);
         }
         if loads.is_empty() {
-            Reading::Done { ids, answers, bytes: bytes as u64, is_urgent }
+            ReadOutcome::Done { ids, results, bytes: bytes as u64, is_urgent }
         } else {
-            Reading::Load(loads)
+            ReadOutcome::Load(loads)
         }
     }
 
@@ -321,34 +333,34 @@ impl Broker {
         Some(NodeEndpoint { node_id, host, port, rack })
     }
 
-    fn answer_fetch(&mut self, parked: &ParkedFetch, mut answers: Vec<FetchedPartition>) {
+    fn send_fetch_response(&mut self, parked: &ParkedFetch, mut results: Vec<FetchedPartition>) {
         let requested = parked.session.requested();
         if parked.ctx.api_version < BATCHES_VERSION {
-            for (answer, requested) in answers.iter_mut().zip(requested) {
-                convert(answer, requested, parked.ctx.api_version);
+            for (result, requested) in results.iter_mut().zip(requested) {
+                convert(result, requested, parked.ctx.api_version);
             }
         }
         if parked.ctx.api_version >= LEADERS_VERSION {
-            for (answer, requested) in answers.iter_mut().zip(requested) {
-                if answer.error == ErrorCode::NotLeaderOrFollower {
+            for (result, requested) in results.iter_mut().zip(requested) {
+                if result.error == ErrorCode::NotLeaderOrFollower {
                     let id = self.fetched_id(requested).ok();
                     let record = id.and_then(|id| self.image.partition(id.topic, id.partition));
-                    answer.current_leader = record
+                    result.current_leader = record
                         .map(|record| CurrentLeader { leader_id: record.leader, leader_epoch: record.leader_epoch });
                 }
             }
         }
-        // The indexes of the answers that the response includes. `requested` has the same indexes.
-        let mut included: Vec<usize> = (0..answers.len()).collect();
-        let head = self.sessions.finish(self.now, &parked.session, &mut included, |&index| state_of(&answers[index]));
+        // The indexes of the results that the response includes. `requested` has the same indexes.
+        let mut included: Vec<usize> = (0..results.len()).collect();
+        let head = self.sessions.finish(self.now, &parked.session, &mut included, |&index| state_of(&results[index]));
         let mut response =
             FetchResponseBuilder { error: head.error, session_id: head.session_id, ..FetchResponseBuilder::default() };
         if parked.ctx.api_version >= LEADERS_VERSION {
-            let leaders = included.iter().filter_map(|&index| Some(answers[index].current_leader.as_ref()?.leader_id));
+            let leaders = included.iter().filter_map(|&index| Some(results[index].current_leader.as_ref()?.leader_id));
             response.node_endpoints =
                 leaders.collect::<BTreeSet<i32>>().into_iter().filter_map(|id| self.node_endpoint(id)).collect();
         }
-        included.sort_by_key(|&index| missing_rank(&answers[index]));
+        included.sort_by_key(|&index| missing_rank(&results[index]));
         let mut last = None;
         for index in included {
             let topic = &requested[index].topic;
@@ -361,28 +373,28 @@ impl Broker {
                 });
                 last = Some(topic);
             }
-            response.topics.last_mut().expect("one was pushed").partitions.push(std::mem::take(&mut answers[index]));
+            response.topics.last_mut().expect("one was pushed").partitions.push(std::mem::take(&mut results[index]));
         }
         let frame = response.finish(parked.ctx.correlation_id, parked.ctx.api_version);
         self.respond(parked.ctx.id, frame);
     }
 }
 
-fn state_of(answer: &FetchedPartition) -> PartitionState {
-    let is_error = answer.error != ErrorCode::None;
+fn state_of(result: &FetchedPartition) -> PartitionState {
+    let is_error = result.error != ErrorCode::None;
     PartitionState {
-        high_watermark: answer.high_watermark,
-        log_start_offset: answer.log_start_offset,
-        has_records: !answer.records.is_empty(),
-        is_required: is_error || answer.preferred_read_replica >= 0 || answer.diverging_epoch.is_some(),
+        high_watermark: result.high_watermark,
+        log_start_offset: result.log_start_offset,
+        has_records: !result.records.is_empty(),
+        is_required: is_error || result.preferred_read_replica >= 0 || result.diverging_epoch.is_some(),
         is_error,
     }
 }
 
 /// The rank of errors for missing topics, which do not end the wait. Their partitions come last in the response,
 /// ordered by this rank.
-fn missing_rank(answer: &FetchedPartition) -> u8 {
-    match answer.error {
+fn missing_rank(result: &FetchedPartition) -> u8 {
+    match result.error {
         ErrorCode::UnknownTopicId => 1,
         ErrorCode::UnknownTopicOrPartition => 2,
         _ => 0,
@@ -403,38 +415,39 @@ const BATCHES_VERSION: i16 = 4;
 const TIMESTAMPS_VERSION: i16 = 2;
 
 /// Converts the batches of a partition to a message set.
-fn convert(answer: &mut FetchedPartition, requested: &RequestedPartition, version: i16) {
-    let batches = match &mut answer.records[..] {
+fn convert(result: &mut FetchedPartition, requested: &RequestedPartition, version: i16) {
+    let batches = match &mut result.records[..] {
         [] => return,
         [slice] => std::mem::take(slice),
         slices => slices.concat().into(),
     };
     let magic = i8::from(version >= TIMESTAMPS_VERSION);
     match down_convert(&batches, magic, requested.fetch_offset) {
-        Ok(messages) => answer.records = vec![messages.into()],
-        Err(DownConvertError::Zstd) => *answer = refused(requested.partition, ErrorCode::UnsupportedCompressionType),
-        Err(DownConvertError::Batch(_)) => *answer = refused(requested.partition, ErrorCode::CorruptMessage),
+        Ok(messages) => result.records = vec![messages.into()],
+        Err(DownConvertError::Zstd) => *result = refused(requested.partition, ErrorCode::UnsupportedCompressionType),
+        Err(DownConvertError::Batch(_)) => *result = refused(requested.partition, ErrorCode::CorruptMessage),
     }
 }
 
-/// Reads one partition within `left` bytes. With `is_first`, one batch may exceed the limit. Also returns how many
-/// bytes count for the limit: Kafka cuts within a batch, so a partition with more records uses up its whole limit.
+/// Reads one partition within `remaining_bytes` bytes. With `is_first`, one batch may exceed the limit. Also returns
+/// how many bytes count for the limit: Kafka cuts within a batch, so a partition with more records uses up its whole
+/// limit.
 fn read_partition(
     partition: &Partition,
     requested: &RequestedPartition,
     parked: &ParkedFetch,
-    left: i32,
+    remaining_bytes: i32,
     is_first: bool,
 ) -> Result<(FetchedPartition, u32), Vec<ReadRange>> {
     let log = &partition.log;
     let refuse = |error| Ok((refused(requested.partition, error), 0));
     if let Err(error) = partition.check_epoch(requested.current_leader_epoch) {
-        let mut answer = refused(requested.partition, error);
+        let mut result = refused(requested.partition, error);
         if error == ErrorCode::FencedLeaderEpoch {
-            answer.current_leader =
+            result.current_leader =
                 Some(CurrentLeader { leader_id: partition.leader_id, leader_epoch: partition.leader_epoch });
         }
-        return Ok((answer, 0));
+        return Ok((result, 0));
     }
     let is_follower = parked.replica.0 >= 0;
     let needs_leader = is_follower || (parked.replica.0 == CONSUMER && parked.ctx.api_version < FOLLOWERS_VERSION);
@@ -452,7 +465,7 @@ fn read_partition(
         true => last_stable_offset,
         false => log.high_watermark(),
     };
-    let mut answer = FetchedPartition {
+    let mut result = FetchedPartition {
         partition: requested.partition,
         high_watermark: log.high_watermark(),
         last_stable_offset,
@@ -466,12 +479,12 @@ fn read_partition(
             return refuse(ErrorCode::OffsetOutOfRange);
         }
         if epoch < requested.last_fetched_epoch || end_offset < requested.fetch_offset {
-            answer.diverging_epoch = Some(EpochEnd { epoch, end_offset });
-            answer.aborted_transactions = None;
-            return Ok((answer, 0));
+            result.diverging_epoch = Some(EpochEnd { epoch, end_offset });
+            result.aborted_transactions = None;
+            return Ok((result, 0));
         }
     }
-    let limit = left.min(requested.max_bytes);
+    let limit = remaining_bytes.min(requested.max_bytes);
     if limit < 0 && (log.start_offset()..end).contains(&requested.fetch_offset) {
         return refuse(ErrorCode::UnknownServerError);
     }
@@ -480,11 +493,11 @@ fn read_partition(
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);
-                answer.aborted_transactions = Some(aborted.iter().map(to_wire_aborted).collect());
+                result.aborted_transactions = Some(aborted.iter().map(to_wire_aborted).collect());
             }
-            answer.records = slices;
+            result.records = slices;
             let bytes = bytes as u32;
-            Ok((answer, if next_offset < end { bytes.max(limit) } else { bytes }))
+            Ok((result, if next_offset < end { bytes.max(limit) } else { bytes }))
         }
         Ok(Read::Load(ranges)) => Err(ranges),
         Err(error) => refuse(error.code()),

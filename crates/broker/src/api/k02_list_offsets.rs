@@ -42,11 +42,15 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     let request: ListOffsetsRequest = ctx.decode(body)?;
     if ctx.api_version >= 2 && !matches!(request.isolation_level, 0 | 1) {
-        return Ok(Served::Answer(ctx.respond(&refuse_all(ctx.api_version, &request, ErrorCode::UnknownServerError))));
+        return Ok(Served::Response(ctx.respond(&refuse_all(
+            ctx.api_version,
+            &request,
+            ErrorCode::UnknownServerError,
+        ))));
     }
     let parked = ParkedListOffsets { ctx, request };
     match broker.list_offsets(&parked) {
-        Ok(response) => Ok(Served::Answer(parked.ctx.respond(&response))),
+        Ok(response) => Ok(Served::Response(parked.ctx.respond(&response))),
         Err(ranges) => {
             broker.park_list_offsets(parked, ranges);
             Ok(Served::Parked)
@@ -60,7 +64,8 @@ fn refuse_all(version: i16, request: &ListOffsetsRequest, error: ErrorCode) -> L
         let mut partition = ListOffsetsPartitionResponse::default();
         partition.partition_index = requested.partition_index;
         partition.error_code = error.code();
-        (partition.timestamp, partition.offset) = (NOT_FOUND.timestamp, NOT_FOUND.offset);
+        partition.timestamp = NOT_FOUND.timestamp;
+        partition.offset = NOT_FOUND.offset;
         if version >= 4 {
             partition.leader_epoch = NOT_FOUND.leader_epoch;
         }
@@ -68,10 +73,10 @@ fn refuse_all(version: i16, request: &ListOffsetsRequest, error: ErrorCode) -> L
     };
     let mut response = ListOffsetsResponse::default();
     for topic in &request.topics {
-        let mut answer = ListOffsetsTopicResponse::default();
-        answer.name = topic.name.clone();
-        answer.partitions = topic.partitions.iter().map(refuse).collect();
-        response.topics.push(answer);
+        let mut topic_response = ListOffsetsTopicResponse::default();
+        topic_response.name = topic.name.clone();
+        topic_response.partitions = topic.partitions.iter().map(refuse).collect();
+        response.topics.push(topic_response);
     }
     response
 }
@@ -92,12 +97,12 @@ impl Broker {
     fn list_offsets(&self, parked: &ParkedListOffsets) -> Result<ListOffsetsResponse, Loads> {
         let mut response = ListOffsetsResponse::default();
         let mut loads = Vec::new();
-        // Only consumers may not read open transactions.
-        let is_committed = parked.request.isolation_level == 1 && parked.request.replica_id == CONSUMER;
+        // The isolation level applies only to consumers.
+        let is_read_committed = parked.request.isolation_level == 1 && parked.request.replica_id == CONSUMER;
         for topic in &parked.request.topics {
             let id = self.image.topic_id(topic.name.as_str());
-            let mut answer = ListOffsetsTopicResponse::default();
-            answer.name = topic.name.clone();
+            let mut topic_response = ListOffsetsTopicResponse::default();
+            topic_response.name = topic.name.clone();
             let repeated = repeated(&topic.partitions);
             let mut reported = BTreeSet::new();
             for requested in &topic.partitions {
@@ -113,7 +118,9 @@ impl Broker {
                 let found = match (refused, id) {
                     (Some(error), _) => Found::Refused(error),
                     (None, None) => Found::Refused(ErrorCode::UnknownTopicOrPartition),
-                    (None, Some(topic)) => self.list_offset(parked.request.replica_id, is_committed, topic, requested),
+                    (None, Some(topic)) => {
+                        self.list_offset(parked.request.replica_id, is_read_committed, topic, requested)
+                    }
                 };
                 let mut partition = ListOffsetsPartitionResponse::default();
                 partition.partition_index = requested.partition_index;
@@ -130,25 +137,34 @@ impl Broker {
                         NOT_FOUND
                     }
                 };
-                (partition.timestamp, partition.offset) = (found.timestamp, found.offset);
+                partition.timestamp = found.timestamp;
+                partition.offset = found.offset;
                 if parked.ctx.api_version >= 4 {
                     partition.leader_epoch = found.leader_epoch;
                 }
-                answer.partitions.push(partition);
+                topic_response.partitions.push(partition);
             }
             // The response leaves out topics without partitions.
-            if !answer.partitions.is_empty() {
-                response.topics.push(answer);
+            if !topic_response.partitions.is_empty() {
+                response.topics.push(topic_response);
             }
         }
         if loads.is_empty() { Ok(response) } else { Err(loads) }
     }
 
-    fn list_offset(&self, replica: i32, is_committed: bool, topic: Uuid, requested: &ListOffsetsPartition) -> Found {
+    fn list_offset(
+        &self,
+        replica: i32,
+        is_read_committed: bool,
+        topic: Uuid,
+        requested: &ListOffsetsPartition,
+    ) -> Found {
         let id = PartitionId { topic, partition: requested.partition_index };
         let partition = self.replica(id, requested.current_leader_epoch);
-        match partition.and_then(|partition| if replica == DEBUGGER { Ok(partition) } else { self.leading(id) }) {
-            Ok(partition) => find(partition, replica, is_committed, requested.timestamp),
+        match partition
+            .and_then(|partition| if replica == DEBUGGING_REPLICA { Ok(partition) } else { self.leading(id) })
+        {
+            Ok(partition) => find(partition, replica, is_read_committed, requested.timestamp),
             Err(error) => Found::Refused(error),
         }
     }
@@ -178,13 +194,13 @@ impl Broker {
 
 /// The replica id of consumers.
 const CONSUMER: i32 = -1;
-/// The replica id of tools that also ask followers.
-const DEBUGGER: i32 = -2;
+/// The replica id of debugging tools, which may also query followers.
+const DEBUGGING_REPLICA: i32 = -2;
 
-/// Finds an offset. `replica` is a follower, [`CONSUMER`] or [`DEBUGGER`].
-fn find(partition: &Partition, replica: i32, is_committed: bool, timestamp: i64) -> Found {
+/// Finds an offset. `replica` is a follower, [`CONSUMER`] or [`DEBUGGING_REPLICA`].
+fn find(partition: &Partition, replica: i32, is_read_committed: bool, timestamp: i64) -> Found {
     let log = &partition.log;
-    let readable_end = match is_committed {
+    let readable_end = match is_read_committed {
         _ if replica != CONSUMER => log.durable_end(),
         true => log.last_stable_offset(),
         false => log.high_watermark(),
@@ -214,8 +230,8 @@ fn find(partition: &Partition, replica: i32, is_committed: bool, timestamp: i64)
     }
 }
 
-/// The largest response. A request can repeat a partition with many segments any number of times.
-const LARGEST_LIST: usize = 16 << 20;
+/// The maximum response size. A request can repeat a partition with many segments any number of times.
+const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Serves version 0. Its messages are decoded and encoded here, because they differ from all later versions.
 fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<Served, DecodeError> {
@@ -232,45 +248,49 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
         let partitions = reader.array_len()?;
         writer.array_len(partitions);
         for _ in 0..partitions {
-            let (partition, timestamp, most) = (reader.i32()?, reader.i64()?, reader.i32()?);
+            let (partition, timestamp, max_offsets) = (reader.i32()?, reader.i64()?, reader.i32()?);
             let known = if timestamp < EARLIEST { Err(ErrorCode::UnsupportedVersion) } else { topic };
             let found = known.and_then(|topic| {
                 let log = &broker.leading(PartitionId { topic, partition })?.log;
-                Ok(segments_before(log, timestamp, most, is_consumer, broker.wall))
+                Ok(segments_before(log, timestamp, max_offsets, is_consumer, broker.wall))
             });
             writer.i32(partition);
             writer.i16(found.as_ref().err().unwrap_or(&ErrorCode::None).code());
             writer.array(&found.unwrap_or_default(), |writer, offset| writer.i64(*offset));
-            if writer.len() > LARGEST_LIST {
+            if writer.len() > MAX_V0_RESPONSE_BYTES {
                 return Err(DecodeError::Invalid { what: "count of partitions", value: partitions as i64 });
             }
         }
     }
     reader.finish()?;
     let frame = frame::response_with_body(ctx.api, ctx.correlation_id, 0, writer.as_slice());
-    Ok(Served::Answer(frame.expect("the size was checked")))
+    Ok(Served::Response(frame.expect("the size was checked")))
 }
 
 /// The start offsets of segments last written at or before `timestamp`, newest first. The log's end counts as written
 /// now.
-fn segments_before(log: &Log, timestamp: i64, most: i32, is_consumer: bool, now: Wall) -> Vec<i64> {
+fn segments_before(log: &Log, timestamp: i64, max_offsets: i32, is_consumer: bool, now: Wall) -> Vec<i64> {
     // The time of the newest record replaces the file's time, which is unknown here. A segment without records counts
     // as written now.
     let written =
         |segment: &SegmentInfo| if segment.max_timestamp < 0 { now.as_millis() } else { segment.max_timestamp };
-    let begin = |segment: SegmentInfo| (segment.base_offset.max(log.start_offset()), written(&segment));
-    let mut begins: Vec<(i64, i64)> = log.segments().map(begin).collect();
+    let segment_start = |segment: SegmentInfo| (segment.base_offset.max(log.start_offset()), written(&segment));
+    let mut segment_starts: Vec<(i64, i64)> = log.segments().map(segment_start).collect();
     if log.segments().last().is_some_and(|segment| segment.size > 0) {
-        begins.push((log.end_offset(), now.as_millis()));
+        segment_starts.push((log.end_offset(), now.as_millis()));
     }
     let count = match timestamp {
-        LATEST => begins.len(),
+        LATEST => segment_starts.len(),
         EARLIEST => 1,
-        _ => begins.iter().rposition(|(_, written)| *written <= timestamp).map_or(0, |last| last + 1),
+        _ => segment_starts.iter().rposition(|(_, written)| *written <= timestamp).map_or(0, |last| last + 1),
     };
-    let most = usize::try_from(most).unwrap_or(0);
-    let mut offsets: Vec<i64> =
-        begins[..count.min(begins.len())].iter().rev().take(most).map(|begin| begin.0).collect();
+    let max_offsets = usize::try_from(max_offsets).unwrap_or(0);
+    let mut offsets: Vec<i64> = segment_starts[..count.min(segment_starts.len())]
+        .iter()
+        .rev()
+        .take(max_offsets)
+        .map(|segment_start| segment_start.0)
+        .collect();
     let readable_end = log.high_watermark();
     if is_consumer && offsets.iter().any(|&offset| offset > readable_end) {
         offsets.retain(|&offset| offset <= readable_end);

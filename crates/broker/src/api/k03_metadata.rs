@@ -23,7 +23,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: MetadataRequest = ctx.decode(body.clone())?;
     let version = ctx.api_version;
     if let Some(refusal) = refuse_ids(version, &request) {
-        return Ok(Served::Answer(ctx.respond(&refusal)));
+        return Ok(Served::Response(ctx.respond(&refusal)));
     }
     let missing = topics_to_create(broker, &request);
     if !missing.is_empty() && !ctx.has_waited {
@@ -53,7 +53,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.cluster_authorized_operations = if requested { CLUSTER_OPERATIONS } else { NO_OPERATIONS };
     }
     response.topics = topics(broker, version, &request);
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 /// Rejects topics with an id before version 12, and topics with neither name nor id. Then the response has nothing but

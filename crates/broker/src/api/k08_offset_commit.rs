@@ -11,7 +11,7 @@ use shore_wire::messages::offset_commit_request::OffsetCommitRequestTopic;
 use shore_wire::messages::offset_commit_response::OffsetCommitResponseTopic;
 use shore_wire::messages::{self, OffsetCommitRequest, OffsetCommitResponse};
 
-use super::{GroupRequest, RequestContext, Served, ask_groups, merge_by_key};
+use super::{GroupRequest, RequestContext, Served, call_group_coordinator, merge_by_key};
 use crate::broker::Broker;
 use crate::group::{Caller, GroupCoordinator, Topics, add_commit_result};
 
@@ -20,12 +20,12 @@ const TOPIC_ID_VERSION: i16 = 10;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
         let response = without_zookeeper(&ctx.decode(body)?, &*broker.image);
-        return Ok(Served::Answer(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.respond(&response)));
     }
-    ask_groups::<OffsetCommitRequest>(broker, ctx, body)
+    call_group_coordinator::<OffsetCommitRequest>(broker, ctx, body)
 }
 
-/// Answers unknown topics and partitions, and passes the others to the coordinator.
+/// Rejects unknown topics and partitions, and passes the others to the coordinator.
 impl GroupRequest for OffsetCommitRequest {
     fn handle(
         mut self,
@@ -58,16 +58,17 @@ impl GroupRequest for OffsetCommitRequest {
             if missing.is_some() && topic.partitions.is_empty() {
                 // The response has the topic even without partitions.
                 let mut result = OffsetCommitResponseTopic::default();
-                (result.name, result.topic_id) = (name.clone(), id);
+                result.name = name.clone();
+                result.topic_id = id;
                 response.topics.push(result);
             }
             topic.partitions.retain(|partition| {
-                let there = missing.is_none() && topics.has_partition(&name, partition.partition_index);
-                if !there {
+                let exists = missing.is_none() && topics.has_partition(&name, partition.partition_index);
+                if !exists {
                     let error = missing.unwrap_or(ErrorCode::UnknownTopicOrPartition);
                     add_commit_result(&mut response, &name, id, partition.partition_index, error);
                 }
-                there
+                exists
             });
         }
         self.topics.retain(|topic| !topic.partitions.is_empty());
@@ -75,18 +76,18 @@ impl GroupRequest for OffsetCommitRequest {
     }
 }
 
-/// Answers version 0, which cannot commit anything without ZooKeeper.
+/// Handles version 0, which cannot commit anything without ZooKeeper.
 fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn Topics) -> OffsetCommitResponse {
-    let is_there = |topic: &OffsetCommitRequestTopic| {
+    let has_partition = |topic: &OffsetCommitRequestTopic| {
         topic.partitions.iter().any(|partition| topics.has_partition(&topic.name, partition.partition_index))
     };
     // Apache Kafka only notices that ZooKeeper is missing if one of the partitions exists.
-    let has_place = request.topics.iter().any(is_there);
-    let error = if has_place { ErrorCode::UnsupportedVersion } else { ErrorCode::UnknownTopicOrPartition };
+    let has_known_partition = request.topics.iter().any(has_partition);
+    let error = if has_known_partition { ErrorCode::UnsupportedVersion } else { ErrorCode::UnknownTopicOrPartition };
     let mut response = OffsetCommitResponse::default();
     for topic in &request.topics {
         // A topic without partitions is only in the response if it is unknown, or if another partition exists.
-        if topic.partitions.is_empty() && (has_place || !topics.has_partition(&topic.name, 0)) {
+        if topic.partitions.is_empty() && (has_known_partition || !topics.has_partition(&topic.name, 0)) {
             let mut named = OffsetCommitResponseTopic::default();
             named.name = topic.name.clone();
             response.topics.push(named);
@@ -95,15 +96,15 @@ fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn Topics) -> Offs
             add_commit_result(&mut response, &topic.name, messages::Uuid::ZERO, partition.partition_index, error);
         }
     }
-    fit(response, 0)
+    adapt_to_version(response, 0)
 }
 
 /// Merges the results of each topic, and removes the name or the id, whichever the version lacks.
-pub(crate) fn fit(mut response: OffsetCommitResponse, version: i16) -> OffsetCommitResponse {
+pub(crate) fn adapt_to_version(mut response: OffsetCommitResponse, version: i16) -> OffsetCommitResponse {
     response.topics = merge_by_key(
         response.topics,
         |topic| (topic.name.clone(), *topic.topic_id.as_bytes()),
-        |first, mut again| first.partitions.append(&mut again.partitions),
+        |first, mut duplicate| first.partitions.append(&mut duplicate.partitions),
     );
     for topic in &mut response.topics {
         if version >= TOPIC_ID_VERSION {

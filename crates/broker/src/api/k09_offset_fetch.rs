@@ -1,7 +1,7 @@
 //! OffsetFetch (key 9, versions 0 to 10): returns the committed offsets of groups.
 //!
 //! v0 used ZooKeeper, which does not exist here. v2 can ask for all topics and has an error for the whole group, v5
-//! adds leader epochs, v7 stable offsets, v8 several groups, v9 the member that asks, v10 topic ids.
+//! adds leader epochs, v7 stable offsets, v8 several groups, v9 the requesting member, v10 topic ids.
 
 use bytes::Bytes;
 use shore_base::{Instant, Uuid, Wall};
@@ -16,7 +16,7 @@ use shore_wire::messages::offset_fetch_response::{
 };
 use shore_wire::messages::{self, OffsetFetchRequest, OffsetFetchResponse, StrBytes};
 
-use super::{GroupRequest, RequestContext, Served, ask_groups};
+use super::{GroupRequest, RequestContext, Served, call_group_coordinator};
 use crate::broker::Broker;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
@@ -27,9 +27,9 @@ pub(crate) const TOPIC_ID_VERSION: i16 = 10;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        return Ok(Served::Answer(ctx.respond(&without_zookeeper(ctx.decode(body)?))));
+        return Ok(Served::Response(ctx.respond(&without_zookeeper(ctx.decode(body)?))));
     }
-    ask_groups::<OffsetFetchRequest>(broker, ctx, body)
+    call_group_coordinator::<OffsetFetchRequest>(broker, ctx, body)
 }
 
 impl GroupRequest for OffsetFetchRequest {
@@ -54,13 +54,13 @@ impl GroupRequest for OffsetFetchRequest {
     }
 }
 
-/// Answers version 0, whose offsets were in ZooKeeper.
+/// Handles version 0, whose offsets were in ZooKeeper.
 fn without_zookeeper(mut request: OffsetFetchRequest) -> OffsetFetchResponse {
     let mut response = OffsetFetchResponse::default();
     let mut group = group_error(&as_group(&mut request), ErrorCode::UnsupportedVersion);
     group.topics.retain(|topic| !topic.partitions.is_empty());
     response.groups = vec![group];
-    fit(response, 0)
+    adapt_to_version(response, 0)
 }
 
 /// Converts a request for a single group.
@@ -94,7 +94,7 @@ pub(crate) fn group_error(request: &OffsetFetchRequestGroup, error: ErrorCode) -
     group
 }
 
-/// Replaces the answer for a group by an error.
+/// Replaces a group's result with an error.
 pub(crate) fn fail_group(group: &mut OffsetFetchResponseGroup, error: ErrorCode) {
     group.error_code = error.code();
     for partition in group.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
@@ -114,7 +114,7 @@ pub(crate) fn no_offset(index: i32, error: ErrorCode) -> OffsetFetchResponsePart
 }
 
 /// Converts the response to the version of the request.
-pub(crate) fn fit(mut response: OffsetFetchResponse, version: i16) -> OffsetFetchResponse {
+pub(crate) fn adapt_to_version(mut response: OffsetFetchResponse, version: i16) -> OffsetFetchResponse {
     for group in &mut response.groups {
         // A group with an error has no topics.
         if version >= GROUP_ERROR_VERSION && group.error_code != ErrorCode::None.code() {

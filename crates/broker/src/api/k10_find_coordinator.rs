@@ -40,10 +40,14 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     if let Some(missing) = coordinator.filter(|&of| has_keys && !ctx.has_waited && broker.partitions(of).is_none()) {
         return Ok(broker.create_and_wait(ctx, &body, vec![missing.topic().to_owned()]));
     }
-    Ok(Served::Answer(ctx.respond(&answer(ctx.api_version, &request, broker))))
+    Ok(Served::Response(ctx.respond(&build_response(ctx.api_version, &request, broker))))
 }
 
-fn answer(version: i16, request: &FindCoordinatorRequest, coordinators: &dyn Coordinators) -> FindCoordinatorResponse {
+fn build_response(
+    version: i16,
+    request: &FindCoordinatorRequest,
+    coordinators: &dyn Coordinators,
+) -> FindCoordinatorResponse {
     let mut response = FindCoordinatorResponse::default();
     if version >= BATCH_VERSION {
         for key in &request.coordinator_keys {
@@ -66,7 +70,8 @@ fn answer(version: i16, request: &FindCoordinatorRequest, coordinators: &dyn Coo
 fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinators) -> Found {
     let mut found = Found::default();
     found.key = key.clone();
-    (found.node_id, found.port) = (-1, -1);
+    found.node_id = -1;
+    found.port = -1;
     let leader = match key_type {
         GROUP => leader_for(Coordinator::Groups, key, coordinators),
         TRANSACTION => leader_for(Coordinator::Transactions, key, coordinators),
@@ -79,7 +84,11 @@ fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinat
         }
     };
     match leader {
-        Ok((id, host, port)) => (found.node_id, found.host, found.port) = (id, host, port),
+        Ok((id, host, port)) => {
+            found.node_id = id;
+            found.host = host;
+            found.port = port;
+        }
         Err(error) => found.error_code = error.code(),
     }
     found
@@ -123,7 +132,7 @@ mod tests {
 
     /// The expected values are those of Apache Kafka 4.3.1, except for share groups.
     #[test]
-    fn a_key_leads_to_the_leader_of_its_partition() {
+    fn a_key_maps_to_the_leader_of_its_partition() {
         let cases: &[(i16, i8, &str, i16, i32)] = &[
             // The hash of "g" is 103, which leads to partition 3. The hash of the empty name is 0.
             (0, GROUP, "g", 0, 3),
@@ -146,7 +155,7 @@ mod tests {
             } else {
                 request.key = key.into();
             }
-            let response = answer(version, &request, &Five);
+            let response = build_response(version, &request, &Five);
             let found = match response.coordinators.first() {
                 Some(found) => (found.error_code, found.node_id),
                 None => (response.error_code, response.node_id),
@@ -162,7 +171,7 @@ mod tests {
                 let mut request = FindCoordinatorRequest::default();
                 request.key = key.into();
                 request.coordinator_keys = vec![key.into()];
-                let response = answer(version, &request, &Five);
+                let response = build_response(version, &request, &Five);
                 shore_wire::frame::encode_response(1, version, &response)
                     .unwrap_or_else(|error| panic!("v{version}: {error}"));
             }

@@ -20,7 +20,7 @@ impl GroupRequest for JoinGroupRequest {
 }
 
 /// Removes fields that the version does not have.
-pub(crate) fn fit(mut response: JoinGroupResponse, version: i16) -> JoinGroupResponse {
+pub(crate) fn adapt_to_version(mut response: JoinGroupResponse, version: i16) -> JoinGroupResponse {
     if version < 9 {
         response.skip_assignment = false;
     }

@@ -24,7 +24,7 @@ impl GroupRequest for LeaveGroupRequest {
 }
 
 /// Before v3, the member's error is the error of the response.
-pub(crate) fn fit(mut response: LeaveGroupResponse, version: i16) -> LeaveGroupResponse {
+pub(crate) fn adapt_to_version(mut response: LeaveGroupResponse, version: i16) -> LeaveGroupResponse {
     if version < BATCH_VERSION {
         let members = std::mem::take(&mut response.members);
         if response.error_code == ErrorCode::None.code()

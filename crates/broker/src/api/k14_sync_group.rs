@@ -21,7 +21,7 @@ impl GroupRequest for SyncGroupRequest {
 }
 
 /// Removes fields that the version does not have.
-pub(crate) fn fit(mut response: SyncGroupResponse, version: i16) -> SyncGroupResponse {
+pub(crate) fn adapt_to_version(mut response: SyncGroupResponse, version: i16) -> SyncGroupResponse {
     if version < PROTOCOL_VERSION {
         response.protocol_type = None;
         response.protocol_name = None;

@@ -23,7 +23,7 @@ impl GroupRequest for DescribeGroupsRequest {
 }
 
 /// Adds the requested operations, and removes fields that the version does not have.
-pub(crate) fn fit(
+pub(crate) fn adapt_to_version(
     mut groups: Vec<DescribedGroup>,
     request: &DescribeGroupsRequest,
     version: i16,

@@ -15,7 +15,7 @@ impl GroupRequest for ListGroupsRequest {
 }
 
 /// Removes fields that the version does not have.
-pub(crate) fn fit(mut response: ListGroupsResponse, version: i16) -> ListGroupsResponse {
+pub(crate) fn adapt_to_version(mut response: ListGroupsResponse, version: i16) -> ListGroupsResponse {
     for group in &mut response.groups {
         if version < 4 {
             group.group_state = Default::default();

@@ -21,7 +21,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: ApiVersionsRequest = ctx.decode(body)?;
     let apis = APIS.iter().map(|api| (api.key, api.versions));
     let response = api_versions(&request, ctx.api_version, apis, &broker.image.features, broker.image_end() - 1);
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 /// Lists the APIs of a listener. `epoch` is the offset of the last metadata record that `features` include.
@@ -33,7 +33,7 @@ pub(crate) fn api_versions(
     epoch: i64,
 ) -> ApiVersionsResponse {
     let mut response = ApiVersionsResponse::default();
-    if version >= 3 && !names_software(request) {
+    if version >= 3 && !has_valid_software_name(request) {
         response.error_code = ErrorCode::InvalidRequest.code();
         return response;
     }
@@ -79,7 +79,7 @@ fn version_range((key, versions): (ApiKey, Versions)) -> ApiVersion {
 
 /// Whether a client's software name or version is valid: letters, digits, dots and dashes, with a letter or digit at
 /// both ends.
-fn names_software(request: &ApiVersionsRequest) -> bool {
+fn has_valid_software_name(request: &ApiVersionsRequest) -> bool {
     [&request.client_software_name, &request.client_software_version].iter().all(|name| {
         let name = name.as_bytes();
         let ends = [name.first(), name.last()];

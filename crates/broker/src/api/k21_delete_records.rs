@@ -1,7 +1,7 @@
 //! DeleteRecords (key 21): moves the start of partitions to a later offset. Offset -1 is the high watermark.
 //!
-//! The response waits until all live replicas have moved their start, which followers do with their next fetches. The next
-//! round of retention deletes the segments before the new start.
+//! The response waits until all live replicas have moved their start, which followers do with their next fetches. The
+//! next round of retention deletes the segments before the new start.
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::topic_name;
 #[derive(Clone, Debug)]
 pub(crate) struct ParkedDeletion {
     ctx: RequestContext,
-    /// The answer if the time is up.
+    /// The response to send on a timeout.
     response: DeleteRecordsResponse,
     waiting: Vec<Waiting>,
     pub(crate) deadline: Instant,
@@ -30,7 +30,7 @@ pub(crate) struct ParkedDeletion {
 #[derive(Clone, Debug)]
 struct Waiting {
     /// The indexes of its topic and itself in the response.
-    place: (usize, usize),
+    indexes: (usize, usize),
     id: PartitionId,
     start: i64,
 }
@@ -52,7 +52,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
                     partition.low_watermark = broker.low_watermark(id).unwrap_or(start);
                     if partition.low_watermark < start {
                         partition.error_code = ErrorCode::RequestTimedOut.code();
-                        waiting.push(Waiting { place: (response.topics.len(), result.partitions.len()), id, start });
+                        waiting.push(Waiting { indexes: (response.topics.len(), result.partitions.len()), id, start });
                     }
                 }
                 Err(error) => partition.error_code = error.code(),
@@ -63,7 +63,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.topics.push(result);
     }
     if waiting.is_empty() {
-        return Ok(Served::Answer(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.respond(&response)));
     }
     let request = ctx.id;
     broker.set_timer(deadline, Timer::Request(request));
@@ -99,19 +99,20 @@ impl Broker {
         Ok(live.map(|(_, start)| start).fold(partition.log.start_offset(), i64::min))
     }
 
-    /// Answers the requests whose records no replica has any more.
+    /// Completes the requests whose records all live replicas have deleted.
     pub(crate) fn finish_deletions(&mut self) {
         let parked = self.parked.iter();
         let deletions = parked.filter(|(_, parked)| matches!(parked, Parked::Deletion(_))).map(|(&request, _)| request);
         for request in deletions.collect::<Vec<_>>() {
             let Some(Parked::Deletion(mut parked)) = self.parked.remove(&request) else { continue };
             let ParkedDeletion { response, waiting, .. } = &mut parked;
-            waiting.retain(|Waiting { place, id, start }| {
-                let partition = &mut response.topics[place.0].partitions[place.1];
+            waiting.retain(|Waiting { indexes, id, start }| {
+                let partition = &mut response.topics[indexes.0].partitions[indexes.1];
                 match self.low_watermark(*id) {
                     Ok(low_watermark) if low_watermark < *start => return true,
                     Ok(low_watermark) => {
-                        (partition.error_code, partition.low_watermark) = (ErrorCode::None.code(), low_watermark);
+                        partition.error_code = ErrorCode::None.code();
+                        partition.low_watermark = low_watermark;
                     }
                     Err(error) => partition.error_code = error.code(),
                 }
@@ -120,13 +121,13 @@ impl Broker {
             let is_done = parked.waiting.is_empty();
             self.parked.insert(request, Parked::Deletion(parked));
             if is_done {
-                self.answer_deletion(request);
+                self.send_deletion_response(request);
             }
         }
     }
 
-    /// Answers a request that has waited for followers, or whose time is up.
-    pub(crate) fn answer_deletion(&mut self, request: RequestId) {
+    /// Responds to a request once the followers have deleted the records, or on a timeout.
+    pub(crate) fn send_deletion_response(&mut self, request: RequestId) {
         let Some(Parked::Deletion(parked)) = self.parked.remove(&request) else { return };
         self.cancel_timer(parked.deadline, Timer::Request(request));
         let frame = parked.ctx.respond(&parked.response);

@@ -26,13 +26,13 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: InitProducerIdRequest = ctx.decode(body)?;
     // A request has both an id and an epoch, or neither.
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
-        return Ok(Served::Answer(answer(&ctx, Err(ErrorCode::InvalidRequest))));
+        return Ok(Served::Response(encode_response(&ctx, Err(ErrorCode::InvalidRequest))));
     }
     // The coordinator may need a new producer id for the transactional id, so there must be one.
     let is_refused = request.transactional_id.as_deref() == Some("");
     if broker.producer_ids.is_empty() && !is_refused {
         broker.parked.insert(ctx.id, Parked::ProducerId(ParkedProducerId { ctx, request }));
-        broker.restock_producer_ids();
+        broker.request_producer_id_block();
         return Ok(Served::Parked);
     }
     Ok(init(broker, ctx, request))
@@ -41,16 +41,16 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
 fn init(broker: &mut Broker, ctx: RequestContext, request: InitProducerIdRequest) -> Served {
     if request.transactional_id.is_some() {
         let caller = (ctx.id, ctx.api_version);
-        broker.ask_transactions(ctx, |transactions, now, wall, ids| {
+        broker.call_txn_coordinator(ctx, |transactions, now, wall, ids| {
             transactions.init_producer_id(now, wall, caller, &request, ids);
         });
         return Served::Parked;
     }
     let id = broker.producer_ids.next().ok_or(ErrorCode::CoordinatorLoadInProgress);
-    Served::Answer(answer(&ctx, id))
+    Served::Response(encode_response(&ctx, id))
 }
 
-fn answer(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
+fn encode_response(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
     let mut response = InitProducerIdResponse::default();
     match id {
         Ok(id) => response.producer_id = id,
@@ -65,7 +65,7 @@ fn answer(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
 
 impl Broker {
     /// Requests new producer ids from the controller if this broker has none left.
-    pub(crate) fn restock_producer_ids(&mut self) {
+    pub(crate) fn request_producer_id_block(&mut self) {
         let Some(epoch) = self.epoch().filter(|_| self.producer_ids.is_empty() && !self.is_requesting_producer_ids)
         else {
             return;
@@ -78,10 +78,10 @@ impl Broker {
         self.send(to, 0, &request, Purpose::ProducerIds);
     }
 
-    /// Handles the controller's answer, and continues the requests that waited for it.
+    /// Handles the controller's response, and continues the requests that waited for it.
     pub(crate) fn handle_producer_ids(&mut self, block: Option<AllocateProducerIdsResponse>) {
         self.is_requesting_producer_ids = false;
-        let is_given = match block {
+        let is_allocated = match block {
             Some(block) if block.error_code == 0 => {
                 let start = block.producer_id_start;
                 self.producer_ids = start..start + i64::from(block.producer_id_len);
@@ -92,9 +92,9 @@ impl Broker {
         let waiting = self.parked.iter().filter(|(_, parked)| matches!(parked, Parked::ProducerId(_)));
         for id in waiting.map(|(&request, _)| request).collect::<Vec<_>>() {
             let Some(Parked::ProducerId(ParkedProducerId { ctx, request })) = self.parked.remove(&id) else { continue };
-            let served = match is_given {
+            let served = match is_allocated {
                 true => init(self, ctx, request),
-                false => Served::Answer(answer(&ctx, Err(ErrorCode::CoordinatorLoadInProgress))),
+                false => Served::Response(encode_response(&ctx, Err(ErrorCode::CoordinatorLoadInProgress))),
             };
             self.finish_request(id, served);
         }

@@ -1,5 +1,5 @@
-//! OffsetForLeaderEpoch (key 23): returns the end offset of a leader epoch. Readers use it to detect that the log was
-//! truncated.
+//! OffsetForLeaderEpoch (key 23): returns the end offset of a leader epoch. Consumers and followers use it to detect
+//! that the log was truncated.
 
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
@@ -21,7 +21,10 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             let mut partition = EpochEndOffset::default();
             partition.partition = requested.partition;
             match end_of_epoch(broker, &topic.topic, requested) {
-                Ok((epoch, end)) => (partition.leader_epoch, partition.end_offset) = (epoch, end),
+                Ok((epoch, end)) => {
+                    partition.leader_epoch = epoch;
+                    partition.end_offset = end;
+                }
                 Err(error) => partition.error_code = error.code(),
             }
             result.partitions.push(partition);
@@ -29,7 +32,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         result.topic = topic.topic;
         response.topics.push(result);
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 fn end_of_epoch(broker: &Broker, topic: &str, requested: &OffsetForLeaderPartition) -> Result<(i32, i64), ErrorCode> {

@@ -33,7 +33,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let from_client = ctx.api_version < BATCH_VERSION;
     let decided = request.transactions.iter().map(|transaction| refused(broker, transaction, from_client)).collect();
     let caller = (ctx.id, ctx.api_version);
-    broker.ask_transactions(ctx, |transactions, now, wall, _| {
+    broker.call_txn_coordinator(ctx, |transactions, now, wall, _| {
         transactions.add_partitions(now, wall, caller, &request.transactions, decided);
     });
     Ok(Served::Parked)

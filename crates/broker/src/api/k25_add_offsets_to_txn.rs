@@ -12,7 +12,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: AddOffsetsToTxnRequest = ctx.decode(body)?;
     let partition = partition_for(&request.group_id, broker.partition_count(Coordinator::Groups));
     let (caller, producer) = ((ctx.id, ctx.api_version), (request.producer_id, request.producer_epoch));
-    broker.ask_transactions(ctx, |transactions, now, wall, _| {
+    broker.call_txn_coordinator(ctx, |transactions, now, wall, _| {
         let offsets = (Coordinator::Groups.topic(), partition);
         transactions.add_offsets(now, wall, caller, &request.transactional_id, producer, offsets);
     });

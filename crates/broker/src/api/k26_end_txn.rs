@@ -11,9 +11,9 @@ use crate::broker::Broker;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: EndTxnRequest = ctx.decode(body)?;
     let caller = (ctx.id, ctx.api_version);
-    broker.ask_transactions(ctx, |transactions, now, wall, ids| {
+    broker.call_txn_coordinator(ctx, |transactions, now, wall, ids| {
         transactions.end_txn(now, wall, caller, &request, ids);
     });
-    broker.restock_producer_ids();
+    broker.request_producer_id_block();
     Ok(Served::Parked)
 }

@@ -67,7 +67,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let waiting = work.len();
     let parked = ParkedMarkers { ctx, slots, waiting };
     if waiting == 0 {
-        return Ok(Served::Answer(parked.answer()));
+        return Ok(Served::Response(parked.into_response()));
     }
     broker.parked.insert(id, Parked::Markers(parked));
     for (marker, partition, slot) in work {
@@ -125,14 +125,14 @@ impl Broker {
         if parked.waiting == 0
             && let Some(Parked::Markers(parked)) = self.parked.remove(&request)
         {
-            self.respond(request, parked.answer());
+            self.respond(request, parked.into_response());
         }
     }
 }
 
 impl ParkedMarkers {
     /// Returns one result per producer and partition. If a partition has several markers, the last one counts.
-    fn answer(self) -> shore_wire::frame::Frame {
+    fn into_response(self) -> shore_wire::frame::Frame {
         let mut producers: BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>> = BTreeMap::new();
         for slot in self.slots {
             producers
@@ -151,7 +151,8 @@ impl ParkedMarkers {
                 topic.name = text(&name);
                 for (index, error) in partitions {
                     let mut partition = WritableTxnMarkerPartitionResult::default();
-                    (partition.partition_index, partition.error_code) = (index, error.code());
+                    partition.partition_index = index;
+                    partition.error_code = error.code();
                     topic.partitions.push(partition);
                 }
                 marker.topics.push(topic);

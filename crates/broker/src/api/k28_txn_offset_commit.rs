@@ -21,7 +21,7 @@ use crate::group::{Producer, partition_for};
 #[derive(Clone, Debug)]
 pub(crate) struct UnverifiedOffsets {
     ctx: RequestContext,
-    /// Without unknown partitions, which `response` already answers.
+    /// Without unknown partitions, whose errors are already in `response`.
     request: TxnOffsetCommitRequest,
     response: TxnOffsetCommitResponse,
     guard: Option<VerificationGuard>,
@@ -39,16 +39,16 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         }
         topic.partitions.retain(|partition| {
             let index = partition.partition_index;
-            let is_there = id.is_some_and(|id| broker.image.partition(id, index).is_some());
-            if !is_there {
+            let exists = id.is_some_and(|id| broker.image.partition(id, index).is_some());
+            if !exists {
                 add_partition(&mut response, &name, index, ErrorCode::UnknownTopicOrPartition);
             }
-            is_there
+            exists
         });
     }
     request.topics.retain(|topic| !topic.partitions.is_empty());
     if request.topics.is_empty() {
-        return Ok(Served::Answer(ctx.respond(&fit(response, ctx.api_version))));
+        return Ok(Served::Response(ctx.respond(&adapt_to_version(response, ctx.api_version))));
     }
     let unverified = UnverifiedOffsets { ctx, request, response, guard: None };
     if unverified.request.group_id.is_empty() {
@@ -110,7 +110,7 @@ impl Broker {
         let UnverifiedOffsets { ctx, request, response, guard } = parked;
         let (now, wall) = (self.now, self.wall);
         let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard };
-        self.ask_groups(ctx, |groups, caller, _| {
+        self.call_group_coordinator(ctx, |groups, caller, _| {
             groups.commit_offsets_in_transaction(now, wall, caller, &request, producer, response);
         });
         Served::Parked
@@ -120,7 +120,7 @@ impl Broker {
 impl UnverifiedOffsets {
     fn refuse(mut self, error: ErrorCode) -> Served {
         refuse_all(&mut self.response, &self.request, response_error(error));
-        Served::Answer(self.ctx.respond(&fit(self.response, self.ctx.api_version)))
+        Served::Response(self.ctx.respond(&adapt_to_version(self.response, self.ctx.api_version)))
     }
 }
 
@@ -140,10 +140,11 @@ pub(crate) fn refuse_all(response: &mut TxnOffsetCommitResponse, request: &TxnOf
     }
 }
 
-/// Adds the result for a partition. [`fit`] merges the results of each topic.
+/// Adds the result for a partition. [`adapt_to_version`] merges the results of each topic.
 pub(crate) fn add_partition(response: &mut TxnOffsetCommitResponse, name: &StrBytes, partition: i32, error: ErrorCode) {
     let mut result = TxnOffsetCommitResponsePartition::default();
-    (result.partition_index, result.error_code) = (partition, error.code());
+    result.partition_index = partition;
+    result.error_code = error.code();
     topic_of(response, name).partitions.push(result);
 }
 
@@ -158,11 +159,11 @@ fn topic_of<'a>(response: &'a mut TxnOffsetCommitResponse, name: &StrBytes) -> &
 }
 
 /// Merges the results of each topic. Before v2, clients do not support COORDINATOR_LOAD_IN_PROGRESS.
-pub(crate) fn fit(mut response: TxnOffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
+pub(crate) fn adapt_to_version(mut response: TxnOffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
     response.topics = merge_by_key(
         response.topics,
         |topic| topic.name.clone(),
-        |first, mut again| first.partitions.append(&mut again.partitions),
+        |first, mut duplicate| first.partitions.append(&mut duplicate.partitions),
     );
     if version < 2 {
         for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {

@@ -26,7 +26,7 @@ use crate::topic_name;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeConfigsRequest = ctx.decode(body)?;
     let cluster = Cluster { image: &broker.image, settings: &broker.settings, node_id: broker.id() };
-    Ok(Served::Answer(ctx.respond(&describe(&cluster, &request))))
+    Ok(Served::Response(ctx.respond(&describe(&cluster, &request))))
 }
 
 /// The sources of configs.

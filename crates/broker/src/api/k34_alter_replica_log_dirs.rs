@@ -15,8 +15,8 @@ use crate::replica::PartitionId;
 
 /// The longest directory name, and the length of the suffix for a moving replica: a dot, an id of 32 digits, and
 /// `-future`.
-const LONGEST_NAME: usize = 255;
-const SUFFIX: usize = 1 + 32 + "-future".len();
+const MAX_NAME_LEN: usize = 255;
+const SUFFIX_LEN: usize = 1 + 32 + "-future".len();
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: AlterReplicaLogDirsRequest = ctx.decode(body)?;
@@ -33,7 +33,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     for ((topic, index), directory) in wanted {
         let mut partition = AlterReplicaLogDirPartitionResult::default();
         partition.partition_index = index;
-        partition.error_code = moved(broker, topic, index, directory).code();
+        partition.error_code = check_move(broker, topic, index, directory).code();
         let mut result = match response.results.pop() {
             Some(result) if last == Some(topic) => result,
             other => {
@@ -47,11 +47,11 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.results.push(result);
         last = Some(topic);
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
-fn moved(broker: &Broker, topic: &str, index: i32, directory: &str) -> ErrorCode {
-    if topic.len() + format!("-{index}").len() + SUFFIX > LONGEST_NAME {
+fn check_move(broker: &Broker, topic: &str, index: i32, directory: &str) -> ErrorCode {
+    if topic.len() + format!("-{index}").len() + SUFFIX_LEN > MAX_NAME_LEN {
         ErrorCode::InvalidTopicException
     } else if directory != broker.node.directory.as_str() {
         ErrorCode::LogDirNotFound

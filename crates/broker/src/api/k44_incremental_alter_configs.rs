@@ -18,20 +18,20 @@ use crate::broker::{Broker, Purpose};
 use crate::config::alter::{Alteration, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Operation, TOPIC};
 use crate::config::dynamic::{check_dynamic, check_together};
 use crate::config::{ConfigMap, Dynamic};
-use crate::controller::{Altered, Refusal, incremental_response, legacy_response};
+use crate::controller::{Altered, ApiError, incremental_response, legacy_response};
 
 /// A request after the checks of the broker.
 #[derive(Clone, Debug)]
 pub(crate) struct PreparedAlteration {
     /// The resources with their results. `Ok` until the controller returns an error.
-    resources: Vec<(Alteration, Result<(), Refusal>)>,
+    resources: Vec<(Alteration, Result<(), ApiError>)>,
 }
 
 pub(super) fn handle_legacy(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let mut request: AlterConfigsRequest = ctx.decode(body)?;
     let prepared = prepare(broker, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
-        return Ok(Served::Answer(prepared.answer(&ctx)));
+        return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
     prepared.retain_forwarded(&mut request.resources);
     Ok(broker.forward_part(&ctx, &request, Purpose::ConfigChange(ctx.clone(), prepared)))
@@ -41,7 +41,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let mut request: IncrementalAlterConfigsRequest = ctx.decode(body)?;
     let prepared = prepare(broker, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
-        return Ok(Served::Answer(prepared.answer(&ctx)));
+        return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
     prepared.retain_forwarded(&mut request.resources);
     Ok(broker.forward_part(&ctx, &request, Purpose::ConfigChange(ctx.clone(), prepared)))
@@ -64,7 +64,7 @@ fn prepare(broker: &Broker, alterations: Vec<Alteration>) -> PreparedAlteration 
     PreparedAlteration { resources: resources.collect() }
 }
 
-fn check(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal> {
+fn check(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
     let invalid = |why: String| Err((ErrorCode::InvalidRequest, why));
     let mut names = BTreeSet::new();
     if !alteration.changes.iter().all(|change| names.insert(&change.name)) {
@@ -87,7 +87,7 @@ fn check(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal> {
     }
 }
 
-fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal> {
+fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
     let name = alteration.resource_name.as_str();
     let invalid = |why: String| (ErrorCode::InvalidRequest, why);
     if !name.is_empty() {
@@ -114,7 +114,7 @@ fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal>
     check_together(&broker.settings, &broker.settings.with_dynamic(dynamic), dynamic).map_err(invalid)
 }
 
-fn is_this_broker(broker: &Broker, name: &str) -> Result<(), Refusal> {
+fn is_this_broker(broker: &Broker, name: &str) -> Result<(), ApiError> {
     let refuse = |why: String| Err((ErrorCode::InvalidRequest, why));
     match name.parse::<i32>() {
         Err(_) => refuse(format!("Node id must be an integer, but it is: {name}")),
@@ -126,7 +126,7 @@ fn is_this_broker(broker: &Broker, name: &str) -> Result<(), Refusal> {
 }
 
 /// This broker has no loggers, so there is no log level to change.
-fn check_loggers(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal> {
+fn check_loggers(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
     is_this_broker(broker, &alteration.resource_name)?;
     match alteration.changes.first() {
         Some(change) => Err((ErrorCode::InvalidConfig, format!("Logger {} does not exist!", change.name))),
@@ -135,7 +135,7 @@ fn check_loggers(broker: &Broker, alteration: &Alteration) -> Result<(), Refusal
 }
 
 /// Whether the controller must handle a resource. It has no loggers.
-fn is_forwarded((alteration, result): &(Alteration, Result<(), Refusal>)) -> bool {
+fn is_forwarded((alteration, result): &(Alteration, Result<(), ApiError>)) -> bool {
     result.is_ok() && alteration.resource_type != BROKER_LOGGER
 }
 
@@ -155,22 +155,22 @@ impl PreparedAlteration {
         let version = ctx.api_version;
         match ctx.api {
             ApiKey::AlterConfigs => {
-                let (_, answer) = frame::decode_response::<AlterConfigsResponse>(response, version)?;
-                for part in answer.responses {
-                    self.settle(part.resource_type, &part.resource_name, part.error_code, part.error_message);
+                let (_, decoded) = frame::decode_response::<AlterConfigsResponse>(response, version)?;
+                for part in decoded.responses {
+                    self.set_result(part.resource_type, &part.resource_name, part.error_code, part.error_message);
                 }
             }
             _ => {
-                let (_, answer) = frame::decode_response::<IncrementalAlterConfigsResponse>(response, version)?;
-                for part in answer.responses {
-                    self.settle(part.resource_type, &part.resource_name, part.error_code, part.error_message);
+                let (_, decoded) = frame::decode_response::<IncrementalAlterConfigsResponse>(response, version)?;
+                for part in decoded.responses {
+                    self.set_result(part.resource_type, &part.resource_name, part.error_code, part.error_message);
                 }
             }
         }
-        Ok(self.answer(ctx))
+        Ok(self.encode_response(ctx))
     }
 
-    fn settle(&mut self, kind: i8, name: &str, code: i16, why: Option<shore_wire::messages::StrBytes>) {
+    fn set_result(&mut self, kind: i8, name: &str, code: i16, why: Option<shore_wire::messages::StrBytes>) {
         let requested = self.resources.iter_mut().find(|(alteration, result)| {
             result.is_ok() && alteration.resource_type == kind && alteration.resource_name == name
         });
@@ -180,7 +180,7 @@ impl PreparedAlteration {
         }
     }
 
-    fn answer(&self, ctx: &RequestContext) -> Frame {
+    fn encode_response(&self, ctx: &RequestContext) -> Frame {
         let altered: Vec<Altered> =
             self.resources.iter().map(|(alteration, result)| Altered { alteration, result: result.clone() }).collect();
         match ctx.api {

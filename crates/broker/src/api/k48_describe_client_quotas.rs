@@ -56,7 +56,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             response.entries = Some(entries);
         }
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 fn entry(entity: &QuotaEntity) -> EntryData {

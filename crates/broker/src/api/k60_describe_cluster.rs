@@ -16,28 +16,31 @@ const BROKER_ENDPOINT: i8 = 1;
 pub(crate) const CONTROLLER_ENDPOINT: i8 = 2;
 
 /// Refuses a request for the other type of listener.
-pub(crate) fn refuse_endpoint_type(asked: i8, own: i8) -> Option<DescribeClusterResponse> {
+pub(crate) fn refuse_endpoint_type(requested: i8, own: i8) -> Option<DescribeClusterResponse> {
     let name = |endpoint| if endpoint == BROKER_ENDPOINT { "BROKER" } else { "CONTROLLER" };
-    let (error, why) = match asked {
-        _ if asked == own => return None,
+    let (error, why) = match requested {
+        _ if requested == own => return None,
         BROKER_ENDPOINT | CONTROLLER_ENDPOINT => {
-            let (own, asked) = (name(own), name(asked));
+            let (own, requested) = (name(own), name(requested));
             (
                 ErrorCode::MismatchedEndpointType,
-                format!("The request was sent to an endpoint of type {own}, but we wanted an endpoint of type {asked}"),
+                format!(
+                    "The request was sent to an endpoint of type {own}, but we wanted an endpoint of type {requested}"
+                ),
             )
         }
         other => (ErrorCode::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
     };
     let mut refusal = DescribeClusterResponse::default();
-    (refusal.error_code, refusal.error_message) = (error.code(), Some(text(&why)));
+    refusal.error_code = error.code();
+    refusal.error_message = Some(text(&why));
     Some(refusal)
 }
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClusterRequest = ctx.decode(body)?;
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, BROKER_ENDPOINT) {
-        return Ok(Served::Answer(ctx.respond(&refusal)));
+        return Ok(Served::Response(ctx.respond(&refusal)));
     }
     let mut response = DescribeClusterResponse::default();
     response.cluster_id = text(&broker.node.cluster_id.to_string());
@@ -60,5 +63,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         }
         response.brokers.push(described);
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }

@@ -41,7 +41,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         }
         response.topics.push(topic);
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 fn producers(partition: &Partition) -> Vec<ProducerState> {

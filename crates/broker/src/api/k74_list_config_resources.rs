@@ -19,7 +19,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     };
     if request.resource_types.iter().any(|wanted| !supported.contains(wanted)) {
         response.error_code = ErrorCode::UnsupportedVersion.code();
-        return Ok(Served::Answer(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.respond(&response)));
     }
     let is_wanted = |kind: &i8| request.resource_types.is_empty() || request.resource_types.contains(kind);
     for &kind in supported.iter().filter(|kind| is_wanted(kind)) {
@@ -37,5 +37,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             _ => broker.image.configured_resources(kind).for_each(list),
         }
     }
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }

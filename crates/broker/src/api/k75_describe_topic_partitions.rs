@@ -19,40 +19,40 @@ use crate::topic_name;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeTopicPartitionsRequest = ctx.decode(body)?;
-    Ok(Served::Answer(ctx.respond(&describe(broker, &request))))
+    Ok(Served::Response(ctx.respond(&describe(broker, &request))))
 }
 
 fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
-    let asks_for_all = request.topics.is_empty();
+    let is_all_topics = request.topics.is_empty();
     let (from, first) = match &request.cursor {
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),
         None => ("", 0),
     };
     let known = broker.image.named_topics().map(|(name, ..)| &**name);
     let requested = request.topics.iter().map(|topic| topic.name.as_str());
-    let names: BTreeSet<&str> = if asks_for_all { known.collect() } else { requested.collect() };
-    let is_lost = request.cursor.is_some() && !asks_for_all && !names.contains(from);
-    if is_lost || first < 0 {
+    let names: BTreeSet<&str> = if is_all_topics { known.collect() } else { requested.collect() };
+    let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(from);
+    if is_cursor_invalid || first < 0 {
         response.topics =
             request.topics.iter().map(|topic| missing(&topic.name, Uuid::ZERO, ErrorCode::InvalidRequest)).collect();
         return response;
     }
     // As in Kafka, a topic without a name fails the request.
-    if request.cursor.is_none() && !asks_for_all && names.contains("") {
+    if request.cursor.is_none() && !is_all_topics && names.contains("") {
         let error = ErrorCode::UnknownServerError;
         response.topics = request.topics.iter().map(|topic| missing(&topic.name, Uuid::ZERO, error)).collect();
         return response;
     }
     let limit = request.response_partition_limit.min(broker.settings.int("max.request.partition.size.limit"));
-    let mut room = usize::try_from(limit).unwrap_or(0).max(1);
+    let mut remaining = usize::try_from(limit).unwrap_or(0).max(1);
     for &name in names.range(from..) {
-        if room == 0 {
+        if remaining == 0 {
             response.next_cursor = Some(cursor(name, 0));
             break;
         }
         let Some((id, topic)) = broker.image.topic(name) else {
-            if !asks_for_all {
+            if !is_all_topics {
                 let is_valid = topic_name::check(name).is_ok();
                 let unknown = ErrorCode::UnknownTopicOrPartition;
                 response.topics.push(refused(name, if is_valid { unknown } else { ErrorCode::InvalidTopicException }));
@@ -61,16 +61,16 @@ fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> Descri
         };
         let first = if name == from { first as usize } else { 0 };
         let partitions = topic.partitions.get(first..).unwrap_or_default();
-        let shown = &partitions[..room.min(partitions.len())];
+        let page = &partitions[..remaining.min(partitions.len())];
         let mut described = missing(name, id, ErrorCode::None);
-        described.partitions = shown.iter().map(|record| partition(&broker.image, record)).collect();
+        described.partitions = page.iter().map(|record| partition(&broker.image, record)).collect();
         described.topic_authorized_operations = TOPIC_OPERATIONS;
         response.topics.push(described);
-        if shown.len() < partitions.len() {
-            response.next_cursor = Some(cursor(name, (first + shown.len()) as i32));
+        if page.len() < partitions.len() {
+            response.next_cursor = Some(cursor(name, (first + page.len()) as i32));
             break;
         }
-        room -= shown.len();
+        remaining -= page.len();
     }
     response
 }

@@ -3,11 +3,12 @@
 //! [`serve`] reads the head of a request, looks up the API in the table, and calls the handler in its row:
 //!
 //! - `k00_produce::handle` and the like: the file of the API serves the request.
-//! - `ask_groups::<JoinGroupRequest>`: the group coordinator answers. The file of the API adapts the versions.
-//! - `forward::<CreateTopicsRequest>`: the controller answers. Its code is in `controller/`.
+//! - `call_group_coordinator::<JoinGroupRequest>`: the group coordinator responds. The file of the API adapts the
+//!   versions.
+//! - `forward::<CreateTopicsRequest>`: the controller responds. Its code is in `controller/`.
 //!
-//! ApiVersions and docs/apis.md list the same table. Versions that Apache Kafka 4 dropped are answered as Apache Kafka
-//! 3.9 answers them.
+//! ApiVersions and docs/apis.md list the same table. Versions that Apache Kafka 4 dropped get the same responses as
+//! from Apache Kafka 3.9.
 
 mod k00_produce;
 mod k01_fetch;
@@ -87,7 +88,7 @@ struct Api {
     handler: Handler,
 }
 
-/// Serves a request, of which it gets the body. An error closes the connection.
+/// Handles a request body. An error closes the connection.
 type Handler = fn(&mut Broker, RequestContext, Bytes) -> Result<Served, DecodeError>;
 
 const fn api(key: ApiKey, min: i16, max: i16, handler: Handler) -> Api {
@@ -103,12 +104,12 @@ const APIS: &[Api] = &[
     api(ApiKey::OffsetCommit, 0, 10, k08_offset_commit::handle),
     api(ApiKey::OffsetFetch, 0, 10, k09_offset_fetch::handle),
     api(ApiKey::FindCoordinator, 0, 6, k10_find_coordinator::handle),
-    api(ApiKey::JoinGroup, 0, 9, ask_groups::<JoinGroupRequest>),
-    api(ApiKey::Heartbeat, 0, 4, ask_groups::<HeartbeatRequest>),
-    api(ApiKey::LeaveGroup, 0, 5, ask_groups::<LeaveGroupRequest>),
-    api(ApiKey::SyncGroup, 0, 5, ask_groups::<SyncGroupRequest>),
-    api(ApiKey::DescribeGroups, 0, 6, ask_groups::<DescribeGroupsRequest>),
-    api(ApiKey::ListGroups, 0, 5, ask_groups::<ListGroupsRequest>),
+    api(ApiKey::JoinGroup, 0, 9, call_group_coordinator::<JoinGroupRequest>),
+    api(ApiKey::Heartbeat, 0, 4, call_group_coordinator::<HeartbeatRequest>),
+    api(ApiKey::LeaveGroup, 0, 5, call_group_coordinator::<LeaveGroupRequest>),
+    api(ApiKey::SyncGroup, 0, 5, call_group_coordinator::<SyncGroupRequest>),
+    api(ApiKey::DescribeGroups, 0, 6, call_group_coordinator::<DescribeGroupsRequest>),
+    api(ApiKey::ListGroups, 0, 5, call_group_coordinator::<ListGroupsRequest>),
     api(ApiKey::SaslHandshake, 0, 1, security::sasl_handshake),
     api(ApiKey::ApiVersions, 0, 4, k18_api_versions::handle),
     api(ApiKey::CreateTopics, 0, 7, forward::<CreateTopicsRequest>),
@@ -134,12 +135,12 @@ const APIS: &[Api] = &[
     api(ApiKey::RenewDelegationToken, 0, 2, security::renew_token),
     api(ApiKey::ExpireDelegationToken, 0, 2, security::expire_token),
     api(ApiKey::DescribeDelegationToken, 0, 3, security::describe_tokens),
-    api(ApiKey::DeleteGroups, 0, 2, ask_groups::<DeleteGroupsRequest>),
+    api(ApiKey::DeleteGroups, 0, 2, call_group_coordinator::<DeleteGroupsRequest>),
     api(ApiKey::ElectLeaders, 0, 2, forward::<ElectLeadersRequest>),
     api(ApiKey::IncrementalAlterConfigs, 0, 1, k44_incremental_alter_configs::handle),
     api(ApiKey::AlterPartitionReassignments, 0, 1, forward::<AlterPartitionReassignmentsRequest>),
     api(ApiKey::ListPartitionReassignments, 0, 0, forward::<ListPartitionReassignmentsRequest>),
-    api(ApiKey::OffsetDelete, 0, 0, ask_groups::<OffsetDeleteRequest>),
+    api(ApiKey::OffsetDelete, 0, 0, call_group_coordinator::<OffsetDeleteRequest>),
     api(ApiKey::DescribeClientQuotas, 0, 1, k48_describe_client_quotas::handle),
     api(ApiKey::AlterClientQuotas, 0, 1, forward::<AlterClientQuotasRequest>),
     api(ApiKey::DescribeUserScramCredentials, 0, 0, security::describe_scram_credentials),
@@ -155,7 +156,7 @@ const APIS: &[Api] = &[
 ];
 
 /// Serves one request. As in Kafka, an unreadable request or an unknown API closes the connection. So does an unknown
-/// version, except for ApiVersions, which answers in version 0.
+/// version, except for ApiVersions, which responds in version 0.
 pub(crate) fn serve(
     broker: &mut Broker,
     id: RequestId,
@@ -188,15 +189,15 @@ pub(crate) fn serve(
             return (Some(ctx), Served::Close(why));
         }
         ctx.api_version = 0;
-        let answer = ctx.respond(&unsupported_version());
-        return (Some(ctx), Served::Answer(answer));
+        let response = ctx.respond(&unsupported_version());
+        return (Some(ctx), Served::Response(response));
     }
     let served = api.run(broker, ctx.clone(), body);
     (Some(ctx), served)
 }
 
 /// Runs a parked request again, from the start.
-pub(crate) fn run_again(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Served {
+pub(crate) fn retry_parked(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Served {
     find(ctx.api.key()).expect("a parked request has an API").run(broker, ctx, body)
 }
 
@@ -218,16 +219,20 @@ fn forward<M: KafkaRequest>(broker: &mut Broker, ctx: RequestContext, body: Byte
     Ok(broker.forward(&ctx, &body))
 }
 
-/// A request that the group coordinator answers.
+/// A request that the group coordinator handles.
 pub(crate) trait GroupRequest: KafkaRequest {
     fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, topics: &dyn Topics);
 }
 
-/// Passes a request to the group coordinator, which answers it later.
-fn ask_groups<M: GroupRequest>(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+/// Passes a request to the group coordinator, which responds later.
+fn call_group_coordinator<M: GroupRequest>(
+    broker: &mut Broker,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: M = ctx.decode_to_keep(&body)?;
     let (now, wall) = (broker.now, broker.wall);
-    broker.ask_groups(ctx, |groups, caller, topics| request.handle(groups, now, wall, caller, topics));
+    broker.call_group_coordinator(ctx, |groups, caller, topics| request.handle(groups, now, wall, caller, topics));
     Ok(Served::Parked)
 }
 
@@ -281,11 +286,11 @@ impl RequestContext {
 /// The outcome of a request.
 #[derive(Debug)]
 pub(crate) enum Served {
-    Answer(Frame),
-    /// The broker keeps the request and answers it later.
+    Response(Frame),
+    /// The broker keeps the request and responds later.
     Parked,
     /// No response: a Produce request with acks=0.
-    Silent,
+    NoResponse,
     /// Close the connection for this reason.
     Close(String),
 }
@@ -325,10 +330,10 @@ pub(crate) fn from_wire(id: messages::Uuid) -> Uuid {
 /// Merges items with the same key. Each key keeps the position of its first item.
 pub(crate) fn merge_by_key<T, K: Ord>(items: Vec<T>, key: impl Fn(&T) -> K, merge: impl Fn(&mut T, T)) -> Vec<T> {
     let mut merged: Vec<T> = Vec::with_capacity(items.len());
-    let mut places = BTreeMap::new();
+    let mut indexes = BTreeMap::new();
     for item in items {
-        let place = *places.entry(key(&item)).or_insert(merged.len());
-        match merged.get_mut(place) {
+        let index = *indexes.entry(key(&item)).or_insert(merged.len());
+        match merged.get_mut(index) {
             Some(first) => merge(first, item),
             None => merged.push(item),
         }

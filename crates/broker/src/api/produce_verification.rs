@@ -52,9 +52,9 @@ pub(super) fn transactional_batches(
         for partition in &data.partition_data {
             let records = partition.records.as_deref().unwrap_or_default();
             let Ok(batch) = BatchView::parse(records) else { continue };
-            let is_there = broker.image.partition(topic, partition.index).is_some();
-            let is_right = check_batch(ctx, records).is_ok();
-            if is_there && is_right && batch.is_transactional() && batch.producer_id() >= 0 {
+            let exists = broker.image.partition(topic, partition.index).is_some();
+            let is_valid = check_batch(ctx, records).is_ok();
+            if exists && is_valid && batch.is_transactional() && batch.producer_id() >= 0 {
                 found.push(TransactionalBatch {
                     id: PartitionId { topic, partition: partition.index },
                     topic: name.clone(),
@@ -111,8 +111,8 @@ impl Broker {
     pub(crate) fn continue_produce(&mut self, request: RequestId, unverified: Unverified) {
         let Some(Parked::UnverifiedProduce(mut parked)) = self.parked.remove(&request) else { return };
         let support = support(parked.ctx.api_version);
-        // The coordinator still completes the previous transaction. Usually this takes less time than a retry of the
-        // client.
+        // The coordinator is still completing the previous transaction. Waiting here is usually faster than a client
+        // retry.
         let is_concurrent = unverified.values().any(|error| *error == ErrorCode::ConcurrentTransactions);
         if support.adds_partitions() && is_concurrent && self.now.since(parked.started) < self.retry_time() {
             let backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.ms");
@@ -142,8 +142,8 @@ impl Broker {
     }
 
     fn retry_time(&self) -> Duration {
-        let most = self.settings.millis("add.partitions.to.txn.retry.backoff.max.ms");
-        most.min(self.settings.millis("request.timeout.ms"))
+        let max_backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.max.ms");
+        max_backoff.min(self.settings.millis("request.timeout.ms"))
     }
 }
 

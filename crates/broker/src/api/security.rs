@@ -24,19 +24,23 @@ type Handled = Result<Served, DecodeError>;
 
 const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
-/// Decodes a request and sends the response of `answer`.
-fn answer<Q: KafkaRequest, R: KafkaResponse>(ctx: &RequestContext, body: Bytes, answer: fn(i16, Q) -> R) -> Handled {
+/// Decodes a request and sends the response that `build` returns.
+fn respond_with<Q: KafkaRequest, R: KafkaResponse>(
+    ctx: &RequestContext,
+    body: Bytes,
+    build: fn(i16, Q) -> R,
+) -> Handled {
     let request = ctx.decode(body)?;
-    Ok(Served::Answer(ctx.respond(&answer(ctx.api_version, request))))
+    Ok(Served::Response(ctx.respond(&build(ctx.api_version, request))))
 }
 
 /// Rejects a request with the ACL type UNKNOWN. As in Kafka, this closes the connection.
-fn all_known(kinds: &[i8]) -> Result<(), DecodeError> {
+fn check_acl_types(kinds: &[i8]) -> Result<(), DecodeError> {
     if kinds.contains(&0) { Err(DecodeError::Invalid { what: "kind of an ACL", value: 0 }) } else { Ok(()) }
 }
 
 pub(super) fn sasl_handshake(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, _: SaslHandshakeRequest| {
+    respond_with(&ctx, body, |_, _: SaslHandshakeRequest| {
         let mut response = SaslHandshakeResponse::default();
         response.error_code = ErrorCode::IllegalSaslState.code();
         response
@@ -44,7 +48,7 @@ pub(super) fn sasl_handshake(_: &mut Broker, ctx: RequestContext, body: Bytes) -
 }
 
 pub(super) fn sasl_authenticate(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, _: SaslAuthenticateRequest| {
+    respond_with(&ctx, body, |_, _: SaslAuthenticateRequest| {
         let mut response = SaslAuthenticateResponse::default();
         response.error_code = ErrorCode::IllegalSaslState.code();
         response.error_message = Some(text("SaslAuthenticate request received after successful authentication"));
@@ -54,7 +58,7 @@ pub(super) fn sasl_authenticate(_: &mut Broker, ctx: RequestContext, body: Bytes
 
 pub(super) fn describe_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     let requested: DescribeAclsRequest = ctx.decode(body)?;
-    all_known(&[
+    check_acl_types(&[
         requested.pattern_type_filter,
         requested.resource_type_filter,
         requested.permission_type,
@@ -63,45 +67,45 @@ pub(super) fn describe_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) ->
     let mut response = DescribeAclsResponse::default();
     response.error_code = ErrorCode::SecurityDisabled.code();
     response.error_message = Some(text("No Authorizer is configured on the broker"));
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 pub(super) fn create_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     let request: CreateAclsRequest = ctx.decode(body)?;
     for acl in &request.creations {
-        all_known(&[acl.resource_pattern_type, acl.resource_type, acl.permission_type, acl.operation])?;
+        check_acl_types(&[acl.resource_pattern_type, acl.resource_type, acl.permission_type, acl.operation])?;
     }
     let mut refused = AclCreationResult::default();
     refused.error_code = ErrorCode::SecurityDisabled.code();
     refused.error_message = Some(text(NO_AUTHORIZER));
     let mut response = CreateAclsResponse::default();
     response.results = vec![refused; request.creations.len()];
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 pub(super) fn delete_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     let request: DeleteAclsRequest = ctx.decode(body)?;
     for filter in &request.filters {
         let kinds = [filter.pattern_type_filter, filter.resource_type_filter, filter.permission_type, filter.operation];
-        all_known(&kinds)?;
+        check_acl_types(&kinds)?;
     }
     let mut refused = DeleteAclsFilterResult::default();
     refused.error_code = ErrorCode::SecurityDisabled.code();
     refused.error_message = Some(text(NO_AUTHORIZER));
     let mut response = DeleteAclsResponse::default();
     response.filter_results = vec![refused; request.filters.len()];
-    Ok(Served::Answer(ctx.respond(&response)))
+    Ok(Served::Response(ctx.respond(&response)))
 }
 
 /// Only authenticated clients get delegation tokens.
 const NO_TOKENS: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
 
 pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |version, request: CreateDelegationTokenRequest| {
+    respond_with(&ctx, body, |version, request: CreateDelegationTokenRequest| {
         let mut response = CreateDelegationTokenResponse::default();
         response.error_code = NO_TOKENS;
         let owner = request.owner_principal_name.filter(|name| !name.as_bytes().is_empty());
-        (response.principal_type, response.principal_name) = match (owner, request.owner_principal_type) {
+        let (principal_type, principal_name) = match (owner, request.owner_principal_type) {
             (Some(name), Some(kind)) => (kind, name),
             (owner, _) => {
                 // Kafka fails for an owner with a name but no type.
@@ -111,6 +115,8 @@ pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
                 (text("User"), text("ANONYMOUS"))
             }
         };
+        response.principal_type = principal_type;
+        response.principal_name = principal_name;
         if version >= 3 {
             response.token_requester_principal_type = text("User");
             response.token_requester_principal_name = text("ANONYMOUS");
@@ -123,7 +129,7 @@ pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
 }
 
 pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, _: RenewDelegationTokenRequest| {
+    respond_with(&ctx, body, |_, _: RenewDelegationTokenRequest| {
         let mut response = RenewDelegationTokenResponse::default();
         response.error_code = NO_TOKENS;
         response.expiry_timestamp_ms = -1;
@@ -132,7 +138,7 @@ pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
 }
 
 pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, _: ExpireDelegationTokenRequest| {
+    respond_with(&ctx, body, |_, _: ExpireDelegationTokenRequest| {
         let mut response = ExpireDelegationTokenResponse::default();
         response.error_code = NO_TOKENS;
         response.expiry_timestamp_ms = -1;
@@ -141,7 +147,7 @@ pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
 }
 
 pub(super) fn describe_tokens(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, _: DescribeDelegationTokenRequest| {
+    respond_with(&ctx, body, |_, _: DescribeDelegationTokenRequest| {
         let mut response = DescribeDelegationTokenResponse::default();
         response.error_code = NO_TOKENS;
         response
@@ -149,7 +155,7 @@ pub(super) fn describe_tokens(_: &mut Broker, ctx: RequestContext, body: Bytes) 
 }
 
 pub(super) fn describe_scram_credentials(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
-    answer(&ctx, body, |_, request: DescribeUserScramCredentialsRequest| {
+    respond_with(&ctx, body, |_, request: DescribeUserScramCredentialsRequest| {
         let mut requested: BTreeMap<String, usize> = BTreeMap::new();
         for user in request.users.unwrap_or_default() {
             *requested.entry(user.name.to_string()).or_default() += 1;

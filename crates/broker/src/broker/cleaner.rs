@@ -1,4 +1,4 @@
-//! The log cleaner. It cleans one log at a time, the dirtiest first, with a limited number of bytes per turn.
+//! The log cleaner. It cleans one log at a time, the dirtiest first, with a limited number of bytes per tick.
 
 use bytes::Bytes;
 use shore_base::Duration;
@@ -18,12 +18,12 @@ pub(crate) struct Cleaner {
     checkpoint: OffsetCheckpoint,
     round: Option<Round>,
     /// Whether the timer is set or a round is running.
-    is_awake: bool,
+    is_scheduled: bool,
     /// Logs that cannot be cleaned.
     uncleanable: BTreeSet<PartitionId>,
     /// Loads that wait until the cleaned segments have replaced the old ones. Meanwhile the files may be old or new.
     held: Vec<LoadFor>,
-    /// The number of the last store call. Answers to earlier calls belong to abandoned rounds.
+    /// The number of the last store call. Replies to earlier calls belong to abandoned rounds.
     last_call: u64,
 }
 
@@ -32,21 +32,21 @@ struct Round {
     id: PartitionId,
     cleaning: Cleaning,
     waits_for: WaitsFor,
-    /// The number of bytes that the cleaner may still read in this turn.
+    /// The number of bytes that the cleaner may still read in this tick.
     budget: u64,
 }
 
 #[derive(Clone, Debug)]
 enum WaitsFor {
-    Turn,
+    Tick,
     Load(ReadRange),
     Store,
 }
 
-/// How many bytes the cleaner reads in one turn.
-const BYTES_PER_TURN: u64 = 1 << 20;
-/// The shortest time between two turns.
-const TURN_INTERVAL: Duration = Duration::from_millis(1);
+/// How many bytes the cleaner reads in one tick.
+const BYTES_PER_TICK: u64 = 1 << 20;
+/// The shortest time between two ticks.
+const MIN_TICK_INTERVAL: Duration = Duration::from_millis(1);
 
 impl Cleaner {
     pub fn new(checkpoint: OffsetCheckpoint) -> Self {
@@ -63,29 +63,29 @@ impl Cleaner {
 impl Broker {
     /// Starts the cleaner's timer, because there is a compacted log.
     pub(super) fn wake_cleaner(&mut self) {
-        if !self.cleaner.is_awake && self.settings.flag("log.cleaner.enable") {
-            self.cleaner.is_awake = true;
+        if !self.cleaner.is_scheduled && self.settings.flag("log.cleaner.enable") {
+            self.cleaner.is_scheduled = true;
             self.set_timer(self.now + self.settings.millis("log.cleaner.backoff.ms"), Timer::Cleaner);
         }
     }
 
-    /// Runs one turn: continues the round, or starts one if a log is dirty enough.
+    /// Runs one tick: continues the round, or starts one if a log is dirty enough.
     pub(super) fn clean(&mut self) {
         if let Some(round) = &mut self.cleaner.round {
-            if matches!(round.waits_for, WaitsFor::Turn) {
-                round.budget = BYTES_PER_TURN;
+            if matches!(round.waits_for, WaitsFor::Tick) {
+                round.budget = BYTES_PER_TICK;
                 self.continue_cleaning();
             }
             return;
         }
-        self.cleaner.is_awake = false;
+        self.cleaner.is_scheduled = false;
         let Some((id, range)) = self.dirtiest() else {
             if self.maintain_compacted() {
                 self.wake_cleaner();
             }
             return;
         };
-        self.cleaner.is_awake = true;
+        self.cleaner.is_scheduled = true;
         let limits = MapLimits {
             bytes: self.settings.long("log.cleaner.dedupe.buffer.size").max(0) as u64,
             load_factor: billionths(self.settings.double("log.cleaner.io.buffer.load.factor")),
@@ -94,7 +94,7 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let cleaning = partition.log.begin_cleaning(range, limits, wall);
         let topic = partition.topic.clone();
-        self.cleaner.round = Some(Round { id, cleaning, waits_for: WaitsFor::Turn, budget: BYTES_PER_TURN });
+        self.cleaner.round = Some(Round { id, cleaning, waits_for: WaitsFor::Tick, budget: BYTES_PER_TICK });
         self.emit(|| Event::CleaningBegan { topic, partition: id.partition, range });
         self.continue_cleaning();
     }
@@ -116,16 +116,16 @@ impl Broker {
     /// The dirty ratio of a compacted log. During a round, the ratio at the start of the round.
     pub fn cleaning_view(&self, partition: &Partition) -> Option<CleaningView> {
         if let Some(round) = self.cleaner.round.as_ref().filter(|round| round.id == partition.id) {
-            return Some(CleaningView { range: *round.cleaning.range(), is_under_way: true });
+            return Some(CleaningView { range: *round.cleaning.range(), is_in_progress: true });
         }
         let cleaned_to = self.cleaner.checkpoint.get(partition.log.directory().base_name());
         let range = partition.log.cleanable_range(cleaned_to, self.wall)?;
-        Some(CleaningView { range, is_under_way: false })
+        Some(CleaningView { range, is_in_progress: false })
     }
 
     fn continue_cleaning(&mut self) {
         let Some(mut round) = self.cleaner.round.take() else { return };
-        let Some(partition) = self.replicas.get_mut_in_memory(round.id) else { return self.next_turn(0) };
+        let Some(partition) = self.replicas.get_mut_in_memory(round.id) else { return self.schedule_cleaner_tick(0) };
         match round.cleaning.step(&mut partition.log, &mut round.budget) {
             Ok(CleanStep::Load(range)) => {
                 round.waits_for = WaitsFor::Load(range.clone());
@@ -141,7 +141,7 @@ impl Broker {
             }
             Ok(CleanStep::Pause) => {
                 self.cleaner.round = Some(round);
-                self.next_turn(BYTES_PER_TURN);
+                self.schedule_cleaner_tick(BYTES_PER_TICK);
             }
             Ok(CleanStep::Done(cleaned)) => self.finish_cleaning(round.id, cleaned),
             Err(error) => {
@@ -153,14 +153,14 @@ impl Broker {
     }
 
     fn finish_cleaning(&mut self, id: PartitionId, cleaned: Cleaned) {
-        let Some(partition) = self.replicas.get(id) else { return self.next_turn(0) };
+        let Some(partition) = self.replicas.get(id) else { return self.schedule_cleaner_tick(0) };
         let (topic, name) = (partition.topic.clone(), partition.log.directory().base_name().to_owned());
         if self.cleaner.checkpoint.set(&name, Some(cleaned.to)) {
             self.write_cleaner_checkpoint();
         }
         self.schedule_deletion(id);
         self.emit(|| Event::LogCleaned { topic, partition: id.partition, cleaned });
-        self.next_turn(BYTES_PER_TURN);
+        self.schedule_cleaner_tick(BYTES_PER_TICK);
     }
 
     fn abandon_cleaning(&mut self, round: Round, why: &str) {
@@ -170,20 +170,20 @@ impl Broker {
             self.outputs.extend(ops.into_iter().map(BrokerOutput::Store));
             self.log_line(format!("{directory} cannot be cleaned: {why}"));
         }
-        self.next_turn(0);
+        self.schedule_cleaner_tick(0);
     }
 
-    /// Schedules the next turn after `bytes` were read, so that the cleaner obeys
+    /// Schedules the next tick after `bytes` were read, so that the cleaner obeys
     /// `log.cleaner.io.max.bytes.per.second`.
-    fn next_turn(&mut self, bytes: u64) {
+    fn schedule_cleaner_tick(&mut self, bytes: u64) {
         let rate = (self.settings.double("log.cleaner.io.max.bytes.per.second") as u64).max(1);
         let pause = Duration::from_millis(bytes.saturating_mul(1000) / rate);
-        self.set_timer(self.now + pause.max(TURN_INTERVAL), Timer::Cleaner);
+        self.set_timer(self.now + pause.max(MIN_TICK_INTERVAL), Timer::Cleaner);
     }
 
     pub(super) fn handle_cleaner_load(&mut self, call: u64, result: Result<Vec<Bytes>, String>) {
         let Some(mut round) = self.cleaner.round.take_if(|_| call == self.cleaner.last_call) else { return };
-        let WaitsFor::Load(range) = std::mem::replace(&mut round.waits_for, WaitsFor::Turn) else { return };
+        let WaitsFor::Load(range) = std::mem::replace(&mut round.waits_for, WaitsFor::Tick) else { return };
         match result.map(|bytes| bytes.into_iter().next()) {
             Ok(bytes) => {
                 round.cleaning.add_loaded(&range, bytes.unwrap_or_default());
@@ -194,12 +194,12 @@ impl Broker {
         }
     }
 
-    /// Handles the end of a write.
+    /// Handles a completed write.
     pub fn handle_cleaner_write(&mut self, call: u64) {
         let wall = self.wall;
         let is_newest = call == self.cleaner.last_call;
         let Some(round) = self.cleaner.round.as_mut().filter(|_| is_newest) else { return };
-        round.waits_for = WaitsFor::Turn;
+        round.waits_for = WaitsFor::Tick;
         if let Some(partition) = self.replicas.get_mut_in_memory(round.id) {
             round.cleaning.handle_stored(&mut partition.log, wall);
         }
@@ -218,7 +218,7 @@ impl Broker {
         self.cleaner.held.push(purpose);
     }
 
-    /// Ends the waiting loads without bytes. Their requests then load from the new files.
+    /// Completes the waiting loads with no data. Their requests then load from the new files.
     fn release_loads(&mut self) {
         if self.cleaner.swapping(self).is_none() {
             for purpose in std::mem::take(&mut self.cleaner.held) {
@@ -231,7 +231,7 @@ impl Broker {
     pub(super) fn reset_cleaning(&mut self, id: PartitionId, directory: &FileName) {
         self.cleaner.uncleanable.remove(&id);
         if self.cleaner.round.take_if(|round| round.id == id).is_some() {
-            self.next_turn(0);
+            self.schedule_cleaner_tick(0);
         }
         if self.cleaner.checkpoint.set(directory.base_name(), None) {
             self.write_cleaner_checkpoint();

@@ -18,7 +18,7 @@ use crate::replica::{Awaits, Partition, PartitionId, Waiter};
 use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 const LOAD_BYTES: usize = 1 << 20;
-const LARGEST_RECORDS: usize = 64 << 20;
+const MAX_RECORDS_BYTES: usize = 64 << 20;
 
 /// The two coordinators, each with an internal topic for its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,8 +60,8 @@ impl Broker {
         Coordinator::ALL.into_iter().find(|&of| self.internal_partition(of, id.partition) == Some(id))
     }
 
-    /// Starts to load a partition of a coordinator's topic, because this broker begins an epoch as its leader. `was_leader`
-    /// tells whether it led the epoch before, too.
+    /// Starts to load a partition of a coordinator's topic, because this broker begins an epoch as its leader.
+    /// `was_leader` tells whether it led the epoch before, too.
     pub(super) fn start_leading(&mut self, id: PartitionId, was_leader: bool) {
         let Some(coordinator) = self.coordinator_of(id) else { return };
         let Some(replica) = self.replicas.get(id) else { return };
@@ -169,7 +169,7 @@ impl Broker {
 
     /// Returns the number of unreadable records.
     fn replay_records(&mut self, coordinator: Coordinator, partition: i32, batch: &BatchView<'_>) -> i32 {
-        let Ok(records) = batch.records(LARGEST_RECORDS) else { return batch.count() };
+        let Ok(records) = batch.records(MAX_RECORDS_BYTES) else { return batch.count() };
         let producer_id = (batch.producer_id() >= 0).then(|| batch.producer_id());
         let mut unreadable = 0;
         for record in records.iter().map_while(Result::ok) {
@@ -185,7 +185,7 @@ impl Broker {
 
     /// Ends a transaction with offset commits. Returns whether the marker is readable.
     fn replay_marker(&mut self, coordinator: Coordinator, partition: i32, batch: &BatchView<'_>) -> bool {
-        let Ok(records) = batch.records(LARGEST_RECORDS) else { return false };
+        let Ok(records) = batch.records(MAX_RECORDS_BYTES) else { return false };
         let kind = records.iter().next().and_then(Result::ok).and_then(|record| ControlKind::of(&record));
         match kind {
             Some(kind @ (ControlKind::Commit | ControlKind::Abort)) if coordinator == Coordinator::Groups => {

@@ -1,4 +1,4 @@
-//! The broker's side of the group coordinator: passes on its requests and carries out its writes.
+//! The broker's side of the group coordinator: forwards its requests and executes its writes.
 
 use shore_base::Uuid;
 use shore_wire::batch::BatchOptions;
@@ -15,11 +15,11 @@ use crate::image::MetadataImage;
 use crate::replica::Waiter;
 
 impl Broker {
-    /// Passes a request to the coordinator. The answer is one of the coordinator's outputs.
-    pub fn ask_groups(
+    /// Passes a request to the coordinator. The response arrives as one of the coordinator's outputs.
+    pub fn call_group_coordinator(
         &mut self,
         ctx: RequestContext,
-        ask: impl FnOnce(&mut GroupCoordinator, &Caller<'_>, &MetadataImage),
+        call: impl FnOnce(&mut GroupCoordinator, &Caller<'_>, &MetadataImage),
     ) {
         let caller = Caller {
             request: ctx.id,
@@ -27,7 +27,7 @@ impl Broker {
             client_id: ctx.client_id(),
             client_host: &ctx.client_host,
         };
-        ask(&mut self.groups, &caller, &self.image);
+        call(&mut self.groups, &caller, &self.image);
         self.parked.insert(ctx.id, Parked::Group(ctx));
         self.drain_groups();
     }
@@ -60,7 +60,9 @@ impl Broker {
         // As in Apache Kafka, these batches have sequence numbers even without a producer.
         let mut options = BatchOptions { base_sequence: 0, ..BatchOptions::default() };
         if let Some(producer) = producer {
-            (options.producer_id, options.producer_epoch, options.transactional) = (producer.id, producer.epoch, true);
+            options.producer_id = producer.id;
+            options.producer_epoch = producer.epoch;
+            options.transactional = true;
         }
         let guard = producer.and_then(|producer| producer.guard);
         let waiter = Waiter::Group { write };

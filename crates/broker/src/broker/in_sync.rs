@@ -1,4 +1,5 @@
-//! In-sync replicas: the leader of a partition follows the progress of the others, and the controller confirms every change.
+//! In-sync replicas: the leader of a partition tracks the progress of its followers, and the controller confirms every
+//! change.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,7 @@ use crate::replica::{Partition, PartitionId};
 
 const ALTER_PARTITION_VERSION: i16 = 3;
 
-/// The pause after a request that the controller has not answered.
+/// The backoff after a failed AlterPartition request.
 const BACKOFF: Duration = Duration::from_millis(50);
 
 impl Broker {
@@ -24,29 +25,30 @@ impl Broker {
         Conditions { now: self.now, max_lag: self.replication.max_lag, image }
     }
 
-    /// Returns the end of the records that all in-sync replicas have stored. `None` if the high watermark must not move.
-    pub(super) fn committed_end(&self, partition: &Partition) -> Option<i64> {
+    /// Returns the end of the records that all in-sync replicas have stored. `None` if the high watermark must not
+    /// move.
+    pub(super) fn next_high_watermark(&self, partition: &Partition) -> Option<i64> {
         let (leadership, end) = (partition.leadership()?, partition.log.durable_end());
         if leadership.has_followers() {
-            leadership.committed_end(end, partition.min_isr, &self.conditions(&self.image))
+            leadership.next_high_watermark(end, partition.min_isr, &self.conditions(&self.image))
         } else {
             Some(end)
         }
     }
 
-    /// Notes the offset of a follower's fetch, which tells what the follower has stored, and the start of its log.
-    pub(crate) fn note_follower(&mut self, id: PartitionId, replica: (i32, i64), offset: i64, log_start: i64) {
+    /// Records the offset of a follower's fetch, which tells what the follower has stored, and the start of its log.
+    pub(crate) fn record_follower_fetch(&mut self, id: PartitionId, replica: (i32, i64), offset: i64, log_start: i64) {
         let (now, conditions) = (self.now, self.conditions(&self.image));
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let (end, high_watermark) = (partition.log.durable_end(), partition.log.high_watermark());
         let Some(leadership) = partition.leadership_mut() else { return };
-        if leadership.note_fetch(replica, offset, end, now) {
-            let has_moved_start = leadership.note_log_start(replica.0, log_start);
-            if leadership.admit(replica.0, high_watermark, &conditions) {
-                self.propose_in_sync_replicas();
+        if leadership.record_fetch(replica, offset, end, now) {
+            let has_moved_start = leadership.record_log_start(replica.0, log_start);
+            if leadership.maybe_expand_isr(replica.0, high_watermark, &conditions) {
+                self.send_alter_partition();
             }
             if high_watermark < end {
-                self.advance(id, 0);
+                self.advance_high_watermark(id, 0);
             }
             if has_moved_start {
                 self.finish_deletions();
@@ -54,10 +56,11 @@ impl Broker {
         }
     }
 
-    /// Checks regularly whether followers have fallen behind.
-    pub(super) fn exclude_late_followers(&mut self) {
+    /// Removes lagging followers from the ISRs. Runs periodically.
+    pub(super) fn shrink_isrs(&mut self) {
         let conditions = self.conditions(&self.image);
-        let (mut has_followers, mut has_changed) = (false, false);
+        let mut has_followers = false;
+        let mut has_changed = false;
         for id in self.replicas.ids_after(None).collect::<Vec<_>>() {
             let Some(partition) = self.replicas.get_mut_in_memory(id) else { continue };
             let end = partition.log.durable_end();
@@ -65,29 +68,30 @@ impl Broker {
                 continue;
             };
             has_followers = true;
-            has_changed |= leadership.exclude_late(end, &conditions);
+            has_changed |= leadership.maybe_shrink_isr(end, &conditions);
         }
         if has_changed {
-            self.propose_in_sync_replicas();
+            self.send_alter_partition();
         }
-        self.checks_followers = false;
+        self.is_isr_check_scheduled = false;
         if has_followers {
-            self.check_followers();
+            self.schedule_isr_check();
         }
     }
 
     /// Sets the timer of the next check, if there is none.
-    pub(super) fn check_followers(&mut self) {
-        if !std::mem::replace(&mut self.checks_followers, true) {
+    pub(super) fn schedule_isr_check(&mut self) {
+        if !std::mem::replace(&mut self.is_isr_check_scheduled, true) {
             self.set_timer(self.now + self.replication.max_lag / 2, Timer::InSyncReplicas);
         }
     }
 
     /// Asks the controller to confirm all changes of in-sync replicas, unless a request is in flight.
-    pub(super) fn propose_in_sync_replicas(&mut self) {
+    pub(super) fn send_alter_partition(&mut self) {
         let Some(epoch) = self.epoch().filter(|_| !self.is_altering_partitions) else { return };
         let mut request = AlterPartitionRequest::default();
-        (request.broker_id, request.broker_epoch) = (self.id(), epoch);
+        request.broker_id = self.id();
+        request.broker_epoch = epoch;
         let mut changed = BTreeMap::new();
         for partition in self.replicas.iter() {
             let Some(leadership) = partition.leadership() else { continue };
@@ -110,7 +114,8 @@ impl Broker {
                 Some(topic) => topic.partitions.push(change),
                 None => {
                     let mut topic = TopicData::default();
-                    (topic.topic_id, topic.partitions) = (to_wire(partition.id.topic), vec![change]);
+                    topic.topic_id = to_wire(partition.id.topic);
+                    topic.partitions = vec![change];
                     request.topics.push(topic);
                 }
             }
@@ -122,9 +127,9 @@ impl Broker {
         }
     }
 
-    /// Handles the response to a request for changes. `changed` has the leader epoch and the partition epoch of each partition
-    /// in the request.
-    pub(super) fn handle_altered_partitions(
+    /// Handles an AlterPartition response. `changed` has the leader epoch and the partition epoch of each partition in
+    /// the request.
+    pub(super) fn handle_alter_partition_response(
         &mut self,
         changed: &BTreeMap<PartitionId, (i32, i32)>,
         response: Option<AlterPartitionResponse>,
@@ -135,8 +140,8 @@ impl Broker {
             return self.set_timer(self.now + BACKOFF, Timer::AlterPartition);
         };
         for topic in response.topics {
-            for answer in topic.partitions {
-                let id = PartitionId { topic: from_wire(topic.topic_id), partition: answer.partition_index };
+            for result in topic.partitions {
+                let id = PartitionId { topic: from_wire(topic.topic_id), partition: result.partition_index };
                 let Some(partition) = self.replicas.get_mut_in_memory(id) else { continue };
                 let leader_epoch = partition.leader_epoch;
                 let Some(leadership) = partition.leadership_mut() else { continue };
@@ -144,14 +149,14 @@ impl Broker {
                 if changed.get(&id) != Some(&(leader_epoch, leadership.partition_epoch())) {
                     continue;
                 }
-                match ErrorCode::from_code(answer.error_code) {
-                    Some(ErrorCode::None) => leadership.confirm(answer.partition_epoch, answer.isr),
-                    Some(IneligibleReplica | OperationNotAttempted) => leadership.withdraw(),
+                match ErrorCode::from_code(result.error_code) {
+                    Some(ErrorCode::None) => leadership.confirm(result.partition_epoch, result.isr),
+                    Some(IneligibleReplica | OperationNotAttempted) => leadership.discard_pending_isr(),
                     _ => leadership.await_metadata(),
                 }
-                self.advance(id, 0);
+                self.advance_high_watermark(id, 0);
             }
         }
-        self.propose_in_sync_replicas();
+        self.send_alter_partition();
     }
 }

@@ -1,5 +1,5 @@
-//! The life of a broker: it registers, applies the metadata log, opens its partitions, and serves clients once it is
-//! unfenced. Before it stops, it hands over its partitions and is fenced.
+//! The lifecycle of a broker: it registers, applies the metadata log, opens its partitions, and serves clients once it
+//! is unfenced. Before it stops, it hands over its partitions and is fenced.
 
 use shore_base::Duration;
 use shore_wire::error::ErrorCode;
@@ -26,10 +26,10 @@ pub(crate) enum Lifecycle {
     Running {
         epoch: i64,
     },
-    /// The broker asks until the controller allows it to stop.
+    /// Controlled shutdown: the broker sends heartbeats until the controller allows it to stop.
     ShuttingDown {
         epoch: i64,
-        has_answer: bool,
+        has_response: bool,
     },
 }
 
@@ -110,7 +110,7 @@ impl Broker {
         request.current_metadata_offset = self.image_end - 1;
         let is_catching_up = matches!(self.lifecycle, Lifecycle::CatchingUp { .. });
         let is_behind = is_catching_up && (!self.opening.is_empty() || self.image_end <= epoch);
-        // Without others, a broker that cannot write can still be read.
+        // The only live broker stays unfenced while its store fails, so that clients can still read.
         let can_be_replaced = self.image.live_brokers().any(|(id, _)| id != self.id());
         request.want_fence = is_behind || (self.is_store_failing && can_be_replaced);
         request.want_shut_down = matches!(self.lifecycle, Lifecycle::ShuttingDown { .. });
@@ -130,9 +130,9 @@ impl Broker {
     pub(super) fn handle_heartbeat_response(&mut self, response: Option<BrokerHeartbeatResponse>) {
         let Some(response) = response else { return };
         match (self.lifecycle, ErrorCode::from_code(response.error_code)) {
-            (Lifecycle::ShuttingDown { epoch, has_answer }, Some(ErrorCode::None)) if !response.should_shut_down => {
-                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_answer: true };
-                if has_answer {
+            (Lifecycle::ShuttingDown { epoch, has_response }, Some(ErrorCode::None)) if !response.should_shut_down => {
+                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: true };
+                if has_response {
                     self.set_timer(self.now + SHUTDOWN_INTERVAL, Timer::Heartbeat);
                 } else {
                     self.heartbeat();
@@ -158,7 +158,7 @@ impl Broker {
     pub fn shut_down(&mut self) {
         match self.lifecycle.epoch() {
             Some(epoch) if self.settings.flag("controlled.shutdown.enable") => {
-                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_answer: false };
+                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: false };
                 self.heartbeat();
             }
             clean_epoch => self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch }),

@@ -32,9 +32,9 @@ impl Loads {
         self.kept.push_back(Load { request, ranges, bytes });
     }
 
-    /// Removes the oldest load that no request waits for, if the loads exceed `most` bytes.
-    fn pop(&mut self, most: u64, waits: impl Fn(RequestId) -> bool) -> Option<Vec<(PartitionId, ReadRange)>> {
-        if self.bytes <= most {
+    /// Removes the oldest load that no request waits for, if the loads exceed `max_bytes` bytes.
+    fn pop(&mut self, max_bytes: u64, waits: impl Fn(RequestId) -> bool) -> Option<Vec<(PartitionId, ReadRange)>> {
+        if self.bytes <= max_bytes {
             return None;
         }
         let index = self.kept.iter().position(|load| !load.request.is_some_and(&waits))?;

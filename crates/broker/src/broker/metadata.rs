@@ -1,4 +1,5 @@
-//! Applies the committed records of the metadata log: opens, configures, leads and deletes the partitions of this broker.
+//! Applies the committed records of the metadata log: opens, configures, leads and deletes the partitions of this
+//! broker.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ use crate::event::Event;
 use crate::image::MetadataImage;
 use crate::replica::{Partition, PartitionId, Waiter, directory_name};
 
-const LARGEST_RECORDS: usize = 64 << 20;
+const MAX_RECORDS_BYTES: usize = 64 << 20;
 
 impl Broker {
     /// Applies batches of the metadata log to the image, then updates the broker's partitions and configs.
@@ -30,7 +31,7 @@ impl Broker {
                 continue;
             }
             self.image_end = batch.next_offset();
-            let Ok(records) = batch.records(LARGEST_RECORDS) else { continue };
+            let Ok(records) = batch.records(MAX_RECORDS_BYTES) else { continue };
             for record in records.iter().map_while(Result::ok) {
                 if batch.is_control() {
                     // Errors cannot occur: the controller has applied the same record.
@@ -91,7 +92,7 @@ impl Broker {
             if self.replicas.get(id).is_some_and(|partition| *partition.log.config() != config) {
                 self.replicas.get_mut(id).expect("the partition is open").log.set_config(config.clone());
             }
-            self.take_role(id, min_isr);
+            self.lead_or_follow(id, min_isr);
         }
         if config.cleanup_policy.compact {
             self.wake_cleaner();
@@ -103,7 +104,7 @@ impl Broker {
     }
 
     /// Leads or follows a partition as the image demands. `min_isr` is the topic's `min.insync.replicas`.
-    fn take_role(&mut self, id: PartitionId, min_isr: usize) {
+    fn lead_or_follow(&mut self, id: PartitionId, min_isr: usize) {
         let (image, now, own) = (self.image.clone(), self.now, self.id());
         let Some(record) = image.partition(id.topic, id.partition) else { return };
         let Some(partition) = self.replicas.get(id) else { return };
@@ -113,7 +114,8 @@ impl Broker {
         // A new epoch changes the log's files.
         let partition = if is_new_epoch { self.replicas.get_mut(id) } else { self.replicas.get_mut_in_memory(id) };
         let partition = partition.expect("the partition is open");
-        (partition.min_isr, partition.is_replicated) = (min_isr.min(record.replicas.len()), is_replicated);
+        partition.min_isr = min_isr.min(record.replicas.len());
+        partition.is_replicated = is_replicated;
         if record.leader == own {
             partition.lead(record, now);
             if is_new_epoch {
@@ -121,12 +123,12 @@ impl Broker {
                 self.start_leading(id, was_leader);
             }
             if is_replicated {
-                self.check_followers();
+                self.schedule_isr_check();
                 if is_new_epoch {
-                    self.answer_followers(&record.replicas);
+                    self.complete_follower_fetches(&record.replicas);
                 }
             }
-            self.advance(id, 0);
+            self.advance_high_watermark(id, 0);
         } else if is_new_epoch || was_leader {
             let waiters = partition.follow(record);
             if was_leader {
@@ -140,8 +142,8 @@ impl Broker {
         }
     }
 
-    /// Answers the waiting fetches of followers, so that their next ones include a new partition.
-    fn answer_followers(&mut self, followers: &[i32]) {
+    /// Completes the waiting fetches of followers, so that their next ones include a new partition.
+    fn complete_follower_fetches(&mut self, followers: &[i32]) {
         let is_theirs =
             |parked: &Parked| matches!(parked, Parked::Fetch(fetch) if followers.contains(&fetch.follower()));
         let waiting = self.parked.iter().filter(|(_, parked)| is_theirs(parked)).map(|(&request, _)| request);
@@ -244,7 +246,7 @@ impl Broker {
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {
             self.wake_cleaner();
         }
-        self.take_role(id, self.min_insync_replicas(&name));
+        self.lead_or_follow(id, self.min_insync_replicas(&name));
     }
 
     fn remove_topic(&mut self, id: Uuid, name: &Arc<str>, partitions: i32) {
@@ -280,7 +282,7 @@ impl Broker {
         }
     }
 
-    /// Answers the requests that wait for a partition of which another broker is the leader now.
+    /// Fails the requests that wait for a partition, because another broker now leads it.
     fn fail_waiting_requests(&mut self, id: PartitionId, waiters: Vec<Waiter>) {
         let Some(partition) = self.replicas.get(id) else { return };
         let fetches: Vec<_> = partition.fetches.iter().copied().chain(self.follower_fetches_of(id)).collect();
@@ -298,7 +300,7 @@ impl Broker {
 
     /// Sets the timer for the next checkpoint of high watermarks, if there is none.
     fn schedule_high_watermarks(&mut self) {
-        if !std::mem::replace(&mut self.saves_high_watermarks, true) {
+        if !std::mem::replace(&mut self.is_checkpoint_scheduled, true) {
             let interval = self.settings.millis("replica.high.watermark.checkpoint.interval.ms");
             self.set_timer(self.now + interval, Timer::HighWatermarks);
         }
@@ -306,7 +308,7 @@ impl Broker {
 
     pub(super) fn save_high_watermarks(&mut self) {
         self.outputs.extend(self.replicas.save_high_watermarks().map(BrokerOutput::Store));
-        self.saves_high_watermarks = false;
+        self.is_checkpoint_scheduled = false;
         if self.replicas.iter().any(|partition| partition.is_replicated) {
             self.schedule_high_watermarks();
         }

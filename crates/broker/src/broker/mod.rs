@@ -3,7 +3,7 @@
 //! - `lifecycle`, `metadata`: registration, heartbeats, and the partitions and configs that the metadata log describes
 //! - `outgoing`: requests to the controller and to brokers
 //! - `replication`, `in_sync`: the two sides of a partition with several replicas, follower and leader
-//! - `serving`: the answers that parked requests wait for
+//! - `serving`: the store replies that parked requests wait for
 //! - `coordinators`, `groups`, `transactions`, `verification`: what the two coordinators need from the broker
 //! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
 //! - `topic_creation`: topics that are created because a client needs them
@@ -85,10 +85,10 @@ pub(crate) struct Broker {
     /// Whether the last write to the store has failed.
     is_store_failing: bool,
     /// Whether the timer of [`Timer::InSyncReplicas`] is set.
-    checks_followers: bool,
+    is_isr_check_scheduled: bool,
     /// Whether the timer of [`Timer::HighWatermarks`] is set.
-    saves_high_watermarks: bool,
-    /// Whether a request for changes of in-sync replicas is in flight.
+    is_checkpoint_scheduled: bool,
+    /// Whether an AlterPartition request is in flight.
     is_altering_partitions: bool,
     /// Whether a load for `opening` is in flight.
     is_recovering: bool,
@@ -96,9 +96,9 @@ pub(crate) struct Broker {
     pub groups: GroupCoordinator,
     pub transactions: TxnCoordinator,
     /// By transaction coordinator.
-    verifications: outgoing::Collected<Verification>,
+    verifications: outgoing::Batcher<Verification>,
     /// Transaction markers, by the leader of their partitions.
-    markers: outgoing::Collected<Markers>,
+    markers: outgoing::Batcher<Markers>,
     pub sessions: FetchSessions,
     pub parked: BTreeMap<RequestId, Parked>,
     /// The parked fetches of followers. There are few, and each waits for stored records of many partitions.
@@ -153,11 +153,11 @@ pub(crate) enum Parked {
     ProducerId(ParkedProducerId),
     /// The controller creates missing topics.
     Topics(topic_creation::AwaitedTopics),
-    /// The controller will answer.
+    /// The controller will respond.
     Forwarded,
-    /// The group coordinator will answer.
+    /// The group coordinator will respond.
     Group(RequestContext),
-    /// The transaction coordinator will answer.
+    /// The transaction coordinator will respond.
     Transaction(RequestContext),
 }
 
@@ -168,7 +168,7 @@ pub(crate) enum Timer {
     Maintenance,
     /// Delete the files of a partition's deleted segments.
     Deletion(PartitionId),
-    /// Run the log cleaner's next turn.
+    /// Run the log cleaner's next tick.
     Cleaner,
     /// Open partitions again after a failed load.
     Recovery,
@@ -176,7 +176,7 @@ pub(crate) enum Timer {
     Replication,
     /// Look for followers that have fallen behind.
     InSyncReplicas,
-    /// Send changes of in-sync replicas again.
+    /// Retry the AlterPartition request.
     AlterPartition,
     /// Write the high watermarks of partitions with several replicas.
     HighWatermarks,
@@ -215,7 +215,7 @@ pub(crate) enum BrokerOutput {
         reason: String,
     },
     /// The request has no response.
-    Silent {
+    NoResponse {
         request: RequestId,
     },
     /// Whether the requests behind this one on its connection have to wait.
@@ -281,8 +281,8 @@ impl Broker {
             reopening: BTreeMap::new(),
             fetchers: BTreeMap::new(),
             is_store_failing: false,
-            checks_followers: false,
-            saves_high_watermarks: false,
+            is_isr_check_scheduled: false,
+            is_checkpoint_scheduled: false,
             is_altering_partitions: false,
             is_recovering: false,
             cleaner: Cleaner::new(cleaned),
@@ -291,8 +291,8 @@ impl Broker {
                 Random::stream(node.seed, &format!("members of epoch {epoch}")),
             ),
             transactions: TxnCoordinator::new(transactions::txn_config(&settings)),
-            verifications: outgoing::Collected::default(),
-            markers: outgoing::Collected::default(),
+            verifications: outgoing::Batcher::default(),
+            markers: outgoing::Batcher::default(),
             sessions: FetchSessions::new(slots, Random::stream(node.seed, &format!("fetch sessions of epoch {epoch}"))),
             parked: BTreeMap::new(),
             follower_fetches: BTreeSet::new(),
@@ -333,12 +333,12 @@ impl Broker {
         ctx
     }
 
-    /// Answers a request or closes its connection, unless the request is parked.
+    /// Responds to a request or closes its connection, unless the request is parked.
     pub fn finish_request(&mut self, id: RequestId, served: Served) {
         match served {
-            Served::Answer(frame) => self.respond(id, frame),
+            Served::Response(frame) => self.respond(id, frame),
             Served::Parked => {}
-            Served::Silent => self.outputs.push_back(BrokerOutput::Silent { request: id }),
+            Served::NoResponse => self.outputs.push_back(BrokerOutput::NoResponse { request: id }),
             Served::Close(reason) => self.close(id, reason),
         }
     }
@@ -349,7 +349,7 @@ impl Broker {
         self.replicas.get(id).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
-    /// A partition that this broker leads or follows, for a client that knows this leader epoch, or -1.
+    /// A partition that this broker leads or follows, checked against the client's leader epoch (-1 skips the check).
     pub fn replica(&self, id: PartitionId, leader_epoch: i32) -> Result<&Partition, ErrorCode> {
         let Some(partition) = self.replicas.get(id) else {
             let exists = self.image.partition(id.topic, id.partition).is_some();
@@ -452,8 +452,8 @@ impl Broker {
                     self.recover();
                 }
                 Timer::Replication => self.continue_fetches(),
-                Timer::InSyncReplicas => self.exclude_late_followers(),
-                Timer::AlterPartition => self.propose_in_sync_replicas(),
+                Timer::InSyncReplicas => self.shrink_isrs(),
+                Timer::AlterPartition => self.send_alter_partition(),
                 Timer::HighWatermarks => self.save_high_watermarks(),
                 Timer::Request(id) => self.handle_deadline(id),
             }

@@ -10,8 +10,8 @@ use shore_wire::messages::{EnvelopeResponse, KafkaRequest, KafkaResponse};
 
 use super::{Broker, BrokerOutput, Parked, Verification};
 use crate::api::{PreparedAlteration, RequestContext, Served};
-use crate::channels::{Destination, Ended, Lane, Outgoing};
-use crate::quorum::Question;
+use crate::channels::{Completion, Destination, Lane, Outgoing};
+use crate::quorum::RequestTag;
 use crate::replica::PartitionId;
 use crate::reply::envelope;
 use crate::txn::Markers;
@@ -20,7 +20,7 @@ use crate::txn::Markers;
 #[derive(Clone, Debug)]
 pub(crate) enum Purpose {
     /// The quorum handles the response.
-    Quorum(Question),
+    Quorum(RequestTag),
     Registration,
     Heartbeat,
     ProducerIds,
@@ -48,7 +48,7 @@ pub(crate) enum Purpose {
         epoch: i32,
         timestamp: i64,
     },
-    /// Changes of in-sync replicas.
+    /// AlterPartition requests, which change the ISR.
     InSyncReplicas {
         changed: BTreeMap<PartitionId, (i32, i32)>,
     },
@@ -59,26 +59,27 @@ pub(crate) enum Purpose {
     },
 }
 
-/// Items for other nodes. One request to each node is in flight; the items that arrive meanwhile share the next one.
+/// Batches items for other nodes. One request to each node is in flight; the items that arrive meanwhile share the next
+/// one.
 #[derive(Clone, Debug)]
-pub(super) struct Collected<T> {
+pub(super) struct Batcher<T> {
     waiting: BTreeMap<i32, Vec<T>>,
     in_flight: BTreeSet<i32>,
 }
 
-impl<T> Default for Collected<T> {
+impl<T> Default for Batcher<T> {
     fn default() -> Self {
         Self { waiting: BTreeMap::new(), in_flight: BTreeSet::new() }
     }
 }
 
-impl<T> Collected<T> {
+impl<T> Batcher<T> {
     /// The items of the next request to a node.
     pub fn waiting_for(&mut self, node: i32) -> &mut Vec<T> {
         self.waiting.entry(node).or_default()
     }
 
-    /// Takes the items of the next request, unless one is in flight. [`Collected::finish`] must follow.
+    /// Takes the items of the next request, unless one is in flight. [`Batcher::finish`] must follow.
     pub fn start(&mut self, node: i32) -> Option<Vec<T>> {
         if self.in_flight.contains(&node) {
             return None;
@@ -137,8 +138,8 @@ impl Broker {
     }
 
     /// Handles the response to one of this broker's requests, or its loss.
-    pub fn handle_ended(&mut self, ended: Ended<Purpose>) {
-        let Ended { request, response } = ended;
+    pub fn handle_completion(&mut self, completion: Completion<Purpose>) {
+        let Completion { request, response } = completion;
         let version = request.version;
         match request.purpose {
             Purpose::Quorum(_) => {}
@@ -154,7 +155,7 @@ impl Broker {
                 self.handle_leader_offset((leader, epoch), id, timestamp, decode(version, response));
             }
             Purpose::InSyncReplicas { changed } => {
-                self.handle_altered_partitions(&changed, decode(version, response));
+                self.handle_alter_partition_response(&changed, decode(version, response));
             }
             Purpose::Verification { coordinator, verifications } => {
                 self.handle_verification_response(coordinator, verifications, decode(version, response));
@@ -169,18 +170,20 @@ impl Broker {
                     Some((Some(ErrorCode::NotController), _)) => {
                         self.outputs.push_back(BrokerOutput::Retry(request));
                     }
-                    Some((Some(ErrorCode::None), Some(response))) => self.pass_on(&ctx, request.purpose, response),
+                    Some((Some(ErrorCode::None), Some(response))) => {
+                        self.relay_response(&ctx, request.purpose, response)
+                    }
                     _ => {
                         self.parked.remove(&ctx.id);
-                        self.close(ctx.id, "the controller does not answer".to_owned());
+                        self.close(ctx.id, "the controller did not respond".to_owned());
                     }
                 }
             }
         }
     }
 
-    /// Answers a client with the controller's response.
-    fn pass_on(&mut self, ctx: &RequestContext, purpose: Purpose, response: Bytes) {
+    /// Relays the controller's response to the client.
+    fn relay_response(&mut self, ctx: &RequestContext, purpose: Purpose, response: Bytes) {
         self.parked.remove(&ctx.id);
         let frame = match purpose {
             Purpose::ConfigChange(_, prepared) => prepared.complete(ctx, response),

@@ -1,7 +1,7 @@
 //! Followers: fetch the records of partitions from their leaders, and truncate logs that differ from the leader's.
 //!
-//! One fetch to each leader is in flight. The next one follows when the fetched records are stored, because its offsets
-//! tell the leader so.
+//! One fetch to each leader is in flight. The next one follows when the fetched records are stored, because the leader
+//! treats everything before the fetch offsets as stored.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -51,7 +51,7 @@ impl ReplicationConfig {
 /// The fetches from one leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fetcher {
-    /// The partitions to fetch, each with the time from which on.
+    /// The partitions to fetch, each with the earliest time of its next fetch.
     partitions: BTreeMap<PartitionId, Instant>,
     session: Session,
     is_in_flight: bool,
@@ -99,7 +99,7 @@ const FETCH_VERSION: i16 = 17;
 const LIST_OFFSETS_VERSION: i16 = 10;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
-/// The pause after the leader does not know yet that it leads, or knows a newer epoch than this broker.
+/// The backoff when the leader does not know yet that it leads, or knows a newer epoch than this broker.
 const METADATA_BACKOFF: Duration = Duration::from_millis(50);
 
 impl Broker {
@@ -120,7 +120,7 @@ impl Broker {
         }
     }
 
-    /// Sends the fetches that no longer have to wait for their pause or for the store.
+    /// Sends the fetches that no longer have to wait for their backoff or for the store.
     pub(super) fn continue_fetches(&mut self) {
         for leader in self.fetchers.keys().copied().collect::<Vec<_>>() {
             self.fetch_from(leader);
@@ -137,7 +137,8 @@ impl Broker {
         let mut wanted: Vec<(PartitionId, Position)> = Vec::with_capacity(fetcher.partitions.len());
         for (&id, &from) in &fetcher.partitions {
             let Some(partition) = self.replicas.get(id) else { continue };
-            // The leader takes the offset of a fetch for the end of the stored records. Some may be from an earlier leader.
+            // The leader treats everything before the fetch offset as stored, so wait until it is. This includes
+            // records from an earlier leader.
             if partition.log.durable_end() != partition.log.end_offset() {
                 return;
             }
@@ -159,10 +160,12 @@ impl Broker {
         }
         let config = self.replication;
         let mut request = FetchRequest::default();
-        (request.session_id, request.session_epoch) = (fetcher.session.id, fetcher.session.epoch);
+        request.session_id = fetcher.session.id;
+        request.session_epoch = fetcher.session.epoch;
         let mut forget = |(id, _): &(PartitionId, Position)| {
             let mut topic = ForgottenTopic::default();
-            (topic.topic_id, topic.partitions) = (to_wire(id.topic), vec![id.partition]);
+            topic.topic_id = to_wire(id.topic);
+            topic.partitions = vec![id.partition];
             request.forgotten_topics_data.push(topic);
         };
         // Both lists are sorted by id.
@@ -185,7 +188,8 @@ impl Broker {
                 Some(topic) => topic.partitions.push(partition),
                 None => {
                     let mut topic = FetchTopic::default();
-                    (topic.topic_id, topic.partitions) = (to_wire(id.topic), vec![partition]);
+                    topic.topic_id = to_wire(id.topic);
+                    topic.partitions = vec![partition];
                     request.topics.push(topic);
                 }
             }
@@ -193,7 +197,8 @@ impl Broker {
         known.for_each(forget);
         fetcher.session.partitions = wanted;
         let mut replica = ReplicaState::default();
-        (replica.replica_id, replica.replica_epoch) = (self.id(), self.epoch().unwrap_or(-1));
+        replica.replica_id = self.id();
+        replica.replica_epoch = self.epoch().unwrap_or(-1);
         request.replica_state = replica;
         request.max_wait_ms = config.max_wait_ms;
         request.min_bytes = config.min_bytes;
@@ -220,9 +225,9 @@ impl Broker {
         let session = &mut fetcher.session;
         session.id = response.session_id;
         session.epoch = if session.id == 0 { 0 } else { session.epoch.checked_add(1).unwrap_or(1) };
-        // The answers are about the positions that were sent. Handling them sends no fetch.
+        // The results refer to the positions that were sent. Handling them sends no fetch.
         let sent = std::mem::take(&mut fetcher.session);
-        let mut is_taken = true;
+        let mut keeps_session = true;
         for topic in response.responses {
             for partition in topic.partitions {
                 let id = PartitionId { topic: from_wire(topic.topic_id), partition: partition.partition_index };
@@ -232,16 +237,16 @@ impl Broker {
                         && position == Some((partition.leader_epoch, partition.log.end_offset()))
                 };
                 let is_current = self.replicas.get(id).is_some_and(is_current);
-                is_taken &= is_current && partition.diverging_epoch.end_offset < 0;
+                keeps_session &= is_current && partition.diverging_epoch.end_offset < 0;
                 if is_current {
-                    self.take_fetched(leader, id, partition);
+                    self.handle_fetched_partition(leader, id, partition);
                 }
             }
         }
-        // Within a session, the leader does not repeat a high watermark. So a new session follows an answer that came too late,
-        // or that was about the end of this log.
+        // Within a session, the leader does not repeat a high watermark. So start a new session after a stale result or
+        // a diverging epoch.
         if let Some(fetcher) = self.fetchers.get_mut(&leader)
-            && is_taken
+            && keeps_session
         {
             fetcher.session = sent;
         }
@@ -249,7 +254,7 @@ impl Broker {
     }
 
     /// Appends the records of a response, or finds out why there are none.
-    fn take_fetched(&mut self, leader: i32, id: PartitionId, fetched: PartitionData) {
+    fn handle_fetched_partition(&mut self, leader: i32, id: PartitionId, fetched: PartitionData) {
         use ErrorCode::{
             FencedLeaderEpoch, NotLeaderOrFollower, OffsetOutOfRange, UnknownLeaderEpoch, UnknownTopicId,
             UnknownTopicOrPartition,
@@ -259,16 +264,16 @@ impl Broker {
                 self.truncate_to_leader(id, fetched.diverging_epoch.epoch, fetched.diverging_epoch.end_offset);
             }
             Some(ErrorCode::None) => self.append_fetched(leader, id, &fetched),
-            Some(OffsetOutOfRange) => self.ask_leader(leader, id, LATEST),
+            Some(OffsetOutOfRange) => self.request_leader_offset(leader, id, LATEST),
             Some(
                 FencedLeaderEpoch | NotLeaderOrFollower | UnknownLeaderEpoch | UnknownTopicId | UnknownTopicOrPartition,
-            ) => self.pause_fetch(leader, id, METADATA_BACKOFF),
-            _ => self.pause_fetch(leader, id, self.replication.backoff),
+            ) => self.delay_fetch(leader, id, METADATA_BACKOFF),
+            _ => self.delay_fetch(leader, id, self.replication.backoff),
         }
     }
 
-    fn pause_fetch(&mut self, leader: i32, id: PartitionId, pause: Duration) {
-        let from = self.now + pause;
+    fn delay_fetch(&mut self, leader: i32, id: PartitionId, backoff: Duration) {
+        let from = self.now + backoff;
         if let Some(at) = self.fetchers.get_mut(&leader).and_then(|fetcher| fetcher.partitions.get_mut(&id)) {
             *at = from;
         }
@@ -286,7 +291,7 @@ impl Broker {
         };
         if let Err(error) = appended {
             self.log_line(format!("cannot append records of broker {leader}: {}", error.message));
-            return self.pause_fetch(leader, id, self.replication.backoff);
+            return self.delay_fetch(leader, id, self.replication.backoff);
         }
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         partition.log.set_high_watermark(fetched.high_watermark.max(from));
@@ -303,8 +308,8 @@ impl Broker {
         }
     }
 
-    /// Removes the records that the leader does not have. Its log has `epoch` up to `end`, and then a later epoch than this
-    /// one's.
+    /// Truncates the log to the point where it diverges from the leader's. In the leader's log, `epoch` ends at offset
+    /// `end`.
     fn truncate_to_leader(&mut self, id: PartitionId, epoch: i32, end: i64) {
         let Some(partition) = self.replicas.get_mut(id) else { return };
         let log = &mut partition.log;
@@ -322,18 +327,22 @@ impl Broker {
         }
     }
 
-    /// Asks the leader for an end of its log, because it does not have the offset to fetch.
-    fn ask_leader(&mut self, leader: i32, id: PartitionId, timestamp: i64) {
-        // Until the answer arrives. If it is lost, the fetch is repeated.
-        self.pause_fetch(leader, id, self.replication.backoff);
+    /// Requests the leader's log start or end offset, because the fetch offset is out of range.
+    fn request_leader_offset(&mut self, leader: i32, id: PartitionId, timestamp: i64) {
+        // Back off until the response arrives. If the response is lost, the fetch is retried.
+        self.delay_fetch(leader, id, self.replication.backoff);
         let Some(partition) = self.replicas.get(id) else { return };
         let (name, epoch) = (partition.topic.clone(), partition.leader_epoch);
-        let mut asked = ListOffsetsPartition::default();
-        (asked.partition_index, asked.current_leader_epoch, asked.timestamp) = (id.partition, epoch, timestamp);
+        let mut requested = ListOffsetsPartition::default();
+        requested.partition_index = id.partition;
+        requested.current_leader_epoch = epoch;
+        requested.timestamp = timestamp;
         let mut topic = ListOffsetsTopic::default();
-        (topic.name, topic.partitions) = (text(&name), vec![asked]);
+        topic.name = text(&name);
+        topic.partitions = vec![requested];
         let mut request = ListOffsetsRequest::default();
-        (request.replica_id, request.topics) = (self.id(), vec![topic]);
+        request.replica_id = self.id();
+        request.topics = vec![topic];
         let purpose = Purpose::LeaderOffset { leader, id, epoch, timestamp };
         self.send((Destination::Node(leader), Lane::Replication), LIST_OFFSETS_VERSION, &request, purpose);
     }
@@ -352,11 +361,11 @@ impl Broker {
         let (start, end) = (partition.log.start_offset(), partition.log.end_offset());
         match timestamp {
             LATEST if found.offset < end => self.reopen(id, start.min(found.offset)..found.offset),
-            LATEST => return self.ask_leader(leader, id, EARLIEST),
+            LATEST => return self.request_leader_offset(leader, id, EARLIEST),
             _ if found.offset > end => self.reopen(id, found.offset..i64::MAX),
             _ => {}
         }
-        self.pause_fetch(leader, id, Duration::ZERO);
+        self.delay_fetch(leader, id, Duration::ZERO);
         self.fetch_from(leader);
     }
 

@@ -1,4 +1,4 @@
-//! Handles the answers of the store, and continues the parked requests that waited for them.
+//! Handles store replies, and continues the parked requests that waited for them.
 
 use bytes::Bytes;
 use shore_wire::error::ErrorCode;
@@ -19,7 +19,7 @@ impl Broker {
         self.mark_durable(covered);
     }
 
-    /// Marks logs as durable, and answers the requests that waited for that.
+    /// Marks logs as durable, and completes the requests that waited for that.
     pub fn mark_durable(&mut self, covered: &[Extent]) {
         let mut follows = false;
         for &extent in covered {
@@ -37,23 +37,24 @@ impl Broker {
             for request in self.follower_fetches_of(extent.id) {
                 self.advance_fetch(request, new_bytes, false);
             }
-            self.advance(extent.id, new_bytes);
+            self.advance_high_watermark(extent.id, new_bytes);
         }
         if follows {
             self.continue_fetches();
         }
     }
 
-    /// Moves the high watermark of a partition that this broker leads, and answers the requests that waited for it.
+    /// Moves the high watermark of a partition that this broker leads, and completes the requests that waited for it.
     /// `new_bytes` is the number of bytes that became durable.
-    pub(super) fn advance(&mut self, id: PartitionId, new_bytes: u64) {
-        let Some(committed_end) = self.replicas.get(id).and_then(|partition| self.committed_end(partition)) else {
+    pub(super) fn advance_high_watermark(&mut self, id: PartitionId, new_bytes: u64) {
+        let Some(next_high_watermark) = self.replicas.get(id).and_then(|partition| self.next_high_watermark(partition))
+        else {
             return;
         };
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let (topic, from) = (partition.topic.clone(), partition.log.high_watermark());
         let stable = partition.log.last_stable_offset();
-        let waiters = partition.commit(committed_end);
+        let waiters = partition.commit(next_high_watermark);
         let to = partition.log.high_watermark();
         let is_stable_moved = partition.log.last_stable_offset() > stable;
         // As in Kafka, a fetch no longer waits for `min_bytes` once the log has a new segment.
@@ -112,7 +113,7 @@ impl Broker {
         }
     }
 
-    /// Handles the end of a load.
+    /// Handles a completed load.
     pub fn handle_load(&mut self, purpose: LoadFor, result: Result<Vec<Bytes>, String>) {
         match (purpose, result) {
             (LoadFor::Cleaner { call }, result) => self.handle_cleaner_load(call, result),
@@ -162,8 +163,8 @@ impl Broker {
             Some(Parked::Fetch(_)) => self.finish_fetch(request),
             Some(Parked::Produce(_)) => self.time_out_produce(request),
             Some(Parked::UnverifiedProduce(_)) => self.verify_produce_again(request),
-            Some(Parked::Topics(_)) => self.run_again(request),
-            Some(Parked::Deletion(_)) => self.answer_deletion(request),
+            Some(Parked::Topics(_)) => self.retry_parked(request),
+            Some(Parked::Deletion(_)) => self.send_deletion_response(request),
             _ => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Tests of a broker without its node. The test answers for the controller and for another broker.
+//! Tests of a broker without its node. The tests play the roles of the controller and another broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use shore_wire::records::transaction::{TransactionPartitions, TransactionRecord,
 
 use super::{Broker, BrokerOutput, DiskState, Purpose, TransactionSupport, Verification};
 use crate::api::RequestId;
-use crate::channels::{Destination, Ended, Outgoing};
+use crate::channels::{Completion, Destination, Outgoing};
 use crate::config::Settings;
 use crate::image::MetadataImage;
 use crate::node::{Durability, NodeConfig};
@@ -97,7 +97,7 @@ fn the_next_verification_is_sent_after_a_lost_one() {
     let first = next_request(&mut broker).expect("a request");
     assert_eq!(transaction(&first), "first");
     assert!(next_request(&mut broker).is_none(), "one request at a time");
-    broker.handle_ended(Ended { request: first, response: None });
+    broker.handle_completion(Completion { request: first, response: None });
     assert_eq!(transaction(&next_request(&mut broker).expect("a request")), "second");
 }
 
@@ -129,7 +129,7 @@ fn lost_markers_are_sent_again() {
     for _ in 0..3 {
         let request = next_request(&mut broker).expect("markers");
         assert_eq!(decode::<WriteTxnMarkersRequest>(&request).markers[0].topics[0].name.as_str(), "t");
-        broker.handle_ended(Ended { request, response: None });
+        broker.handle_completion(Completion { request, response: None });
         assert!(next_request(&mut broker).is_none(), "no markers without a backoff");
         broker.now = broker.now + Duration::from_millis(50);
         broker.wake();

@@ -1,8 +1,8 @@
 //! Topics that are created because a client needs them. Metadata creates the topics that it names, FindCoordinator the
 //! topic of the coordinator.
 //!
-//! Apache Kafka answers these requests at once with UNKNOWN_TOPIC_OR_PARTITION or COORDINATOR_NOT_AVAILABLE, and
-//! clients back off and ask again. Here the request waits until the topics exist, then runs again from the start.
+//! Apache Kafka responds to these requests at once with UNKNOWN_TOPIC_OR_PARTITION or COORDINATOR_NOT_AVAILABLE, and
+//! clients back off and retry. Here the request waits until the topics exist, then runs again from the start.
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
@@ -16,7 +16,7 @@ use crate::channels::{Destination, Lane};
 use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 const CREATE_TOPICS_VERSION: i16 = 7;
-/// After this time, the request gets the answer that Apache Kafka gives at once.
+/// After this time, the request gets the response that Apache Kafka sends at once.
 const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// A request that waits until these topics exist.
@@ -30,7 +30,7 @@ pub(crate) struct AwaitedTopics {
 
 impl Broker {
     /// Creates the missing topics of a request. The request runs again, with [`RequestContext::has_waited`], once the
-    /// topics exist, their creation has failed, or the time is up.
+    /// topics exist, their creation has failed, or the wait times out.
     pub fn create_and_wait(&mut self, ctx: RequestContext, body: &[u8], names: Vec<String>) -> Served {
         let (id, deadline) = (ctx.id, self.now + MAX_WAIT);
         self.create_topics(names.clone());
@@ -46,20 +46,20 @@ impl Broker {
         let done =
             self.parked.iter().filter(|(_, parked)| matches!(parked, Parked::Topics(awaited) if is_done(awaited)));
         for request in done.map(|(&request, _)| request).collect::<Vec<_>>() {
-            self.run_again(request);
+            self.retry_parked(request);
         }
     }
 
-    pub(super) fn run_again(&mut self, request: RequestId) {
+    pub(super) fn retry_parked(&mut self, request: RequestId) {
         let Some(Parked::Topics(AwaitedTopics { ctx, body, deadline, .. })) = self.parked.remove(&request) else {
             return;
         };
         self.cancel_timer(deadline, Timer::Request(request));
-        let served = api::run_again(self, RequestContext { has_waited: true, ..ctx }, body);
+        let served = api::retry_parked(self, RequestContext { has_waited: true, ..ctx }, body);
         self.finish_request(request, served);
     }
 
-    /// The controller has answered. Created topics, and those that existed already, arrive with the metadata log.
+    /// Handles the controller's response. Created topics, and those that existed already, arrive with the metadata log.
     pub(super) fn handle_created_topics(&mut self, response: Option<CreateTopicsResponse>, names: &[String]) {
         match response {
             Some(response) => {
@@ -91,7 +91,7 @@ impl Broker {
     fn automatic_topic(&self, name: &str) -> CreatableTopic {
         let mut topic = CreatableTopic::default();
         topic.name = text(name);
-        (topic.num_partitions, topic.replication_factor) = match name {
+        let (num_partitions, replication_factor) = match name {
             OFFSETS_TOPIC => (
                 self.settings.int("offsets.topic.num.partitions"),
                 self.settings.int("offsets.topic.replication.factor") as i16,
@@ -102,6 +102,8 @@ impl Broker {
             ),
             _ => (self.settings.int("num.partitions"), self.settings.int("default.replication.factor") as i16),
         };
+        topic.num_partitions = num_partitions;
+        topic.replication_factor = replication_factor;
         let of = |config: &str| self.settings.int(config).to_string();
         let configs = match name {
             OFFSETS_TOPIC => vec![

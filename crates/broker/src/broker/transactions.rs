@@ -1,5 +1,4 @@
-//! The broker's side of the transaction coordinator: passes on its requests, carries out its writes and sends its
-//! markers.
+//! The broker's side of the transaction coordinator: forwards its requests, executes its writes and sends its markers.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,13 +22,13 @@ use crate::txn::{Markers, TxnConfig, TxnCoordinator, TxnOutput};
 const MARKERS_VERSION: i16 = 2;
 
 impl Broker {
-    /// Passes a request to the coordinator. The answer is one of the coordinator's outputs.
-    pub fn ask_transactions(
+    /// Passes a request to the coordinator. The response arrives as one of the coordinator's outputs.
+    pub fn call_txn_coordinator(
         &mut self,
         ctx: RequestContext,
-        ask: impl FnOnce(&mut TxnCoordinator, Instant, Wall, &mut Range<i64>),
+        call: impl FnOnce(&mut TxnCoordinator, Instant, Wall, &mut Range<i64>),
     ) {
-        ask(&mut self.transactions, self.now, self.wall, &mut self.producer_ids);
+        call(&mut self.transactions, self.now, self.wall, &mut self.producer_ids);
         self.parked.insert(ctx.id, Parked::Transaction(ctx));
         self.drain_transactions();
     }
@@ -72,7 +71,7 @@ impl Broker {
         if self.transactions.next_wake().is_some_and(|(at, _)| at <= self.now) {
             self.transactions.wake(self.now, self.wall, &mut self.producer_ids);
             self.drain_transactions();
-            self.restock_producer_ids();
+            self.request_producer_id_block();
         }
     }
 

@@ -50,8 +50,8 @@ pub(crate) struct Verification {
 }
 
 impl Broker {
-    /// Begins to verify a transaction of a producer (id and epoch) in a partition. Returns the guard that the append needs
-    /// after [`Broker::verify`], or `None` if the transaction is already open in the partition.
+    /// Begins to verify a transaction of a producer (id and epoch) in a partition. Returns the guard that the append
+    /// needs after [`Broker::verify`], or `None` if the transaction is already open in the partition.
     pub fn begin_verification(
         &mut self,
         id: PartitionId,
@@ -125,7 +125,9 @@ impl Broker {
                 for partition in &topic.results_by_partition {
                     let key = (name.clone(), partition.partition_index);
                     match ErrorCode::from_code(partition.partition_error_code) {
-                        Some(ErrorCode::None) => drop(unverified.remove(&key)),
+                        Some(ErrorCode::None) => {
+                            unverified.remove(&key);
+                        }
                         error => {
                             let error = error.unwrap_or(ErrorCode::UnknownServerError);
                             unverified.insert(key, verification.supported_error(error));

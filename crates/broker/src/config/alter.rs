@@ -86,7 +86,7 @@ impl From<&incremental_alter_configs_request::AlterConfigsResource> for Alterati
 }
 
 impl Alteration {
-    /// Returns the new values of the changed configs; `None` removes one. Errors are in Kafka's words.
+    /// Returns the new values of the changed configs; `None` removes one. Error messages match Kafka's.
     pub fn outcome(&self, current: &ConfigMap) -> Result<Vec<(String, Option<String>)>, String> {
         let mut outcome = Vec::with_capacity(self.changes.len());
         for change in &self.changes {
@@ -175,8 +175,8 @@ mod tests {
             let expected = becomes.map(|value: Option<&str>| vec![(policy.to_owned(), value.map(str::to_owned))]);
             assert_eq!(outcome, expected, "{current:?} {operation:?} {value:?}");
         }
-        let refusal = alteration("retention.ms", Append, Some("1")).outcome(&ConfigMap::new());
-        assert_eq!(refusal, Err("Can't APPEND to key retention.ms because its type is not LIST.".to_owned()));
+        let result = alteration("retention.ms", Append, Some("1")).outcome(&ConfigMap::new());
+        assert_eq!(result, Err("Can't APPEND to key retention.ms because its type is not LIST.".to_owned()));
     }
 
     #[test]

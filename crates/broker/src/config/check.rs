@@ -8,7 +8,7 @@ use super::{
     topic_config,
 };
 
-/// The values of the right type that a config accepts.
+/// The constraint on a config's value, in addition to its type.
 #[derive(Debug)]
 pub(crate) enum Check {
     Any,
@@ -84,19 +84,19 @@ pub(crate) fn check_group_configs(configs: &ConfigMap, settings: &Settings) -> R
 
 /// Checks the configs that are set on a client metrics subscription.
 pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<(), (ErrorCode, String)> {
-    let refuse = |why: String| Err((ErrorCode::InvalidRequest, why));
+    let reject = |why: String| Err((ErrorCode::InvalidRequest, why));
     if name.is_empty() {
-        return refuse("Subscription name can't be empty".to_owned());
+        return reject("Subscription name can't be empty".to_owned());
     }
     if let Some(unknown) =
         configs.keys().find(|name| !CLIENT_METRICS_CONFIGS.iter().any(|config| config.name == name.as_str()))
     {
-        return refuse(format!("Unknown client metrics configuration: {unknown}"));
+        return reject(format!("Unknown client metrics configuration: {unknown}"));
     }
     if let Some(interval) = configs.get("interval.ms") {
         check_kind(Kind::Int, "interval.ms", interval).map_err(|why| (ErrorCode::InvalidConfig, why))?;
         if !(100..=3_600_000).contains(&interval.trim().parse().unwrap_or(0)) {
-            return refuse(format!(
+            return reject(format!(
                 "Invalid value {interval} for interval.ms, interval must be between 100 and 3600000 (1 hour)"
             ));
         }
@@ -117,56 +117,56 @@ pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<()
 
 /// Checks the type of a value.
 pub(super) fn check_kind(kind: Kind, name: &str, value: &str) -> Result<(), String> {
-    let refuse = |why: &str| Err(format!("Invalid value {value} for configuration {name}: {why}"));
+    let reject = |why: &str| Err(format!("Invalid value {value} for configuration {name}: {why}"));
     let text = value.trim();
     match kind {
         Kind::Boolean if !text.eq_ignore_ascii_case("true") && !text.eq_ignore_ascii_case("false") => {
-            refuse("Expected value to be either true or false")
+            reject("Expected value to be either true or false")
         }
-        Kind::Int if text.parse::<i32>().is_err() => refuse("Not a number of type INT"),
-        Kind::Short if text.parse::<i16>().is_err() => refuse("Not a number of type SHORT"),
-        Kind::Long if text.parse::<i64>().is_err() => refuse("Not a number of type LONG"),
-        Kind::Double if double::parse(text).is_none() => refuse("Not a number of type DOUBLE"),
+        Kind::Int if text.parse::<i32>().is_err() => reject("Not a number of type INT"),
+        Kind::Short if text.parse::<i16>().is_err() => reject("Not a number of type SHORT"),
+        Kind::Long if text.parse::<i64>().is_err() => reject("Not a number of type LONG"),
+        Kind::Double if double::parse(text).is_none() => reject("Not a number of type DOUBLE"),
         _ => Ok(()),
     }
 }
 
-/// Checks a value of the right type.
+/// Checks a value against its constraint. The value must have passed the type check.
 pub(super) fn check_value(check: &Check, name: &str, value: &str) -> Result<(), String> {
-    let refuse = |value: &str, why: String| Err(format!("Invalid value {value} for configuration {name}: {why}"));
+    let reject = |value: &str, why: String| Err(format!("Invalid value {value} for configuration {name}: {why}"));
     let text = value.trim();
     let number = || text.parse::<i64>().expect("the type was checked");
-    let refuse_number = |why: String| refuse(&number().to_string(), why);
+    let reject_number = |why: String| reject(&number().to_string(), why);
     match check {
         Check::Any => Ok(()),
         Check::AtLeast(least) | Check::Between(least, _) if number() < *least => {
-            refuse_number(format!("Value must be at least {least}"))
+            reject_number(format!("Value must be at least {least}"))
         }
-        Check::Between(_, most) if number() > *most => refuse_number(format!("Value must be no more than {most}")),
+        Check::Between(_, most) if number() > *most => reject_number(format!("Value must be no more than {most}")),
         Check::AtLeast(_) | Check::Between(..) => Ok(()),
         Check::GzipLevel if !matches!(number(), -1 | 1..=9) => {
-            refuse_number("Value must be between 1 and 9 or equal to -1".to_owned())
+            reject_number("Value must be between 1 and 9 or equal to -1".to_owned())
         }
         Check::GzipLevel => Ok(()),
         Check::Fraction => {
             let fraction = double::parse(text).expect("the type was checked");
             if fraction < 0.0 {
-                refuse(&double::format(fraction), "Value must be at least 0".to_owned())
+                reject(&double::format(fraction), "Value must be at least 0".to_owned())
             } else if fraction > 1.0 {
-                refuse(&double::format(fraction), "Value must be no more than 1".to_owned())
+                reject(&double::format(fraction), "Value must be no more than 1".to_owned())
             } else {
                 Ok(())
             }
         }
         Check::OneOf(allowed) if !allowed.contains(&text) => {
-            refuse(text, format!("String must be one of: {}", allowed.join(", ")))
+            reject(text, format!("String must be one of: {}", allowed.join(", ")))
         }
         Check::OneOf(_) => Ok(()),
         Check::OneOfAnyCase(allowed) if !allowed.iter().any(|known| known.eq_ignore_ascii_case(text)) => {
-            refuse(text, format!("String must be one of (case insensitive): {}", allowed.join(", ")))
+            reject(text, format!("String must be one of (case insensitive): {}", allowed.join(", ")))
         }
         Check::OneOfAnyCase(_) => Ok(()),
-        Check::NotEmpty if text.is_empty() => refuse(text, "String must be non-empty".to_owned()),
+        Check::NotEmpty if text.is_empty() => reject(text, "String must be non-empty".to_owned()),
         Check::NotEmpty => Ok(()),
         Check::NonEmptyListOf(allowed) if text.is_empty() => {
             let valid =
@@ -178,7 +178,7 @@ pub(super) fn check_value(check: &Check, name: &str, value: &str) -> Result<(), 
             let mut items = text.split(',').map(str::trim).filter(|_| !text.is_empty());
             match items.find(|item| !allowed.contains(item)) {
                 Some("") => Err(format!("Configuration '{name}' values must not be empty.")),
-                Some(item) => refuse(item, format!("String must be one of: {}", allowed.join(", "))),
+                Some(item) => reject(item, format!("String must be one of: {}", allowed.join(", "))),
                 None => Ok(()),
             }
         }
@@ -192,7 +192,7 @@ pub(super) fn check_value(check: &Check, name: &str, value: &str) -> Result<(), 
                 Ok(())
             } else {
                 let items: Vec<&str> = text.split(',').map(str::trim).collect();
-                refuse(
+                reject(
                     &format!("[{}]", items.join(", ")),
                     format!(
                         "{name} must be the literal '*' or a list of replicas in the following format: \
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn invalid_values_are_rejected_in_kafkas_words() {
+    fn invalid_values_are_rejected_with_kafkas_messages() {
         for (name, value, error) in [
             ("nonsense", "1", "Unknown topic config name: nonsense"),
             ("retention.ms", "soon", "Invalid value soon for configuration retention.ms: Not a number of type LONG"),

@@ -4,21 +4,21 @@
 use super::check::{check_kind, check_value};
 use super::{BrokerConfig, Dynamic, Kind, Settings, TOPIC_CONFIGS, TopicConfig, check_topic_configs, topic_value};
 
-/// The smallest key buffer of a cleaner thread.
+/// The minimum size of a cleaner thread's dedupe buffer.
 const MIN_DEDUPE_BYTES: i64 = 1 << 20;
 
-/// Checks one value, whatever the other configs are.
+/// Checks one value independently of the other configs.
 pub(super) fn check_one(config: &BrokerConfig, value: &str) -> Result<(), String> {
     let (name, text) = (config.name, value.trim());
     check_kind(config.kind, name, value)?;
-    // Topics without an own value use this one, so it must be valid for them.
+    // Topics without an override use this value, so it must be valid for them.
     let topic_config = TOPIC_CONFIGS.iter().find(|topic| topic.synonym == Some(name));
     check_value(topic_config.map_or(&config.check, |topic| &topic.check), name, value)?;
     match config.kind {
         Kind::List if !text.is_empty() && text.split(',').any(|item| item.trim().is_empty()) => {
             Err(format!("Configuration '{name}' values must not be empty."))
         }
-        // The only classes here are the defaults.
+        // Java classes cannot be loaded, so only the default class names are valid.
         Kind::Class if config.default != Some(text) => {
             Err(format!("Invalid value {text} for configuration {name}: Class {text} could not be found."))
         }
@@ -183,7 +183,7 @@ pub(super) fn check_start(settings: &Settings) -> Result<(), String> {
     check_supported(settings)
 }
 
-/// Rejects configs that the node cannot follow.
+/// Rejects configs that the node does not support.
 fn check_supported(settings: &Settings) -> Result<(), String> {
     let text = |name: &str| settings.text(name).unwrap_or_default().trim();
     if text("security.inter.broker.protocol") != "PLAINTEXT" {
@@ -192,17 +192,17 @@ fn check_supported(settings: &Settings) -> Result<(), String> {
              based on currently configured listeners are PLAINTEXT",
         );
     }
-    let refuse = |name: &str, why: &str| Err(format!("{name} cannot be {}: {why}", text(name)));
+    let reject = |name: &str, why: &str| Err(format!("{name} cannot be {}: {why}", text(name)));
     if !text("authorizer.class.name").is_empty() {
-        return refuse("authorizer.class.name", "there is no authorization");
+        return reject("authorizer.class.name", "there is no authorization");
     }
     if settings.flag("remote.log.storage.system.enable") {
-        return refuse("remote.log.storage.system.enable", "tiered storage is not supported");
+        return reject("remote.log.storage.system.enable", "tiered storage is not supported");
     }
     check_roles(settings)
 }
 
-/// Checks the place of a node in its cluster.
+/// Checks the node's roles and its quorum configs.
 fn check_roles(settings: &Settings) -> Result<(), String> {
     const VOTERS: &str = "controller.quorum.voters";
     let text = |name: &str| settings.text(name).unwrap_or_default().trim();
@@ -254,7 +254,7 @@ mod tests {
     use super::*;
     use crate::config::ConfigMap;
 
-    /// `tests/configs/configs.mjs` records the answers of Apache Kafka.
+    /// `tests/configs/configs.mjs` records the results of Apache Kafka.
     #[test]
     fn static_configs_are_accepted_and_rejected_as_by_apache_kafka() {
         let cases = include_str!("../../../../tests/configs/configs.txt").lines().filter(|line| !line.starts_with('#'));
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_that_a_node_cannot_follow_are_rejected() {
+    fn unsupported_configs_are_rejected() {
         for (name, value, error) in [
             (
                 "authorizer.class.name",

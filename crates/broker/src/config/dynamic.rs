@@ -23,15 +23,15 @@ pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result
         let names = configs.keys().filter(|name| wanted(name, broker_config(name)));
         names.map(String::as_str).collect::<Vec<_>>().join(", ")
     };
-    let refuse = |why: &str, names: String| Err(format!("{why}: [{names}]"));
+    let reject = |why: &str, names: String| Err(format!("{why}: [{names}]"));
     let fixed = names_of(&|_, config| config.is_some_and(|config| !config.dynamic));
     if !fixed.is_empty() {
-        return refuse("Cannot update these configs dynamically", fixed);
+        return reject("Cannot update these configs dynamically", fixed);
     }
     let per_listener = names_of(&|name, _| is_per_listener(name));
     if !per_listener.is_empty() {
         let why = "These security configs can be dynamically updated only per-listener using the listener prefix";
-        return refuse(why, per_listener);
+        return reject(why, per_listener);
     }
     for (name, value) in configs {
         let throttle = || THROTTLES.iter().find(|config| config.name == name);
@@ -41,7 +41,7 @@ pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result
     }
     let per_broker = names_of(&|name, config| config.is_some() && is_per_broker(name));
     if !for_one_broker && !per_broker.is_empty() {
-        return refuse("Cannot update these configs at default cluster level, broker id must be specified", per_broker);
+        return reject("Cannot update these configs at default cluster level, broker id must be specified", per_broker);
     }
     Ok(())
 }

@@ -56,7 +56,7 @@ pub(crate) enum Effect {
     Used,
     /// The config is checked, stored and described, and nothing reads it.
     Ignored,
-    /// Values that the node cannot follow are rejected.
+    /// Values that the node does not support are rejected.
     Rejected,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct TopicConfig {
     pub name: &'static str,
     pub kind: Kind,
     pub default: &'static str,
-    /// The broker config that topics without an own value use, as DescribeConfigs names it.
+    /// The broker config that applies to topics without an override, as DescribeConfigs names it.
     pub synonym: Option<&'static str>,
     pub effect: Effect,
     pub check: Check,
@@ -85,8 +85,8 @@ pub(crate) struct TopicConfig {
 }
 
 impl TopicConfig {
-    /// Returns the broker config that topics without an own value use. Brokers have four of these configs in several
-    /// units; `synonym` is `None` for them because their defaults are in another unit.
+    /// Returns the broker config that applies to topics without an override. Four broker configs exist in several time
+    /// units. For those, `synonym` is `None`, because their defaults are in another unit.
     pub fn broker_name(&self) -> Option<&'static str> {
         match self.name {
             "retention.ms" => Some("log.retention.ms"),
@@ -104,7 +104,7 @@ pub(crate) struct GroupConfig {
     pub name: &'static str,
     pub kind: Kind,
     pub default: &'static str,
-    /// The broker config that groups without an own value use. Its default is the same.
+    /// The broker config that applies to groups without an override. Both have the same default.
     pub synonym: Option<&'static str>,
     pub effect: Effect,
     pub documentation: &'static str,
@@ -160,7 +160,7 @@ pub(crate) struct Settings {
 impl Settings {
     /// Checks the static configs of a broker.
     pub fn new(mut values: ConfigMap) -> Result<Self, String> {
-        // The node's id has two names; one is enough.
+        // `node.id` and `broker.id` are synonyms, so setting one is enough.
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
             if let Some(id) = values.get(other).cloned() {
                 values.entry(name.to_owned()).or_insert(id);
@@ -202,7 +202,7 @@ impl Settings {
         self.text(name).and_then(|text| text.trim().parse().ok()).unwrap_or_else(|| panic!("{name} has no number"))
     }
 
-    /// Returns a number with a fraction. The config must have a default.
+    /// Returns a floating-point number. The config must have a default.
     pub fn double(&self, name: &str) -> f64 {
         self.text(name).and_then(|text| double::parse(text.trim())).unwrap_or_else(|| panic!("{name} has no number"))
     }
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn the_retention_in_the_finest_unit_wins() {
+    fn the_retention_config_with_the_smallest_unit_has_precedence() {
         for (given, retention_ms) in [
             (vec![("log.retention.hours", "1")], 3_600_000),
             (vec![("log.retention.hours", "1"), ("log.retention.minutes", "2")], 120_000),

@@ -7,7 +7,7 @@ use shore_wire::messages::{
 };
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 
-use super::{Controller, NOT_STORED, Refusal, error_message};
+use super::{ApiError, Controller, NOT_STORED, error_message};
 use crate::api::text;
 use crate::config::alter::{Alteration, BROKER, CLIENT_METRICS, GROUP, TOPIC};
 use crate::config::{check_client_metrics, check_group_configs, check_topic_configs};
@@ -21,7 +21,7 @@ const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
 /// The result for one resource.
 pub(crate) struct Altered<'a> {
     pub alteration: &'a Alteration,
-    pub result: Result<(), Refusal>,
+    pub result: Result<(), ApiError>,
 }
 
 impl Controller {
@@ -62,7 +62,7 @@ impl Controller {
     }
 
     /// Returns the records that change the configs of a resource.
-    fn config_records(&self, alteration: &Alteration) -> Result<Vec<MetadataRecord>, Refusal> {
+    fn config_records(&self, alteration: &Alteration) -> Result<Vec<MetadataRecord>, ApiError> {
         let (resource_type, resource_name) = (alteration.resource_type, alteration.resource_name.as_str());
         let invalid = |why: String| (ErrorCode::InvalidConfig, why);
         if alteration.changes.iter().any(|change| change.operation.is_err()) {
@@ -113,7 +113,7 @@ impl Controller {
         Ok(records)
     }
 
-    fn check_broker_name(&self, name: &str) -> Result<(), Refusal> {
+    fn check_broker_name(&self, name: &str) -> Result<(), ApiError> {
         if name.is_empty() {
             return Ok(());
         }
@@ -175,7 +175,7 @@ pub(crate) fn incremental_response(altered: &[Altered]) -> IncrementalAlterConfi
     response
 }
 
-fn outcome(result: &Result<(), Refusal>) -> (i16, Option<shore_wire::messages::StrBytes>) {
+fn outcome(result: &Result<(), ApiError>) -> (i16, Option<shore_wire::messages::StrBytes>) {
     match result {
         Ok(()) => (0, None),
         Err((error, why)) => (error.code(), error_message(why)),

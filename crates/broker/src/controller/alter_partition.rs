@@ -25,8 +25,8 @@ impl Controller {
             return self.respond(to, &response);
         }
         for mut topic in request.topics {
-            let mut answer = TopicData::default();
-            answer.topic_id = topic.topic_id;
+            let mut topic_response = TopicData::default();
+            topic_response.topic_id = topic.topic_id;
             for wanted in &mut topic.partitions {
                 if to.version < EPOCHS_VERSION {
                     wanted.new_isr_with_epochs = wanted.new_isr.iter().map(|&id| without_epoch(id)).collect();
@@ -43,9 +43,9 @@ impl Controller {
                         partition.partition_epoch = altered.partition_epoch;
                     }
                 }
-                answer.partitions.push(partition);
+                topic_response.partitions.push(partition);
             }
-            response.topics.push(answer);
+            response.topics.push(topic_response);
         }
         let mut failed = AlterPartitionResponse::default();
         failed.error_code = NOT_STORED.code();
@@ -90,7 +90,7 @@ impl Controller {
             && (1..isr.len()).all(|at| isr[..at].iter().all(|other| other.broker_id != isr[at].broker_id));
         let recovers = wanted.leader_recovery_state == RECOVERING;
         match wanted {
-            // The leader knows a newer controller.
+            // The leader has seen newer metadata, so this controller is out of date.
             _ if wanted.leader_epoch > old.leader_epoch || wanted.partition_epoch > old.partition_epoch => {
                 Err(ErrorCode::NotController)
             }
@@ -115,6 +115,7 @@ impl Controller {
 
 fn without_epoch(broker_id: i32) -> BrokerState {
     let mut state = BrokerState::default();
-    (state.broker_id, state.broker_epoch) = (broker_id, -1);
+    state.broker_id = broker_id;
+    state.broker_epoch = -1;
     state
 }

@@ -19,14 +19,15 @@ use crate::api::{from_wire, text};
 use crate::features::METADATA_VERSION;
 use crate::reply::ReplyTo;
 
-/// Kafka keeps the ids below this one for meanings such as "lost" and "unassigned".
+/// Kafka reserves the directory ids below this one for special values such as "lost" and "unassigned".
 const RESERVED_DIRECTORY_IDS: u128 = 100;
 
-/// What the controller knows from the heartbeats of a broker. Another controller starts without this knowledge.
+/// What the controller knows from the heartbeats of a broker. It is not replicated, so a new active controller starts
+/// without it.
 #[derive(Clone, Debug)]
 pub(super) struct Session {
     last_contact: Instant,
-    /// Whether this controller has received a heartbeat. Otherwise the session began with the controller.
+    /// Whether this controller has received a heartbeat. If not, the session started when the controller became active.
     is_confirmed: bool,
     /// The last record of the metadata log that the broker has applied.
     metadata_offset: i64,
@@ -45,7 +46,8 @@ impl Session {
 enum State {
     Fenced,
     Unfenced,
-    /// The broker gives up its leaderships, and still serves them until the others know the new leaders.
+    /// Leadership moves to other brokers. The broker keeps serving its partitions until the others know the new
+    /// leaders.
     ShuttingDown,
     /// The broker is fenced and can stop.
     Stopped,
@@ -65,7 +67,7 @@ impl Controller {
     /// Registers a broker. The broker stays fenced until its image contains the registration.
     pub(super) fn register_broker(&mut self, to: ReplyTo, request: BrokerRegistrationRequest) {
         let mut response = BrokerRegistrationResponse::default();
-        if let Some(error) = self.refuse_registration(&request) {
+        if let Some(error) = self.registration_error(&request) {
             response.error_code = error.code();
             response.broker_epoch = -1;
             return self.respond(to, &response);
@@ -92,7 +94,7 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    fn refuse_registration(&self, request: &BrokerRegistrationRequest) -> Option<ErrorCode> {
+    fn registration_error(&self, request: &BrokerRegistrationRequest) -> Option<ErrorCode> {
         if Uuid::parse(&request.cluster_id) != Some(self.node.cluster_id) {
             return Some(ErrorCode::InconsistentClusterId);
         }
@@ -120,7 +122,8 @@ impl Controller {
         !request.log_dirs.is_empty() && request.log_dirs.iter().copied().map(from_wire).all(is_free)
     }
 
-    /// Whether a broker supports the cluster's level of each feature. Of a feature that it does not name, it supports level 0.
+    /// Whether a broker supports the cluster's level of each feature. A feature that the broker does not list counts as
+    /// level 0.
     fn supports_features(&self, request: &BrokerRegistrationRequest) -> bool {
         let is_named = |name: &str| request.features.iter().any(|feature| &*feature.name == name);
         let is_supported = |feature: &Feature| {
@@ -130,8 +133,8 @@ impl Controller {
             && self.image.features.iter().all(|(name, &level)| level == 0 || is_named(name))
     }
 
-    /// Whether another process runs with this broker's id. In Apache Kafka, a session also counts if the broker has stopped
-    /// cleanly or if this controller has received no heartbeat: the next process waits until it expires.
+    /// Whether another process runs with this broker's id. In Apache Kafka, a session also counts if the broker has
+    /// stopped cleanly or if this controller has received no heartbeat: the next process waits until it expires.
     fn has_heartbeats(&self, broker: i32) -> bool {
         let session = self.sessions.get(&broker).filter(|session| session.is_confirmed);
         session.is_some_and(|session| self.now < session.last_contact + self.session_timeout)
@@ -146,7 +149,8 @@ impl Controller {
         };
         let (epoch, is_fenced) = (broker.epoch, broker.fenced);
         let session = self.sessions.entry(id).or_insert_with(|| Session::new(now));
-        (session.last_contact, session.is_confirmed) = (now, true);
+        session.last_contact = now;
+        session.is_confirmed = true;
         session.metadata_offset = request.current_metadata_offset;
         let state = match session.shutdown_offset {
             _ if is_fenced => State::Fenced,
@@ -162,7 +166,7 @@ impl Controller {
             }
         }
         if next == State::Stopped {
-            // Its next process need not wait until the session expires.
+            // A restarted broker need not wait until the session expires.
             self.sessions.remove(&id);
         }
         response.is_caught_up = request.current_metadata_offset >= epoch;
@@ -226,7 +230,7 @@ impl Controller {
         self.propose(&records);
     }
 
-    /// Gives the partitions of a broker to others, before the broker stops.
+    /// Begins a controlled shutdown, which moves the broker's leaderships to other brokers.
     fn begin_shutdown(&mut self, id: i32, epoch: i64) {
         let (broker_id, broker_epoch) = (id, epoch);
         let change = BrokerRegistrationChangeRecord { broker_id, broker_epoch, fenced: 0, in_controlled_shutdown: 1 };

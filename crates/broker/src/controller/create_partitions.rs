@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use super::create_topics::repeated_names;
 use super::placement::partition_record;
-use super::{Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, Refusal, error_message};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, error_message};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -19,15 +19,15 @@ impl Controller {
         let mut response = CreatePartitionsResponse::default();
         let mut failed = CreatePartitionsResponse::default();
         if request.timeout_ms <= 0 {
-            // The timeout has passed before the controller handles the request.
-            let late = Err((ErrorCode::RequestTimedOut, String::new()));
-            response.results = request.topics.iter().map(|topic| result(&topic.name, &late)).collect();
+            // The request timed out before the controller could handle it.
+            let timed_out = Err((ErrorCode::RequestTimedOut, String::new()));
+            response.results = request.topics.iter().map(|topic| result(&topic.name, &timed_out)).collect();
             return self.respond(to, &response);
         }
         for name in &repeated {
-            let refusal = Err((ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned()));
-            response.results.push(result(name, &refusal));
-            failed.results.push(result(name, &refusal));
+            let duplicate = Err((ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned()));
+            response.results.push(result(name, &duplicate));
+            failed.results.push(result(name, &duplicate));
         }
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())) {
@@ -48,7 +48,7 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    fn added_partitions(&self, topic: &CreatePartitionsTopic) -> Result<Vec<MetadataRecord>, Refusal> {
+    fn added_partitions(&self, topic: &CreatePartitionsTopic) -> Result<Vec<MetadataRecord>, ApiError> {
         let name = topic.name.as_str();
         let Some((topic_id, known)) = self.image.topic(name) else {
             return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
@@ -67,7 +67,7 @@ impl Controller {
         }
         let (added, factor) = (wanted - current, known.partitions[0].replicas.len());
         let placement = match &topic.assignments {
-            // `place` rejects this many as well, but with another error.
+            // `place` also rejects too many partitions, but with a different error.
             None if added > MAX_RECORDS_PER_REQUEST => return Err(too_many_partitions()),
             None => self.place(added, factor)?,
             Some(assignments) if assignments.len() != added => {
@@ -91,12 +91,12 @@ impl Controller {
     }
 }
 
-/// Apache Kafka answers the same error, but adds the first 10,000 partitions.
-fn too_many_partitions() -> Refusal {
+/// Apache Kafka returns the same error, but adds the first 10,000 partitions.
+fn too_many_partitions() -> ApiError {
     (ErrorCode::UnknownServerError, String::new())
 }
 
-fn result(name: &str, outcome: &Result<(), Refusal>) -> CreatePartitionsTopicResult {
+fn result(name: &str, outcome: &Result<(), ApiError>) -> CreatePartitionsTopicResult {
     let mut result = CreatePartitionsTopicResult::default();
     result.name = text(name);
     result.error_message = None;

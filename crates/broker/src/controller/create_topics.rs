@@ -9,7 +9,7 @@ use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::placement::partition_record;
-use super::{Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, Refusal, error_message, too_many_records};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, error_message, too_many_records};
 use crate::api::{text, to_wire};
 use crate::config::alter::TOPIC;
 use crate::config::{ConfigMap, TOPIC_CONFIGS, check_topic_configs, topic_value};
@@ -27,32 +27,36 @@ struct NewTopic {
 impl Controller {
     pub(super) fn create_topics(&mut self, to: ReplyTo, request: CreateTopicsRequest) {
         let repeated = repeated_names(request.topics.iter().map(|topic| topic.name.as_str()));
-        if let Some(refusal) = self.refuse_request(&request, &repeated) {
-            return self.refuse_topics(to, &request, &refusal);
+        if let Some(error) = self.request_error(&request, &repeated) {
+            return self.reject_topics(to, &request, &error);
         }
         let mut results = Vec::new();
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())) {
             results.push(match self.check_new_topic(topic) {
                 Ok(new) if records.len() + new.configs.len() + new.placement.len() >= MAX_RECORDS_PER_REQUEST => {
-                    return self.refuse_topics(to, &request, &too_many_records());
+                    return self.reject_topics(to, &request, &too_many_records());
                 }
                 Ok(new) => {
                     let id = self.new_topic_id();
                     records.extend(creation_records(&topic.name, id, &new, &self.image));
                     self.created(to.version, &topic.name, id, &new)
                 }
-                Err(refusal) => refused(to.version, &topic.name, refusal),
+                Err(error) => error_result(to.version, &topic.name, error),
             });
         }
         for name in &repeated {
-            results.push(refused(to.version, name, (ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned())));
+            results.push(error_result(
+                to.version,
+                name,
+                (ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned()),
+            ));
         }
         let mut failed = CreateTopicsResponse::default();
         failed.topics = results
             .iter()
             .map(|result| match result.error_code {
-                0 => refused(to.version, &result.name, (NOT_STORED, NOT_STORED.message().to_owned())),
+                0 => error_result(to.version, &result.name, (NOT_STORED, NOT_STORED.message().to_owned())),
                 _ => result.clone(),
             })
             .collect();
@@ -64,19 +68,19 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    fn refuse_topics(&mut self, to: ReplyTo, request: &CreateTopicsRequest, refusal: &Refusal) {
+    fn reject_topics(&mut self, to: ReplyTo, request: &CreateTopicsRequest, error: &ApiError) {
         let mut response = CreateTopicsResponse::default();
-        let refused = |topic: &CreatableTopic| refused(to.version, &topic.name, refusal.clone());
-        response.topics = request.topics.iter().map(refused).collect();
+        let error_result = |topic: &CreatableTopic| error_result(to.version, &topic.name, error.clone());
+        response.topics = request.topics.iter().map(error_result).collect();
         self.respond_when_committed(to, &response, &response);
     }
 
     /// Returns an error if the whole request is invalid.
-    fn refuse_request(&self, request: &CreateTopicsRequest, repeated: &BTreeSet<&str>) -> Option<Refusal> {
+    fn request_error(&self, request: &CreateTopicsRequest, repeated: &BTreeSet<&str>) -> Option<ApiError> {
         let mut topics = request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())).peekable();
         topics.peek()?;
         if request.timeout_ms <= 0 {
-            // The timeout has passed before the controller handles the request.
+            // The request timed out before the controller could handle it.
             return Some((ErrorCode::RequestTimedOut, String::new()));
         }
         let partitions = |topic: &CreatableTopic| match (topic.assignments.len(), topic.num_partitions) {
@@ -89,7 +93,7 @@ impl Controller {
         is_too_much.then(|| (ErrorCode::PolicyViolation, why.to_owned()))
     }
 
-    fn check_new_topic(&self, topic: &CreatableTopic) -> Result<NewTopic, Refusal> {
+    fn check_new_topic(&self, topic: &CreatableTopic) -> Result<NewTopic, ApiError> {
         let name = topic.name.as_str();
         if name == METADATA_TOPIC {
             let why = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
@@ -113,15 +117,15 @@ impl Controller {
     }
 
     /// Returns the replicas that the request assigns.
-    fn check_assignments(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, Refusal> {
-        let refuse = |code, why: &str| Err((code, why.to_owned()));
+    fn check_assignments(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
+        let reject = |code, why: &str| Err((code, why.to_owned()));
         if topic.replication_factor != -1 {
             let why = "A manual partition assignment was specified, but replication factor was not set to -1.";
-            return refuse(ErrorCode::InvalidRequest, why);
+            return reject(ErrorCode::InvalidRequest, why);
         }
         if topic.num_partitions != -1 {
             let why = "A manual partition assignment was specified, but numPartitions was not set to -1.";
-            return refuse(ErrorCode::InvalidRequest, why);
+            return reject(ErrorCode::InvalidRequest, why);
         }
         let invalid = |why: String| Err((ErrorCode::InvalidReplicaAssignment, why));
         let mut placement: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
@@ -142,7 +146,7 @@ impl Controller {
     }
 
     /// Chooses replicas for a topic without assignments.
-    fn place_new(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, Refusal> {
+    fn place_new(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
         if topic.replication_factor < -1 || topic.replication_factor == 0 {
             let why = "Replication factor must be larger than 0, or -1 to use the default value.";
             return Err((ErrorCode::InvalidReplicationFactor, why.to_owned()));
@@ -196,7 +200,7 @@ pub(super) fn repeated_names<'a>(names: impl Iterator<Item = &'a str>) -> BTreeS
     names.filter(|&name| !seen.insert(name)).collect()
 }
 
-fn given_configs(topic: &CreatableTopic) -> Result<ConfigMap, Refusal> {
+fn given_configs(topic: &CreatableTopic) -> Result<ConfigMap, ApiError> {
     let nulls: Vec<&str> =
         topic.configs.iter().filter(|config| config.value.is_none()).map(|config| config.name.as_str()).collect();
     if !nulls.is_empty() {
@@ -227,7 +231,7 @@ fn creation_records(name: &str, topic_id: Uuid, new: &NewTopic, image: &Metadata
     records
 }
 
-fn refused(version: i16, name: &str, (code, message): Refusal) -> CreatableTopicResult {
+fn error_result(version: i16, name: &str, (code, message): ApiError) -> CreatableTopicResult {
     let mut result = CreatableTopicResult::default();
     result.name = text(name);
     result.error_code = code.code();

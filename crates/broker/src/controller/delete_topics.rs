@@ -15,7 +15,7 @@ impl Controller {
     pub(super) fn delete_topics(&mut self, to: ReplyTo, request: DeleteTopicsRequest) {
         let mut results = Results { version: to.version, response: DeleteTopicsResponse::default() };
         if request.timeout_ms <= 0 {
-            // The timeout has passed before the controller handles the request.
+            // The request timed out before the controller could handle it.
             for name in &request.topic_names {
                 results.push(Some(name), Uuid::ZERO, ErrorCode::RequestTimedOut, None);
             }
@@ -24,8 +24,8 @@ impl Controller {
             }
             return self.respond_when_committed(to, &results.response, &results.response);
         }
-        let mut names = Given::default();
-        let mut ids = Given::default();
+        let mut names = Requested::default();
+        let mut ids = Requested::default();
         for name in &request.topic_names {
             names.add(name.to_string());
         }
@@ -33,41 +33,41 @@ impl Controller {
             let id = from_wire(topic.topic_id);
             match &topic.name {
                 None if id == Uuid::ZERO => {
-                    results.refuse(None, id, ErrorCode::InvalidRequest, "Neither topic name nor id were specified.");
+                    results.reject(None, id, ErrorCode::InvalidRequest, "Neither topic name nor id were specified.");
                 }
                 None => ids.add(id),
                 Some(name) if id == Uuid::ZERO => names.add(name.to_string()),
                 Some(name) => {
                     let why = "You may not specify both topic name and topic id.";
-                    results.refuse(Some(name), id, ErrorCode::InvalidRequest, why);
+                    results.reject(Some(name), id, ErrorCode::InvalidRequest, why);
                 }
             }
         }
         for name in &names.repeated {
-            results.refuse(Some(name), Uuid::ZERO, ErrorCode::InvalidRequest, "Duplicate topic name.");
+            results.reject(Some(name), Uuid::ZERO, ErrorCode::InvalidRequest, "Duplicate topic name.");
         }
         for &id in &ids.repeated {
-            results.refuse(None, id, ErrorCode::InvalidRequest, "Duplicate topic id.");
+            results.reject(None, id, ErrorCode::InvalidRequest, "Duplicate topic id.");
         }
         let mut deleted = BTreeMap::new();
-        for &id in &ids.once {
+        for &id in &ids.unique {
             match self.image.topics.get(&id) {
                 Some(topic) => {
                     deleted.insert(id, topic.name.to_string());
                 }
-                None => results.refuse(None, id, ErrorCode::UnknownTopicId, ErrorCode::UnknownTopicId.message()),
+                None => results.reject(None, id, ErrorCode::UnknownTopicId, ErrorCode::UnknownTopicId.message()),
             }
         }
-        for name in &names.once {
+        for name in &names.unique {
             let Some(id) = self.image.topic_id(name) else {
                 let error = ErrorCode::UnknownTopicOrPartition;
-                results.refuse(Some(name), Uuid::ZERO, error, error.message());
+                results.reject(Some(name), Uuid::ZERO, error, error.message());
                 continue;
             };
             if ids.repeated.contains(&id) || deleted.insert(id, name.clone()).is_some() {
                 deleted.remove(&id);
                 let why = "The provided topic name maps to an ID that was already supplied.";
-                results.refuse(Some(name), id, ErrorCode::InvalidRequest, why);
+                results.reject(Some(name), id, ErrorCode::InvalidRequest, why);
             }
         }
         let mut failed = results.clone();
@@ -83,23 +83,23 @@ impl Controller {
 }
 
 /// The names or ids in a request. Repeated ones are errors.
-struct Given<T> {
-    once: BTreeSet<T>,
+struct Requested<T> {
+    unique: BTreeSet<T>,
     repeated: BTreeSet<T>,
 }
 
-impl<T> Default for Given<T> {
+impl<T> Default for Requested<T> {
     fn default() -> Self {
-        Self { once: BTreeSet::new(), repeated: BTreeSet::new() }
+        Self { unique: BTreeSet::new(), repeated: BTreeSet::new() }
     }
 }
 
-impl<T: Ord + Clone> Given<T> {
+impl<T: Ord + Clone> Requested<T> {
     fn add(&mut self, item: T) {
-        if self.repeated.contains(&item) || self.once.remove(&item) {
+        if self.repeated.contains(&item) || self.unique.remove(&item) {
             self.repeated.insert(item);
         } else {
-            self.once.insert(item);
+            self.unique.insert(item);
         }
     }
 }
@@ -111,7 +111,7 @@ struct Results {
 }
 
 impl Results {
-    fn refuse(&mut self, name: Option<&str>, id: Uuid, error: ErrorCode, message: &str) {
+    fn reject(&mut self, name: Option<&str>, id: Uuid, error: ErrorCode, message: &str) {
         self.push(name, id, error, Some(message));
     }
 

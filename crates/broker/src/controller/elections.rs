@@ -7,7 +7,7 @@ use shore_wire::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, NO_LEADER};
-use super::{Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, Refusal};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -51,7 +51,7 @@ impl Controller {
                 }
             }
             let not_stored = results.iter().map(|(partition, elected)| {
-                let failed = elected.clone().and(Err(default_refusal(NOT_STORED)));
+                let failed = elected.clone().and(Err(default_error(NOT_STORED)));
                 partition_result(*partition, failed)
             });
             failed.replica_election_results.push(election_result(&topic, not_stored.collect()));
@@ -63,31 +63,32 @@ impl Controller {
     }
 
     /// Returns the record that makes the preferred replica the leader. An unclean election takes any live replica.
-    fn elect(&self, topic: &str, partition: i32, election: i8) -> Result<MetadataRecord, Refusal> {
+    fn elect(&self, topic: &str, partition: i32, election: i8) -> Result<MetadataRecord, ApiError> {
         let unknown = |what: String| (ErrorCode::UnknownTopicOrPartition, what);
         let (_, known) = self.image.topic(topic).ok_or_else(|| unknown(format!("No such topic as {topic}")))?;
         let index = usize::try_from(partition).ok();
         let old = index
             .and_then(|index| known.partitions.get(index))
             .ok_or_else(|| unknown(format!("No such partition as {topic}-{partition}")))?;
-        let (is_needed, election, refusal) = if election == UNCLEAN {
+        let (is_needed, election, error_code) = if election == UNCLEAN {
             (old.leader < 0, Election::Unclean, ErrorCode::EligibleLeadersNotAvailable)
         } else {
             (!has_preferred_leader(old), Election::Preferred, ErrorCode::PreferredLeaderNotAvailable)
         };
         if !is_needed {
-            return Err(default_refusal(ErrorCode::ElectionNotNeeded));
+            return Err(default_error(ErrorCode::ElectionNotNeeded));
         }
         let mut change = self.partition_change(known, old);
         change.election = election;
-        self.change_record(change, &|id| self.image.is_active(id)).ok_or_else(|| default_refusal(refusal))
+        self.change_record(change, &|id| self.image.is_active(id)).ok_or_else(|| default_error(error_code))
     }
 
     pub(super) fn next_regular_election(&self) -> Instant {
         self.last_elections + self.election_interval
     }
 
-    /// Returns leadership to the preferred replicas, and elects leaders for partitions without one if records may be lost.
+    /// Runs the periodic elections: preferred leader elections, and unclean elections for leaderless partitions that
+    /// allow them.
     pub(super) fn elect_regularly(&mut self) {
         self.last_elections = self.now;
         let balances = self.settings.flag("auto.leader.rebalance.enable");
@@ -103,7 +104,7 @@ impl Controller {
                 records.extend(self.change_record(change, &|id| self.image.is_active(id)));
             }
         }
-        // Later elections follow in the next round.
+        // The remaining elections run in the next round.
         records.truncate(MAX_RECORDS_PER_REQUEST);
         self.propose(&records);
     }
@@ -113,7 +114,7 @@ fn has_preferred_leader(partition: &PartitionRecord) -> bool {
     partition.replicas.first() == Some(&partition.leader)
 }
 
-/// The response to a request whose timeout has passed before the controller handles it.
+/// The response to a request that timed out before the controller could handle it.
 fn timed_out_elections(version: i16, request: &ElectLeadersRequest) -> ElectLeadersResponse {
     let mut response = ElectLeadersResponse::default();
     if version >= 1 {
@@ -137,7 +138,7 @@ fn election_result(topic: &str, partitions: Vec<PartitionResult>) -> ReplicaElec
     result
 }
 
-fn partition_result(partition: i32, elected: Result<(), Refusal>) -> PartitionResult {
+fn partition_result(partition: i32, elected: Result<(), ApiError>) -> PartitionResult {
     let mut result = PartitionResult::default();
     result.partition_id = partition;
     result.error_message = None;
@@ -148,6 +149,6 @@ fn partition_result(partition: i32, elected: Result<(), Refusal>) -> PartitionRe
     result
 }
 
-fn default_refusal(error: ErrorCode) -> Refusal {
+fn default_error(error: ErrorCode) -> ApiError {
     (error, error.message().to_owned())
 }

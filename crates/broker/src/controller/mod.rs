@@ -1,8 +1,8 @@
 //! The controller: the requests that change the cluster's metadata. It exists only while this node leads the quorum.
 //!
-//! A handler proposes records and a response. The controller applies the records at once, and the quorum appends them as
-//! one batch. The response waits until the records are committed. If they cannot be stored, the controller continues from
-//! the state before them.
+//! A handler proposes records and a response. The controller applies the records at once, and the quorum appends them
+//! as one batch. The response waits until the records are committed. If they cannot be stored, the controller rolls
+//! them back.
 
 mod alter_configs;
 mod alter_partition;
@@ -52,7 +52,7 @@ use partition_change::PartitionChange;
 pub(crate) struct Controller {
     node: Arc<NodeConfig>,
     settings: Arc<Settings>,
-    /// `broker.session.timeout.ms`. Kept here because every turn needs it.
+    /// `broker.session.timeout.ms`. Cached, because every iteration of the event loop needs it.
     session_timeout: Duration,
     /// `leader.imbalance.check.interval.seconds`.
     election_interval: Duration,
@@ -66,8 +66,8 @@ pub(crate) struct Controller {
     committed: i64,
     /// The end of this controller's first records. Once they are committed, it serves requests.
     active_from: i64,
-    /// Requests that arrived before.
-    early: Vec<Received>,
+    /// Requests that arrived before the controller became active.
+    queued_requests: Vec<Received>,
     /// Batches that the quorum has not appended yet.
     proposals: VecDeque<Bytes>,
     topic_ids: Random,
@@ -110,7 +110,7 @@ impl Controller {
             end: quorum.log.end_offset(),
             committed: quorum.high_watermark(),
             active_from: 0,
-            early: Vec::new(),
+            queued_requests: Vec::new(),
             proposals: VecDeque::new(),
             sessions: BTreeMap::new(),
             last_elections: quorum.now,
@@ -192,13 +192,13 @@ impl Controller {
         self.committed
     }
 
-    /// Ends the controller, and returns the requests that it has not answered.
+    /// Shuts the controller down, and returns the requests that have no response yet.
     pub fn into_requests(self) -> Vec<RequestId> {
-        let early = self.early.iter().map(|received| received.reply_to.request);
-        early.chain(self.waiting.iter().map(|waiting| waiting.request)).collect()
+        let queued = self.queued_requests.iter().map(|received| received.reply_to.request);
+        queued.chain(self.waiting.iter().map(|waiting| waiting.request)).collect()
     }
 
-    /// The log is committed up to the quorum's high watermark.
+    /// Advances the committed offset to the quorum's high watermark.
     pub fn commit(&mut self, quorum: &Quorum) {
         self.committed = quorum.high_watermark();
         while let Some(Waiting { request, committed, .. }) =
@@ -207,7 +207,7 @@ impl Controller {
             self.outputs.push_back(ControllerOutput::Respond { request, frame: committed });
         }
         if self.is_active() {
-            for received in std::mem::take(&mut self.early) {
+            for received in std::mem::take(&mut self.queued_requests) {
                 let to = received.reply_to;
                 if let Err(error) = self.handle(quorum, received) {
                     self.outputs
@@ -217,12 +217,13 @@ impl Controller {
         }
     }
 
-    /// Proposed records could not be stored: returns to the state before them.
+    /// Rolls back the proposed records, because they could not be stored.
     pub fn roll_back(&mut self, quorum: &Quorum) {
         for Waiting { request, failed, .. } in std::mem::take(&mut self.waiting) {
             self.outputs.push_back(ControllerOutput::Respond { request, frame: failed });
         }
-        (self.image, self.end) = (quorum.image(), quorum.log.end_offset());
+        self.image = quorum.image();
+        self.end = quorum.log.end_offset();
         if !self.is_active() {
             self.bootstrap();
         }
@@ -231,7 +232,7 @@ impl Controller {
     /// Serves a request, or keeps it until the controller is active.
     pub fn handle(&mut self, quorum: &Quorum, received: Received) -> Result<(), DecodeError> {
         if !self.is_active() {
-            self.early.push(received);
+            self.queued_requests.push(received);
             return Ok(());
         }
         let Received { api, body, reply_to: to } = received;
@@ -265,7 +266,7 @@ impl Controller {
     }
 
     pub fn drop_request(&mut self, request: RequestId) {
-        self.early.retain(|early| early.reply_to.request != request);
+        self.queued_requests.retain(|received| received.reply_to.request != request);
         self.waiting.retain(|waiting| waiting.request != request);
     }
 
@@ -313,9 +314,9 @@ impl Controller {
 const NOT_STORED: ErrorCode = ErrorCode::KafkaStorageError;
 
 /// An error for a part of a request: the code and Kafka's message, which can be empty.
-pub(crate) type Refusal = (ErrorCode, String);
+pub(crate) type ApiError = (ErrorCode, String);
 
-/// Returns the message of a refusal as responses contain it: null instead of an empty text.
+/// Returns an error's message for a response, which has null instead of an empty string.
 fn error_message(why: &str) -> Option<shore_wire::messages::StrBytes> {
     (!why.is_empty()).then(|| text(why))
 }
@@ -323,6 +324,6 @@ fn error_message(why: &str) -> Option<shore_wire::messages::StrBytes> {
 /// Kafka's limit for the records that one request can write.
 const MAX_RECORDS_PER_REQUEST: usize = 10_000;
 
-fn too_many_records() -> Refusal {
+fn too_many_records() -> ApiError {
     (ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation.".to_owned())
 }

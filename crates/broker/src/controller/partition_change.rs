@@ -1,5 +1,5 @@
-//! Changes of a partition's in-sync replicas, leader and replicas. The same rules apply whatever the reason for a change
-//! is.
+//! Changes of a partition's in-sync replicas, leader and replicas. The same rules apply whatever the reason for a
+//! change is.
 
 use shore_base::Uuid;
 use shore_wire::records::metadata::{PartitionChangeRecord, PartitionRecord};
@@ -19,7 +19,7 @@ pub(super) enum Election {
 const RECOVERING: i8 = 1;
 pub(super) const NO_LEADER: i32 = -1;
 
-/// The wanted state of a partition. At first, it is the current one.
+/// The target state of a partition, initialized to its current state.
 pub(super) struct PartitionChange<'a> {
     old: &'a PartitionRecord,
     pub isr: Vec<i32>,
@@ -52,8 +52,8 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Returns the record that makes the change, or `None` if nothing changes. `is_live` tells whether a replica may lead,
-    /// `directory_of` returns the log directory of a new replica.
+    /// Returns the record that makes the change, or `None` if nothing changes. `is_live` tells whether a replica may
+    /// lead, `directory_of` returns the log directory of a new replica.
     pub fn record(
         mut self,
         is_live: &dyn Fn(i32) -> bool,
@@ -112,14 +112,16 @@ impl<'a> PartitionChange<'a> {
         }
         let (isr, replicas) = (without(&self.isr, &self.removing), without(&self.replicas, &self.removing));
         let are_in_sync = |wanted: &[i32]| wanted.iter().all(|replica| isr.contains(replica));
-        // If the replication factor falls, all remaining replicas must be in sync. Otherwise the change would make the ISR
-        // smaller than necessary.
+        // If the replication factor falls, all remaining replicas must be in sync. Otherwise the change would make the
+        // ISR smaller than necessary.
         let is_complete = !isr.is_empty()
             && are_in_sync(&self.adding)
             && (self.adding.len() >= self.removing.len() || are_in_sync(&replicas));
         if is_complete {
-            (self.isr, self.replicas) = (isr, replicas);
-            (self.adding, self.removing) = (Vec::new(), Vec::new());
+            self.isr = isr;
+            self.replicas = replicas;
+            self.adding = Vec::new();
+            self.removing = Vec::new();
         }
     }
 
@@ -167,8 +169,7 @@ pub(super) fn without(replicas: &[i32], removed: &[i32]) -> Vec<i32> {
     replicas.iter().copied().filter(|replica| !removed.contains(replica)).collect()
 }
 
-/// The first change that leaves a partition without a leader keeps the last one. It is cleared when there is a leader
-/// again.
+/// The last known leader is recorded when a partition loses its leader, and cleared when it has a leader again.
 fn last_known_leader(old: &PartitionRecord, new_leader: Option<i32>) -> Option<Vec<i32>> {
     let has_last_known = old.last_known_elr.as_ref().is_some_and(|known| !known.is_empty());
     match new_leader? {
@@ -246,7 +247,8 @@ mod tests {
         for ((leader, isr, eligible, last), new_isr, live, election, expected) in cases {
             let old = partition(leader, isr, eligible, last);
             let mut change = PartitionChange::new(&old, 2, true);
-            (change.isr, change.election) = (new_isr.to_vec(), election);
+            change.isr = new_isr.to_vec();
+            change.election = election;
             let record = change.record(&|id| live.contains(&id), &|_| Uuid::ZERO);
             assert_eq!(describe(record), expected, "{leader} {isr:?} {eligible:?} -> {new_isr:?}, live {live:?}");
         }
@@ -256,7 +258,8 @@ mod tests {
     fn a_broker_that_was_killed_is_not_eligible() {
         let old = partition(3, &[3], &[2], &[]);
         let mut change = PartitionChange::new(&old, 2, true);
-        (change.isr, change.unclean_replica) = (Vec::new(), Some(3));
+        change.isr = Vec::new();
+        change.unclean_replica = Some(3);
         assert_eq!(describe(change.record(&|id| id == 1, &|_| Uuid::ZERO)), "leader=-1 isr= last=3");
     }
 
@@ -280,9 +283,12 @@ mod tests {
         ];
         for ((old_replicas, old_isr), (replicas, adding, removing, isr), expected) in cases {
             let mut old = partition(old_isr[0], old_isr, &[], &[]);
-            (old.replicas, old.directories) = (old_replicas.to_vec(), vec![Uuid([1; 16]); old_replicas.len()]);
+            old.replicas = old_replicas.to_vec();
+            old.directories = vec![Uuid([1; 16]); old_replicas.len()];
             let mut change = PartitionChange::new(&old, 1, true);
-            (change.replicas, change.adding, change.removing) = (replicas.to_vec(), adding.to_vec(), removing.to_vec());
+            change.replicas = replicas.to_vec();
+            change.adding = adding.to_vec();
+            change.removing = removing.to_vec();
             change.isr = isr.to_vec();
             let record = describe(change.record(&|_| true, &|_| Uuid::ZERO));
             assert_eq!(record, expected, "{old_replicas:?} -> {replicas:?} +{adding:?} -{removing:?}");

@@ -6,11 +6,11 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 use std::collections::BTreeMap;
 
 use super::partition_change::NO_LEADER;
-use super::{Controller, MAX_RECORDS_PER_REQUEST, Refusal, too_many_records};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, too_many_records};
 use crate::image::MetadataImage;
 
-/// Places replicas like Kafka's striped placer: the first replica of each partition is in the next rack and on its next
-/// live broker, the others follow in the racks after it.
+/// Places replicas like Kafka's `StripedReplicaPlacer`. First replicas go round-robin over the racks, and over the live
+/// brokers within a rack. A partition's other replicas go to the following racks.
 struct Placer {
     random: Random,
     /// In order of their names. Brokers without a rack are in a rack of their own.
@@ -18,7 +18,7 @@ struct Placer {
     /// The rack of the next partition.
     start: usize,
     live: usize,
-    /// The partitions since the last shuffle.
+    /// The number of partitions placed since the last shuffle.
     placed: usize,
 }
 
@@ -28,7 +28,7 @@ struct Rack {
     fenced: Ring,
 }
 
-/// Brokers, of which each partition begins with the next one.
+/// A round-robin list of brokers. Each partition starts one broker further.
 #[derive(Default)]
 struct Ring {
     brokers: Vec<i32>,
@@ -46,7 +46,8 @@ impl Ring {
 
     fn begin_partition(&mut self) {
         if self.taken > 0 {
-            (self.start, self.taken) = ((self.start + 1) % self.brokers.len(), 0);
+            self.start = (self.start + 1) % self.brokers.len();
+            self.taken = 0;
         }
     }
 }
@@ -70,7 +71,7 @@ impl Placer {
 
     /// Places a partition. There must be a live broker, and at least `factor` brokers.
     fn place(&mut self, factor: usize) -> Vec<i32> {
-        // After this many partitions, the same assignments would follow again.
+        // After this many partitions, the assignments would repeat.
         if self.placed == self.live {
             self.shuffle();
         }
@@ -115,17 +116,17 @@ fn shuffle<T>(items: &mut [T], random: &mut Random) {
 
 impl Controller {
     /// Chooses the replicas of new partitions.
-    pub(super) fn place(&self, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, Refusal> {
+    pub(super) fn place(&self, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, ApiError> {
         let registered = self.image.brokers.len();
-        let refuse = |why: String| {
+        let reject = |why: String| {
             let why = format!("Unable to replicate the partition {factor} time(s): {why}");
             Err((ErrorCode::InvalidReplicationFactor, why))
         };
         if self.image.live_brokers().next().is_none() {
-            return refuse("All brokers are currently fenced.".to_owned());
+            return reject("All brokers are currently fenced.".to_owned());
         }
         if factor > registered {
-            return refuse(format!(
+            return reject(format!(
                 "The target replication factor of {factor} cannot be reached because only {registered} broker(s) are \
                  registered or some brokers have all their log directories cordoned."
             ));
@@ -137,7 +138,7 @@ impl Controller {
         let mut placer = Placer::new(&self.image, random);
         let placed: Vec<Vec<i32>> = (0..partitions).map(|_| placer.place(factor)).collect();
         if placed.iter().any(|replicas| !replicas.iter().any(|&id| self.image.is_active(id))) {
-            return refuse("All brokers are currently fenced or in controlled shutdown.".to_owned());
+            return reject("All brokers are currently fenced or in controlled shutdown.".to_owned());
         }
         Ok(placed)
     }
@@ -148,7 +149,7 @@ impl Controller {
         partition: i32,
         replicas: &[i32],
         factor: Option<usize>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         self.check_replicas(replicas, factor)?;
         if !replicas.iter().any(|&id| self.image.is_active(id)) {
             let why = format!(
@@ -161,7 +162,7 @@ impl Controller {
     }
 
     /// Checks the replicas of a partition, whether or not one of their brokers is live.
-    pub(super) fn check_replicas(&self, replicas: &[i32], factor: Option<usize>) -> Result<(), Refusal> {
+    pub(super) fn check_replicas(&self, replicas: &[i32], factor: Option<usize>) -> Result<(), ApiError> {
         let invalid = |why: String| Err((ErrorCode::InvalidReplicaAssignment, why));
         if replicas.is_empty() {
             return invalid("The manual partition assignment includes an empty replica list.".to_owned());

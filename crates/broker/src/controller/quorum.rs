@@ -1,5 +1,5 @@
-//! The quorum of the metadata log: DescribeQuorum, and the control records with the voters, which the log has once
-//! `kraft.version` is 1.
+//! The quorum of the metadata log: DescribeQuorum, and the control records that list the voters from `kraft.version` 1
+//! on.
 
 use shore_base::{Uuid, Wall};
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
@@ -115,7 +115,8 @@ impl Controller {
                 node.node_id = id;
                 if let Some(address) = quorum.address(id) {
                     let mut listener = Listener::default();
-                    (listener.name, listener.host) = (text("CONTROLLER"), text(&address.host));
+                    listener.name = text("CONTROLLER");
+                    listener.host = text(&address.host);
                     listener.port = address.port;
                     node.listeners = vec![listener];
                 }

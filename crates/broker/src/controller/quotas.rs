@@ -7,7 +7,7 @@ use shore_wire::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use shore_wire::records::metadata::{ClientQuotaRecord, MetadataRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Controller, NOT_STORED, Refusal, error_message};
+use super::{ApiError, Controller, NOT_STORED, error_message};
 use crate::api::text;
 use crate::image::QuotaEntity;
 use crate::reply::ReplyTo;
@@ -15,7 +15,7 @@ use crate::reply::ReplyTo;
 impl Controller {
     pub(super) fn alter_client_quotas(&mut self, to: ReplyTo, request: AlterClientQuotasRequest) {
         let mut records = Vec::new();
-        let mut results: BTreeMap<QuotaEntity, Result<(), Refusal>> = BTreeMap::new();
+        let mut results: BTreeMap<QuotaEntity, Result<(), ApiError>> = BTreeMap::new();
         for requested in &request.entries {
             let entity = entity(requested);
             let mut keys = BTreeSet::new();
@@ -38,7 +38,7 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    fn quota_records(&self, entity: &QuotaEntity, requested: &RequestedEntry) -> Result<Vec<MetadataRecord>, Refusal> {
+    fn quota_records(&self, entity: &QuotaEntity, requested: &RequestedEntry) -> Result<Vec<MetadataRecord>, ApiError> {
         let invalid = |why: String| (ErrorCode::InvalidRequest, why);
         let kinds = check_entity(entity).map_err(invalid)?;
         let mut records = Vec::new();
@@ -86,7 +86,7 @@ const CLIENT_QUOTAS: Kinds = &[
 ];
 const ADDRESS_QUOTAS: Kinds = &[("connection_creation_rate", i32::MAX as f64, false)];
 
-/// Checks an entity and returns the quotas that it can have. Errors are in Kafka's words.
+/// Checks an entity and returns the quotas that it can have. Error messages match Kafka's.
 fn check_entity(entity: &QuotaEntity) -> Result<Kinds, String> {
     if entity.is_empty() {
         return Err("Invalid empty client quota entity".to_owned());
@@ -133,11 +133,13 @@ fn check_quota(kinds: Kinds, key: &str, value: f64) -> Result<(), String> {
     Ok(())
 }
 
-fn response(results: &BTreeMap<QuotaEntity, Result<(), Refusal>>) -> AlterClientQuotasResponse {
+fn response(results: &BTreeMap<QuotaEntity, Result<(), ApiError>>) -> AlterClientQuotasResponse {
     response_of(results.iter().map(|(entity, result)| (entity, result.clone())))
 }
 
-fn response_of<'a>(results: impl Iterator<Item = (&'a QuotaEntity, Result<(), Refusal>)>) -> AlterClientQuotasResponse {
+fn response_of<'a>(
+    results: impl Iterator<Item = (&'a QuotaEntity, Result<(), ApiError>)>,
+) -> AlterClientQuotasResponse {
     let mut response = AlterClientQuotasResponse::default();
     for (entity, result) in results {
         let mut entry = EntryData::default();

@@ -18,7 +18,7 @@ use shore_wire::messages::{
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, without};
-use super::{Controller, NOT_STORED, Refusal, error_message};
+use super::{ApiError, Controller, NOT_STORED, error_message};
 use crate::api::text;
 use crate::image::Topic;
 use crate::reply::ReplyTo;
@@ -33,9 +33,9 @@ impl Controller {
         if to.version >= 1 {
             response.allow_replication_factor_change = request.allow_replication_factor_change;
         }
-        // The timeout has passed before the controller handles the request.
-        let is_late = request.timeout_ms <= 0;
-        if is_late {
+        // The request timed out before the controller could handle it.
+        let has_timed_out = request.timeout_ms <= 0;
+        if has_timed_out {
             response.error_code = ErrorCode::RequestTimedOut.code();
         }
         let may_change_factor = request.allow_replication_factor_change || to.version == 0;
@@ -47,7 +47,7 @@ impl Controller {
                 let mut partition = ReassignablePartitionResponse::default();
                 partition.partition_index = requested.partition_index;
                 partition.error_message = None;
-                let outcome = if is_late {
+                let outcome = if has_timed_out {
                     Err((ErrorCode::RequestTimedOut, String::new()))
                 } else {
                     self.reassign(&topic.name, requested, may_change_factor)
@@ -76,7 +76,7 @@ impl Controller {
         name: &str,
         requested: &ReassignablePartition,
         may_change_factor: bool,
-    ) -> Result<Option<MetadataRecord>, Refusal> {
+    ) -> Result<Option<MetadataRecord>, ApiError> {
         let unknown = |what: String| (ErrorCode::UnknownTopicOrPartition, what);
         let index = requested.partition_index;
         let (_, topic) =
@@ -87,7 +87,7 @@ impl Controller {
             .ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
         let Some(wanted) = &requested.replicas else { return self.cancel_reassignment(topic, old) };
         self.check_replicas(wanted, None)?;
-        // A running reassignment has the factor that it leads to.
+        // During a reassignment, the target replication factor counts.
         let (before, after) = (without(&old.replicas, &old.removing_replicas).len(), wanted.len());
         if !may_change_factor && before != after {
             let why = format!("The replication factor is changed from {before} to {after}");
@@ -108,8 +108,8 @@ impl Controller {
         Ok(self.change_record(change, &|id| self.image.is_active(id)))
     }
 
-    /// Returns a partition to the replicas that it had before the reassignment.
-    fn cancel_reassignment(&self, topic: &Topic, old: &PartitionRecord) -> Result<Option<MetadataRecord>, Refusal> {
+    /// Restores the replicas that a partition had before the reassignment.
+    fn cancel_reassignment(&self, topic: &Topic, old: &PartitionRecord) -> Result<Option<MetadataRecord>, ApiError> {
         if !is_reassigned(old) {
             return Err((ErrorCode::NoReassignmentInProgress, String::new()));
         }
@@ -130,7 +130,8 @@ impl Controller {
         if allows_unclean {
             change.election = Election::Unclean;
         }
-        (change.adding, change.removing) = (Vec::new(), Vec::new());
+        change.adding = Vec::new();
+        change.removing = Vec::new();
         Ok(self.change_record(change, &|id| self.image.is_active(id)))
     }
 

@@ -26,8 +26,10 @@ impl Controller {
         for update in &request.feature_updates {
             updates.insert(update.feature.as_str(), (update.max_version_level, update.upgrade_type));
         }
-        let outcome: Result<Vec<Option<MetadataRecord>>, String> =
-            updates.iter().map(|(&name, &(level, way))| self.updated_feature(name, level, way, &updates)).collect();
+        let outcome: Result<Vec<Option<MetadataRecord>>, String> = updates
+            .iter()
+            .map(|(&name, &(level, upgrade_type))| self.updated_feature(name, level, upgrade_type, &updates))
+            .collect();
         let mut response = UpdateFeaturesResponse::default();
         match outcome {
             Err(why) => {
@@ -60,61 +62,61 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    /// Returns the record that changes a feature, if one is needed. Errors are in Kafka's words.
+    /// Returns the record that changes a feature, if one is needed. Error messages match Kafka's.
     fn updated_feature(
         &self,
         name: &str,
         level: i16,
-        way: i8,
+        upgrade_type: i8,
         updates: &BTreeMap<&str, (i16, i8)>,
     ) -> Result<Option<MetadataRecord>, String> {
-        let refuse = |why: &str| Err(format!("Invalid update version {level} for feature {name}. {why}"));
+        let reject = |why: &str| Err(format!("Invalid update version {level} for feature {name}. {why}"));
         let current = self.image.feature(name);
-        if !matches!(way, UPGRADE | SAFE_DOWNGRADE | UNSAFE_DOWNGRADE) {
-            return refuse("The controller does not support the given upgrade type.");
+        if !matches!(upgrade_type, UPGRADE | SAFE_DOWNGRADE | UNSAFE_DOWNGRADE) {
+            return reject("The controller does not support the given upgrade type.");
         }
         if level < 0 {
-            return refuse("A feature version cannot be less than 0.");
+            return reject("A feature version cannot be less than 0.");
         }
         let controller = self.node.node_id;
         let known = FEATURES.iter().find(|feature| feature.name == name);
         let (min, max) = known.map_or((0, 0), |feature| (feature.min, feature.max));
         if !(min..=max).contains(&level) {
             return match known {
-                Some(_) => refuse(&format!("Local controller {controller} only supports versions {min}-{max}")),
-                None => refuse(&format!("Local controller {controller} does not support this feature.")),
+                Some(_) => reject(&format!("Local controller {controller} only supports versions {min}-{max}")),
+                None => reject(&format!("Local controller {controller} does not support this feature.")),
             };
         }
-        if level < current && way == UPGRADE {
-            return refuse(
+        if level < current && upgrade_type == UPGRADE {
+            return reject(
                 "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe \
                  downgrade.",
             );
         }
-        if level > current && way != UPGRADE {
-            return refuse("Can't downgrade to a newer version.");
+        if level > current && upgrade_type != UPGRADE {
+            return reject("Can't downgrade to a newer version.");
         }
         match name {
-            METADATA_VERSION => check_metadata_version(current, level, way)?,
+            METADATA_VERSION => check_metadata_version(current, level, upgrade_type)?,
             KRAFT_VERSION if level > current && self.node.voters().len() > 1 => {
-                return refuse("This release supports it with a single controller.");
+                return reject("This release supports it with a single controller.");
             }
             // `raise_kraft_version` writes a control record instead.
             KRAFT_VERSION if level >= current => return Ok(None),
-            KRAFT_VERSION => return refuse("Can't downgrade the version of this feature."),
+            KRAFT_VERSION => return reject("Can't downgrade the version of this feature."),
             ELIGIBLE_LEADER_REPLICAS if level > 0 => {
                 let metadata = match updates.get(METADATA_VERSION) {
                     Some(&(level, _)) => level,
                     None => self.image.feature(METADATA_VERSION),
                 };
                 if metadata < ELR_METADATA_VERSION {
-                    return refuse(&format!(
+                    return reject(&format!(
                         "{name} could not be set to {level} because it depends on {METADATA_VERSION} level \
                          {ELR_METADATA_VERSION}"
                     ));
                 }
             }
-            _ if known.is_none() => return refuse(&format!("Feature {name} not found.")),
+            _ if known.is_none() => return reject(&format!("Feature {name} not found.")),
             _ => {}
         }
         Ok(Some(MetadataRecord::FeatureLevel { name: name.to_owned(), level }))
@@ -145,9 +147,9 @@ impl Controller {
 }
 
 /// Checks a change of `metadata.version`. Downgrades are possible only if no record format changed in between.
-fn check_metadata_version(current: i16, level: i16, way: i8) -> Result<(), String> {
+fn check_metadata_version(current: i16, level: i16, upgrade_type: i8) -> Result<(), String> {
     if METADATA_CHANGES.iter().any(|change| (level + 1..=current).contains(change)) {
-        let why = match way {
+        let why = match upgrade_type {
             UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
             _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
         };

@@ -7,7 +7,7 @@ use shore_base::Wall;
 use shore_wire::error::ErrorCode;
 
 use super::effects::Effects;
-use super::event::{Departure, GroupEvent};
+use super::event::{GroupEvent, RemovalReason};
 use super::join::join_error;
 use super::member::{Member, MemberUpdate};
 use super::output::WriteId;
@@ -166,7 +166,7 @@ impl Group {
 
     /// Removes a member, or a member id that no client has joined with. Waiting requests get UNKNOWN_MEMBER_ID, so that
     /// the client joins again.
-    pub fn remove_member(&mut self, fx: &mut Effects, id: &str, why: Departure) {
+    pub fn remove_member(&mut self, fx: &mut Effects, id: &str, why: RemovalReason) {
         if let Some(mut timer) = self.pending_joins.remove(id) {
             fx.timers.cancel(&mut timer);
         }
@@ -184,7 +184,7 @@ impl Group {
         if let Some(syncs) = self.syncs() {
             syncs.pending.remove(id);
         }
-        fx.emit(|| GroupEvent::MemberGone { group: self.id.clone(), member: member.id.clone(), why });
+        fx.emit(|| GroupEvent::MemberRemoved { group: self.id.clone(), member: member.id.clone(), why });
     }
 
     /// Responds to the waiting requests of a member that was taken out of the group. `id` is the member id for the

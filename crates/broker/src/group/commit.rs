@@ -174,9 +174,9 @@ pub(crate) fn add_commit_result(
     topics.last_mut().expect("one was pushed").partitions.push(result);
 }
 
-/// Fits the response to the request's version, which identifies topics by name or by id.
+/// Adapts the response to the request's version, which identifies topics by name or by id.
 fn group_response(response: OffsetCommitResponse, version: i16) -> GroupResponse {
-    GroupResponse::OffsetCommit(crate::api::k08_offset_commit::fit(response, version))
+    GroupResponse::OffsetCommit(crate::api::k08_offset_commit::adapt_to_version(response, version))
 }
 
 /// Reports a failed write for all partitions that have no other error.

@@ -107,7 +107,7 @@ impl GroupCoordinator {
 
     // Writes and time
 
-    /// Takes the result of a [`GroupOutput::Append`] or [`GroupOutput::AppendMarker`]. If a write fails, all later
+    /// Handles the result of a [`GroupOutput::Append`] or [`GroupOutput::AppendMarker`]. If a write fails, all later
     /// writes of its partition fail too.
     pub fn finish_write(&mut self, now: Instant, wall: Wall, write: WriteId, result: Result<(), ErrorCode>) {
         self.set_time(now, wall);
@@ -186,7 +186,7 @@ impl Group {
             self.reset_session(fx, &id);
         }
         if self.members.len() > fx.config.max_size {
-            // The last members to rejoin are rejected. No member has joined yet, so there is no proposal.
+            // The last members to rejoin are rejected. No member has joined yet, so there is nothing to write.
             self.prepare_rebalance(fx, || "the group is larger than group.max.size".to_owned());
         }
     }

@@ -21,7 +21,7 @@ impl GroupCoordinator {
     pub fn describe_groups(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
         self.set_time(now, wall);
         let groups = request.groups.iter().map(|id| self.describe(id, caller.version)).collect();
-        let response = k15_describe_groups::fit(groups, request, caller.version);
+        let response = k15_describe_groups::adapt_to_version(groups, request, caller.version);
         self.fx.respond(caller.request, GroupResponse::DescribeGroups(response));
     }
 
@@ -59,7 +59,7 @@ impl GroupCoordinator {
             let groups = self.shards.values().flat_map(|shard| shard.groups.values());
             response.groups = groups.filter(is_listed).map(Group::list).collect();
         }
-        let response = k16_list_groups::fit(response, caller.version);
+        let response = k16_list_groups::adapt_to_version(response, caller.version);
         self.fx.respond(caller.request, GroupResponse::ListGroups(response));
     }
 }

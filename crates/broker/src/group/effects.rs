@@ -50,12 +50,12 @@ impl Effects {
     }
 
     pub fn respond_join(&mut self, waiting: Waiting, response: JoinGroupResponse) {
-        let response = k11_join_group::fit(response, waiting.version);
+        let response = k11_join_group::adapt_to_version(response, waiting.version);
         self.respond(waiting.request, GroupResponse::JoinGroup(response));
     }
 
     pub fn respond_sync(&mut self, waiting: Waiting, response: SyncGroupResponse) {
-        let response = k14_sync_group::fit(response, waiting.version);
+        let response = k14_sync_group::adapt_to_version(response, waiting.version);
         self.respond(waiting.request, GroupResponse::SyncGroup(response));
     }
 

@@ -25,10 +25,10 @@ pub enum GroupEvent {
         old: Arc<str>,
         new: Arc<str>,
     },
-    MemberGone {
+    MemberRemoved {
         group: Arc<str>,
         member: Arc<str>,
-        why: Departure,
+        why: RemovalReason,
     },
     GenerationStarted {
         group: Arc<str>,
@@ -69,7 +69,7 @@ pub enum GroupEvent {
 
 /// Why a member left the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Departure {
+pub enum RemovalReason {
     /// The member sent LeaveGroup.
     Left,
     SessionTimeout,

@@ -69,7 +69,7 @@ impl Effects {
             GroupResults::Offsets(groups) => {
                 let mut response = OffsetFetchResponse::default();
                 response.groups = groups;
-                GroupResponse::OffsetFetch(k09_offset_fetch::fit(response, waiting.version))
+                GroupResponse::OffsetFetch(k09_offset_fetch::adapt_to_version(response, waiting.version))
             }
             GroupResults::Deletions(results) => {
                 let mut response = DeleteGroupsResponse::default();

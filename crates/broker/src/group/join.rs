@@ -11,7 +11,7 @@ use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse, StrBytes};
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
 use super::effects::Effects;
-use super::event::Departure;
+use super::event::RemovalReason;
 use super::input::Caller;
 use super::member::{Member, MemberUpdate, Protocol, Waiting};
 use super::shard::{FollowUp, Proposal, Shard};
@@ -74,7 +74,7 @@ impl Group {
         let member_id = request.member_id.as_str();
         let waiting = Waiting::of(caller);
         if !self.has_room_for(member_id, fx.config.max_size) {
-            self.remove_member(fx, member_id, Departure::GroupTooLarge);
+            self.remove_member(fx, member_id, RemovalReason::GroupTooLarge);
             fx.respond_join(waiting, join_error("", ErrorCode::GroupMaxSizeReached));
             return None;
         }
@@ -137,7 +137,7 @@ impl Group {
         let unchanged = self.members.get(id).is_some_and(|member| member.has_protocols(&request.protocols));
         let rebalances = match self.state.name() {
             StateName::PreparingRebalance => true,
-            // An unchanged member has only missed the response.
+            // A member with unchanged metadata is retrying because it missed the response.
             StateName::CompletingRebalance => !unchanged,
             // A leader rejoins when something outside of its metadata changed, such as the number of partitions.
             StateName::Stable => !unchanged || self.is_leader(id),

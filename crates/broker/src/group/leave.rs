@@ -11,7 +11,7 @@ use shore_wire::messages::{LeaveGroupRequest, LeaveGroupResponse};
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
 use super::effects::Effects;
-use super::event::Departure;
+use super::event::RemovalReason;
 use super::input::Caller;
 use super::output::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
@@ -23,7 +23,8 @@ impl GroupCoordinator {
     /// member in another field.
     pub fn leave_group(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &LeaveGroupRequest) {
         self.set_time(now, wall);
-        let reject = |error| GroupResponse::LeaveGroup(k13_leave_group::fit(leave_error(error), caller.version));
+        let reject =
+            |error| GroupResponse::LeaveGroup(k13_leave_group::adapt_to_version(leave_error(error), caller.version));
         if request.group_id.is_empty() {
             return self.fx.respond(caller.request, reject(ErrorCode::InvalidGroupId));
         }
@@ -56,7 +57,7 @@ impl Shard {
         if let Some(proposal) = proposal {
             self.propose(fx, proposal);
         }
-        let response = GroupResponse::LeaveGroup(k13_leave_group::fit(response, caller.version));
+        let response = GroupResponse::LeaveGroup(k13_leave_group::adapt_to_version(response, caller.version));
         let on_failure = |_, error| GroupResponse::LeaveGroup(leave_error(error));
         self.after_writes(fx, FollowUp::Respond { request: caller.request, response, on_failure });
     }
@@ -76,7 +77,7 @@ impl Group {
             }
             Arc::from(id)
         };
-        self.remove_member(fx, &id, Departure::Left);
+        self.remove_member(fx, &id, RemovalReason::Left);
         Ok(())
     }
 

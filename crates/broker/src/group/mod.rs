@@ -22,7 +22,7 @@
 //! - `gather`: responses that cover groups of several partitions
 //! - `input`, `output`: what the coordinator and the broker exchange
 //! - `effects`, named `fx` in the code: the config, time, timers and outputs, which all shards share
-//! - `describe`, `view`, `event`: reports for admin clients, screens and observers
+//! - `describe`, `view`, `event`: reports for admin clients, the UI and observers
 
 mod classic;
 mod commit;
@@ -70,7 +70,7 @@ pub(crate) use input::{Caller, Producer, Topics};
 pub(crate) use output::{GroupMarker, GroupOutput, Records, WriteId};
 pub(crate) use shard::response_error;
 
-pub use event::{Departure, GroupEvent};
+pub use event::{GroupEvent, RemovalReason};
 pub use partitioner::partition_for;
 pub use state::StateName;
 pub use view::{GroupView, MemberView, OffsetView};

@@ -90,7 +90,7 @@ impl OffsetStore {
         }
     }
 
-    /// Keeps the value of a write that succeeded.
+    /// Commits the value of a write that succeeded.
     pub fn confirm_write(&mut self, key: &OffsetKey, write: WriteId) {
         if let Some(slot) = self.slot(key) {
             while slot.in_flight.first().is_some_and(|(id, _)| *id <= write) {

@@ -74,7 +74,7 @@ pub enum GroupOutput {
     Event(GroupEvent),
 }
 
-/// A response that fits the version of its request.
+/// A response that is valid in the version of its request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum GroupResponse {
     OffsetCommit(OffsetCommitResponse),

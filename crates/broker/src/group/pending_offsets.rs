@@ -57,8 +57,12 @@ impl PendingOffsets {
 
     pub fn undo(&mut self, undo: PendingUndo) {
         match undo.before {
-            Some(value) => drop(self.put(undo.producer_id, undo.key, value)),
-            None => drop(self.remove_one(undo.producer_id, &undo.key)),
+            Some(value) => {
+                self.put(undo.producer_id, undo.key, value);
+            }
+            None => {
+                self.remove_one(undo.producer_id, &undo.key);
+            }
         }
     }
 

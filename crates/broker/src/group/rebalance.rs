@@ -8,7 +8,7 @@ use shore_wire::error::ErrorCode;
 
 use super::classic::Group;
 use super::effects::Effects;
-use super::event::{Departure, GroupEvent};
+use super::event::{GroupEvent, RemovalReason};
 use super::member::Member;
 use super::shard::{FollowUp, Proposal};
 use super::state::{GroupState, InitialDelay, StateName, Syncs};
@@ -82,7 +82,7 @@ impl Group {
         let absent = |member: &&Member| member.join.is_none() && member.instance.is_none();
         let absent: Vec<Arc<str>> = self.members.values().filter(absent).map(|member| member.id.clone()).collect();
         for id in absent {
-            self.remove_member(fx, &id, Departure::RebalanceTimeout);
+            self.remove_member(fx, &id, RemovalReason::RebalanceTimeout);
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
             // Only static members are left and none has joined: wait until one joins or all sessions time out.

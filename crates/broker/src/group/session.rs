@@ -9,7 +9,7 @@ use shore_wire::messages::{HeartbeatRequest, HeartbeatResponse};
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
 use super::effects::Effects;
-use super::event::Departure;
+use super::event::RemovalReason;
 use super::input::Caller;
 use super::output::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
@@ -82,7 +82,7 @@ impl Group {
             if member.has_satisfied_heartbeat() {
                 return None;
             }
-            self.remove_member(fx, id, Departure::SessionTimeout);
+            self.remove_member(fx, id, RemovalReason::SessionTimeout);
             if matches!(self.state.name(), StateName::Stable | StateName::CompletingRebalance) {
                 return self.rebalance(fx, || format!("member {id} sent no heartbeat in time"));
             }

@@ -97,8 +97,8 @@ impl Shard {
         }
     }
 
-    /// Applies records and appends them to the log. The follow-up runs when the write succeeds or fails. Without records,
-    /// it runs after the writes in flight.
+    /// Applies records and appends them to the log. The follow-up runs when the write succeeds or fails. Without
+    /// records, it runs after the writes in flight.
     pub fn propose(&mut self, fx: &mut Effects, proposal: Proposal) {
         self.propose_for(fx, proposal, None);
     }
@@ -234,7 +234,7 @@ impl Shard {
         }
     }
 
-    /// Takes the result of a write. Success includes all earlier writes, failure all later ones.
+    /// Handles the result of a write. A success also applies to all earlier writes, a failure to all later ones.
     pub fn finish_write(&mut self, fx: &mut Effects, write: WriteId, result: Result<(), ErrorCode>) {
         match result {
             Ok(()) => {

@@ -99,7 +99,8 @@ impl Group {
         if replacement.waiting.version >= SKIP_ASSIGNMENT_VERSION {
             response.skip_assignment = self.is_leader(id);
         } else {
-            // Old clients cannot skip the assignment. Naming the old leader id makes this client act as a follower.
+            // Old clients cannot skip the assignment. Returning the old member id as the leader makes this client act
+            // as a follower.
             response.members = Vec::new();
             response.leader = replacement.leader_before.as_deref().unwrap_or_default().into();
         }

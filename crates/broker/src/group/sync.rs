@@ -11,7 +11,7 @@ use shore_wire::messages::{StrBytes, SyncGroupRequest, SyncGroupResponse};
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
 use super::effects::Effects;
-use super::event::{Departure, GroupEvent};
+use super::event::{GroupEvent, RemovalReason};
 use super::input::Caller;
 use super::member::Waiting;
 use super::shard::{FollowUp, Proposal, Shard, response_error};
@@ -161,7 +161,7 @@ impl Group {
             let response = self.sync_response(&id);
             self.complete_sync(fx, &id, response);
         }
-        // Members that have not sent SyncGroup yet still have to.
+        // The remaining members must still send SyncGroup.
         let syncs = self.syncs().map(std::mem::take).unwrap_or_default();
         self.transition_to(fx, GroupState::Stable(syncs), || "the assignment is stored".to_owned());
         fx.emit(|| GroupEvent::Assigned { group: self.id.clone(), generation: self.generation });
@@ -189,12 +189,12 @@ impl Group {
     pub fn handle_sync_timeout(&mut self, fx: &mut Effects) -> Option<Proposal> {
         let syncs = self.syncs()?;
         syncs.timer = None;
-        let late = std::mem::take(&mut syncs.pending);
-        if late.is_empty() {
+        let unsynced = std::mem::take(&mut syncs.pending);
+        if unsynced.is_empty() {
             return None;
         }
-        for id in &late {
-            self.remove_member(fx, id, Departure::SyncTimeout);
+        for id in &unsynced {
+            self.remove_member(fx, id, RemovalReason::SyncTimeout);
         }
         self.prepare_rebalance(fx, || "members did not send SyncGroup in time".to_owned())
     }

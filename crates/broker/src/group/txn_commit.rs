@@ -18,10 +18,11 @@ use super::output::{GroupMarker, GroupOutput, GroupResponse};
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state::StateName;
 use crate::api::RequestId;
-use crate::api::k28_txn_offset_commit::{add_partition, fit, refuse_all};
+use crate::api::k28_txn_offset_commit::{adapt_to_version, add_partition, refuse_all};
 
 impl GroupCoordinator {
-    /// Handles TxnOffsetCommit. `request` has only partitions that exist. `response` contains the results of the others.
+    /// Handles TxnOffsetCommit. `request` has only partitions that exist. `response` contains the results of the
+    /// others.
     pub fn commit_offsets_in_transaction(
         &mut self,
         now: Instant,
@@ -142,7 +143,7 @@ fn commit_records(
 }
 
 fn group_response(response: TxnOffsetCommitResponse, version: i16) -> GroupResponse {
-    GroupResponse::TxnOffsetCommit(fit(response, version))
+    GroupResponse::TxnOffsetCommit(adapt_to_version(response, version))
 }
 
 /// Reports a failed write for all partitions that have no other error.

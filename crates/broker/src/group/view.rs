@@ -1,4 +1,4 @@
-//! Snapshots of groups for screens and tests.
+//! Snapshots of groups for the UI and tests.
 
 use std::sync::Arc;
 

@@ -37,7 +37,7 @@ pub enum Role {
     Controller,
 }
 
-/// A broker with the address of its listener, or a voter of the quorum with the address of its controller.
+/// The listener address of a broker or a controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeAddress {
     pub id: NodeId,
@@ -46,13 +46,13 @@ pub struct NodeAddress {
 }
 
 impl NodeAddress {
-    /// The addresses of controllers that only nodes of the same world reach.
+    /// Returns internal addresses for controllers. Only nodes of the same world can reach them.
     pub fn of_controllers(ids: &[NodeId]) -> Vec<Self> {
         ids.iter().map(|&id| Self { id, host: format!("controller-{id}"), port: 9093 }).collect()
     }
 }
 
-/// The controllers of a cluster in which no broker is one. The cluster survives the loss of any of them.
+/// The node ids of dedicated controllers. The cluster survives the loss of any one of them.
 pub const CONTROLLERS: [NodeId; 3] = [NodeId(101), NodeId(102), NodeId(103)];
 
 /// The directory of a node's files.
@@ -71,7 +71,7 @@ impl NodeConfig {
         roles.is_none_or(|roles| roles.split(',').any(|given| given.trim() == name))
     }
 
-    /// The voters of `controller.quorum.voters`. Without any, the node is a cluster of its own.
+    /// The voters of `controller.quorum.voters`. Empty for a single-node cluster.
     pub fn voters(&self) -> Vec<NodeAddress> {
         let voter = |text: &str| {
             let (id, address) = text.trim().split_once('@')?;
@@ -82,15 +82,15 @@ impl NodeConfig {
         voters.map(|voters| voters.split(',').filter_map(voter).collect()).unwrap_or_default()
     }
 
-    /// Returns brokers that join a cluster with these controllers.
+    /// Returns the configs of brokers that join an existing cluster with these controllers.
     pub fn join(&self, brokers: &[NodeAddress], controllers: &[NodeAddress]) -> Vec<Self> {
         let mut nodes = self.cluster(brokers, controllers);
         nodes.retain(|node| node.has_role(Role::Broker));
         nodes
     }
 
-    /// Returns the nodes of a cluster with these brokers, which otherwise have the config of this one. Controllers that are
-    /// not among the brokers are nodes of their own.
+    /// Returns the configs of all nodes of a cluster, with this config as the template. Controllers that are not among
+    /// the brokers become dedicated controller nodes.
     pub fn cluster(&self, brokers: &[NodeAddress], controllers: &[NodeAddress]) -> Vec<Self> {
         let quorum: Vec<String> =
             controllers.iter().map(|NodeAddress { id, host, port }| format!("{id}@{host}:{port}")).collect();
@@ -98,8 +98,10 @@ impl NodeConfig {
         let share = brokers.len() as u64;
         let config = |node: &NodeAddress| {
             let mut config = self.clone();
-            (config.node_id, config.directory) = (node.id, node_directory(node.id));
-            (config.advertised_host, config.advertised_port) = (node.host.clone(), node.port);
+            config.node_id = node.id;
+            config.directory = node_directory(node.id);
+            config.advertised_host = node.host.clone();
+            config.advertised_port = node.port;
             config.seed = Random::stream(self.seed, &format!("node {}", node.id)).next_u64();
             config.memory_ceiling_bytes = self.memory_ceiling_bytes.map(|bytes| bytes / share);
             if self.cache_bytes != u64::MAX {
@@ -158,7 +160,7 @@ pub fn default_configs(brokers: usize) -> BTreeMap<String, String> {
         ]);
     }
     if brokers > 1 {
-        // Kafka's default of five minutes is longer than most tests and visits.
+        // Kafka's default of five minutes is longer than most tests and page visits.
         configs.push(("leader.imbalance.check.interval.seconds", "10"));
     }
     // With a single broker, this is Kafka's default.
@@ -171,7 +173,7 @@ pub fn check_static_configs(configs: &BTreeMap<String, String>) -> Result<(), St
     refuse_host_configs(configs)?;
     match configs.get("controller.quorum.voters").filter(|voters| voters.contains(',')) {
         Some(voters) => Err(format!(
-            "controller.quorum.voters cannot be {voters}: the host starts the controllers of a cluster, and knows them"
+            "controller.quorum.voters cannot be {voters}: the host starts the controllers and sets this config"
         )),
         None => Settings::new(configs.clone()).map(drop),
     }

@@ -1,6 +1,7 @@
 //! The listener of the controllers: requests of other nodes, and requests of clients that brokers forward.
 //!
-//! Every controller answers questions about the quorum. Everything else is for the active one.
+//! Every controller handles the quorum's own requests, ApiVersions and DescribeCluster. Only the active controller
+//! handles the rest.
 
 use bytes::Bytes;
 use shore_wire::api::{ApiKey, Versions};
@@ -46,7 +47,7 @@ const APIS: &[(ApiKey, Versions)] = &[
     api(ApiKey::AllocateProducerIds, 0, 0),
 ];
 
-/// Serves a request. Returns how it ends, unless the quorum or the controller answers it later.
+/// Serves a request. Returns how it ends, unless the quorum or the controller responds later.
 pub(super) fn serve(machines: &mut Machines, node: &NodeConfig, id: RequestId, frame: &Bytes) -> Option<End> {
     let received = match Received::read(id, frame) {
         Ok(received) => received,
@@ -67,7 +68,7 @@ fn serve_received(
     match (api, controller) {
         (ApiKey::ApiVersions, _) if !is_known => {
             to.version = 0;
-            return Ok(Some(End::Answer(to.frame(&unsupported_version()))));
+            return Ok(Some(End::Response(to.frame(&unsupported_version()))));
         }
         (_, _) if !is_known => {
             return Err(DecodeError::UnsupportedVersion { api: api.name(), version: to.version });
@@ -76,11 +77,11 @@ fn serve_received(
             let (features, end) = (quorum.image().features, quorum.log.end_offset());
             let request = frame::decode_request(body, to.version)?;
             let response = api_versions(&request, to.version, APIS.iter().copied(), &features, end - 1);
-            return Ok(Some(End::Answer(to.frame(&response))));
+            return Ok(Some(End::Response(to.frame(&response))));
         }
         (ApiKey::DescribeCluster, _) => {
             let request = frame::decode_request(body, to.version)?;
-            return Ok(Some(End::Answer(to.frame(&describe_cluster(quorum, node, &request)))));
+            return Ok(Some(End::Response(to.frame(&describe_cluster(quorum, node, &request)))));
         }
         (ApiKey::Fetch | ApiKey::Vote | ApiKey::BeginQuorumEpoch | ApiKey::EndQuorumEpoch, _) => {
             quorum.handle(received)?;
@@ -101,7 +102,8 @@ fn describe_cluster(quorum: &Quorum, node: &NodeConfig, request: &DescribeCluste
     response.controller_id = quorum.leader().unwrap_or(-1);
     let controller = |address: &NodeAddress| {
         let mut controller = DescribeClusterBroker::default();
-        (controller.broker_id, controller.host) = (address.id.0, text(&address.host));
+        controller.broker_id = address.id.0;
+        controller.host = text(&address.host);
         controller.port = address.port.into();
         controller
     };

@@ -43,7 +43,7 @@ pub enum Input {
     Connected { conn: ConnId, role: Role, client_host: String },
     /// A whole request arrived, without its length prefix.
     Request { conn: ConnId, frame: Bytes },
-    /// The client closed the connection. The node drops its unanswered requests.
+    /// The client closed the connection. The node drops its pending requests.
     Disconnected { conn: ConnId },
     /// The connection of an [`Output::Dial`] is open.
     ChannelOpened { conn: ConnId },
@@ -51,10 +51,10 @@ pub enum Input {
     Response { conn: ConnId, frame: Bytes },
     /// The connection of an [`Output::Dial`] broke, or could not be opened.
     ChannelClosed { conn: ConnId },
-    /// The answer to a store call.
+    /// The reply to a store call.
     Store(StoreReply),
-    /// The wall clock has changed against the virtual clock, for example while the host was suspended. `offset` is the
-    /// wall clock's time at [`Instant::ZERO`].
+    /// The wall clock has shifted relative to the virtual clock, for example while the host was suspended. `offset` is
+    /// the wall clock's time at [`Instant::ZERO`].
     WallClock { offset: Wall },
     /// Accept no more requests, close the logs, then emit [`Output::Stopped`].
     Stop,
@@ -75,7 +75,7 @@ pub enum Output {
         conn: ConnId,
         reason: String,
     },
-    /// Open a connection to another node. `conn` is the node's own number for it, as in the next two outputs.
+    /// Open a connection to another node. The node chooses `conn`, and uses it in `Send` and `HangUp`.
     Dial {
         conn: ConnId,
         host: String,
@@ -101,7 +101,7 @@ pub enum Output {
     BootFailed {
         reason: String,
     },
-    /// The answer to [`Input::Stop`]: the logs are closed and stored.
+    /// The reply to [`Input::Stop`]: the logs are closed and stored.
     Stopped,
 }
 
@@ -138,7 +138,7 @@ enum Phase {
 #[derive(Clone)]
 struct Machines {
     quorum: Quorum,
-    /// The epoch and the leader that the node has adapted to.
+    /// The epoch and the leader that `apply_election_result` last applied.
     known_election: (i32, Option<i32>),
     /// Exists while this node leads the quorum.
     controller: Option<Controller>,
@@ -213,7 +213,7 @@ impl Node {
             Input::Request { conn, frame } => self.connections.push(conn, frame),
             Input::Disconnected { conn } => self.drop_connection(conn),
             Input::ChannelOpened { conn } => self.channels.opened(self.now, conn),
-            Input::Response { conn, frame } => self.channels.answered(self.now, conn, frame),
+            Input::Response { conn, frame } => self.channels.handle_response(self.now, conn, frame),
             Input::ChannelClosed { conn } => self.channels.closed(self.now, conn),
             Input::Store(reply) => self.handle_store_reply(reply),
             Input::WallClock { offset } => {
@@ -259,8 +259,8 @@ impl Node {
         self.view_with(true)
     }
 
-    /// Like [`Self::view`]. Without `internal_partitions`, internal topics have no partitions: they have a hundred, which a
-    /// screen seldom shows.
+    /// Like [`Self::view`]. Without `internal_partitions`, internal topics have no partitions: together they have a
+    /// hundred, which the UI rarely shows.
     pub fn view_with(&self, internal_partitions: bool) -> NodeView {
         let mut view = NodeView {
             node_id: self.config.node_id,
@@ -314,12 +314,17 @@ impl Node {
     fn update_clocks(&mut self) {
         let (now, wall, observed) = (self.now, self.wall(), self.observed);
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
-        (quorum.now, quorum.wall) = (now, wall);
+        quorum.now = now;
+        quorum.wall = wall;
         if let Some(controller) = controller {
-            (controller.now, controller.wall, controller.observed) = (now, wall, observed);
+            controller.now = now;
+            controller.wall = wall;
+            controller.observed = observed;
         }
         if let Some(broker) = broker {
-            (broker.now, broker.wall, broker.observed) = (now, wall, observed);
+            broker.now = now;
+            broker.wall = wall;
+            broker.observed = observed;
             broker.groups.observe(observed);
             broker.transactions.observe(observed);
         }
@@ -357,13 +362,13 @@ impl Node {
         }
     }
 
-    /// Delivers what the parts of the node have for each other and for others. Returns whether there was anything.
+    /// Routes the outputs of the quorum, the controller, the broker and the channels. Returns whether there were any.
     fn deliver_messages(&mut self) -> bool {
-        let mut is_active = self.follow_election();
+        let mut is_active = self.apply_election_result();
         while let Some(output) = self.phase.machines_mut().and_then(|machines| machines.controller.as_mut()?.poll()) {
             is_active = true;
             match output {
-                ControllerOutput::Respond { request, frame } => self.end_request(request, End::Answer(frame)),
+                ControllerOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
                 ControllerOutput::End { request, end } => self.end_request(request, end),
                 ControllerOutput::Event(event) => self.outputs.push_back(Output::Event(event)),
             }
@@ -394,7 +399,7 @@ impl Node {
         while let Some(output) = self.phase.machines_mut().and_then(|machines| machines.quorum.poll()) {
             is_active = true;
             match output {
-                QuorumOutput::Respond { request, frame } => self.end_request(request, End::Answer(frame)),
+                QuorumOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
                 QuorumOutput::Send(request) => self.channels.send(self.now, request),
             }
         }
@@ -406,23 +411,23 @@ impl Node {
             is_active = true;
             self.handle_channel_output(output);
         }
-        while let Some(ended) = self.channels.next_ended() {
+        while let Some(completion) = self.channels.next_completion() {
             is_active = true;
-            self.handle_ended(ended);
+            self.handle_completion(completion);
         }
         is_active
     }
 
-    /// Adapts the node to the result of an election: the leader has a controller, and the others send it their requests.
-    /// Returns whether anything changed.
-    fn follow_election(&mut self) -> bool {
+    /// Applies the result of an election: the leader runs the active controller, and the other nodes send their
+    /// requests to it. Returns whether anything changed.
+    fn apply_election_result(&mut self) -> bool {
         let Some(Machines { quorum, known_election, controller, .. }) = self.phase.machines_mut() else { return false };
         let leader = quorum.leader().filter(|&leader| leader != quorum.id() || quorum.is_leader());
         if *known_election == (quorum.epoch(), leader) {
             return false;
         }
         *known_election = (quorum.epoch(), leader);
-        let unanswered = controller.take().map(Controller::into_requests).unwrap_or_default();
+        let pending = controller.take().map(Controller::into_requests).unwrap_or_default();
         if quorum.is_leader() {
             let (config, settings) = (self.config.clone(), self.settings.clone());
             *controller = Some(Controller::new(config, settings, quorum.image(), quorum));
@@ -432,7 +437,7 @@ impl Node {
         }
         self.update_clocks();
         self.channels.change_controller(self.now);
-        for request in unanswered {
+        for request in pending {
             self.end_request(request, End::Close("this node no longer leads the quorum".to_owned()));
         }
         true
@@ -440,9 +445,9 @@ impl Node {
 
     fn handle_broker_output(&mut self, output: BrokerOutput) {
         match output {
-            BrokerOutput::Respond { request, frame } => self.end_request(request, End::Answer(frame)),
+            BrokerOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
             BrokerOutput::Close { request, reason } => self.end_request(request, End::Close(reason)),
-            BrokerOutput::Silent { request } => self.end_request(request, End::Silent),
+            BrokerOutput::NoResponse { request } => self.end_request(request, End::NoResponse),
             BrokerOutput::Block { request, is_blocking } => self.connections.set_blocking(request, is_blocking),
             BrokerOutput::Load { purpose, reads } => {
                 let token = self.store.new_token();
@@ -490,7 +495,7 @@ impl Node {
         }
     }
 
-    /// Ends the service of a stopping node. After a clean shutdown, `clean_epoch` is the epoch of the broker.
+    /// Closes the logs of a stopping node. After a clean shutdown, `clean_epoch` is the epoch of the broker.
     fn close_logs(&mut self, clean_epoch: Option<i64>) {
         if let Phase::Stopping { machines, is_fenced: is_fenced @ false } = &mut self.phase {
             *is_fenced = true;

@@ -1,19 +1,19 @@
-//! The requests that a node gets and sends. A channel to the node itself is an ordinary connection that the host does not
-//! see.
+//! The requests that a node gets and sends. A channel to the node itself is an ordinary connection that the host does
+//! not see.
 
 use shore_base::ConnId;
 
 use super::{Machines, Node, Output, Phase, Role, controller_listener};
 use crate::api::{RequestContext, RequestId};
 use crate::broker::Purpose;
-use crate::channels::{ChannelOutput, Destination, Ended};
+use crate::channels::{ChannelOutput, Completion, Destination};
 use crate::connection::{End, Next};
 use crate::event::Event;
 
 /// The address of the node's connections to itself.
 const OWN_HOST: &str = "127.0.0.1";
 
-/// Where the channels of a destination lead.
+/// The resolved address of a destination.
 enum Address {
     Own(Role),
     Other(String, u16),
@@ -62,25 +62,25 @@ impl Node {
         }
     }
 
-    /// Passes on the response to one of the node's requests, or its loss.
-    pub(super) fn handle_ended(&mut self, ended: Ended<Purpose>) {
+    /// Dispatches a completed or lost request to the quorum or the broker.
+    pub(super) fn handle_completion(&mut self, completion: Completion<Purpose>) {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() else { return };
-        if let Purpose::Quorum(question) = ended.request.purpose {
-            if let Err(reason) = quorum.handle_ended(question, ended) {
+        if let Purpose::Quorum(tag) = completion.request.purpose {
+            if let Err(reason) = quorum.handle_completion(tag, completion) {
                 self.phase = Phase::Stopped;
                 self.outputs.push_back(Output::BootFailed { reason });
             }
         } else if let Some(broker) = broker {
-            broker.handle_ended(ended);
+            broker.handle_completion(completion);
         }
     }
 
-    /// Serves the next request of the connections, if there is one. Returns whether there was. Clients have to wait until
-    /// the broker is ready.
+    /// Serves the next request of the connections, if there is one. Returns whether there was. Clients have to wait
+    /// until the broker is ready.
     pub(super) fn serve_next(&mut self) -> bool {
-        let takes_clients = matches!(&self.phase, Phase::Running(machines) if machines.is_ready);
+        let accepts_clients = matches!(&self.phase, Phase::Running(machines) if machines.is_ready);
         let Some(machines) = self.phase.machines_mut() else { return false };
-        let Some(Next { id, conn, role, client_host, frame }) = self.connections.next(takes_clients) else {
+        let Some(Next { id, conn, role, client_host, frame }) = self.connections.next(accepts_clients) else {
             return false;
         };
         match (role, &mut machines.broker) {
@@ -92,11 +92,11 @@ impl Node {
             (Role::Broker, Some(broker)) => {
                 let ctx = broker.serve(id, conn, &client_host, &frame);
                 if let Some(ctx) = ctx.filter(|_| self.observed && !is_own(conn)) {
-                    self.outputs.push_back(Output::Event(received(&ctx, frame.len())));
+                    self.outputs.push_back(Output::Event(request_event(&ctx, frame.len())));
                     self.connections.set_context(id, ctx);
                 }
             }
-            (Role::Broker, None) => self.end_request(id, End::Close("this node is no broker".to_owned())),
+            (Role::Broker, None) => self.end_request(id, End::Close("this node is not a broker".to_owned())),
         }
         true
     }
@@ -107,18 +107,20 @@ impl Node {
         let Some(conn) = self.connections.end(request, end) else { return };
         while let Some((end, ctx)) = self.connections.next_ended(conn) {
             match end {
-                End::Answer(frame) if is_own(conn) => self.channels.answered(self.now, channel_of(conn), frame.body()),
+                End::Response(frame) if is_own(conn) => {
+                    self.channels.handle_response(self.now, channel_of(conn), frame.body())
+                }
                 End::Close(_) if is_own(conn) => {
                     self.drop_connection(conn);
                     self.channels.closed(self.now, channel_of(conn));
                 }
-                End::Answer(frame) => {
+                End::Response(frame) => {
                     if let Some(ctx) = ctx.filter(|_| self.observed) {
-                        self.outputs.push_back(Output::Event(answered(&ctx, frame.len())));
+                        self.outputs.push_back(Output::Event(response_event(&ctx, frame.len())));
                     }
                     self.outputs.push_back(Output::Respond { conn, frame });
                 }
-                End::Silent => {}
+                End::NoResponse => {}
                 End::Close(reason) => {
                     self.drop_connection(conn);
                     self.outputs.push_back(Output::Close { conn, reason });
@@ -154,8 +156,8 @@ fn is_own(conn: ConnId) -> bool {
     conn.0 & OWN != 0
 }
 
-fn answered(ctx: &RequestContext, bytes: usize) -> Event {
-    Event::RequestAnswered {
+fn response_event(ctx: &RequestContext, bytes: usize) -> Event {
+    Event::ResponseSent {
         conn: ctx.conn,
         api: ctx.api,
         version: ctx.api_version,
@@ -164,7 +166,7 @@ fn answered(ctx: &RequestContext, bytes: usize) -> Event {
     }
 }
 
-fn received(ctx: &RequestContext, bytes: usize) -> Event {
+fn request_event(ctx: &RequestContext, bytes: usize) -> Event {
     Event::RequestReceived {
         conn: ctx.conn,
         api: ctx.api,

@@ -11,7 +11,7 @@ use crate::event::Event;
 use crate::quorum::{Election, MetadataRecovery, RecoveryStep};
 use crate::replica::{Extent, PartitionId};
 
-/// The calls to the store. One write is in flight at a time. Meanwhile, later writes are collected for the next one.
+/// The calls to the store. One write is in flight at a time. Later writes are batched into the next one.
 #[derive(Clone, Default)]
 pub(super) struct Store {
     next_token: u64,
@@ -28,7 +28,7 @@ pub(super) struct Store {
     truncation: Option<Truncation>,
 }
 
-/// The metadata log is opened again without its last records.
+/// A truncation in progress: the node reopens the metadata log without its last records.
 #[derive(Clone)]
 struct Truncation {
     /// The call that the truncation waits for.
@@ -72,9 +72,9 @@ impl Node {
         let (election, election_op) = quorum.unstored_election().unzip();
         let mut metadata_ops = quorum.log.take_ops();
         metadata_ops.extend(election_op);
-        // Other nodes must not know a vote or committed metadata that this one loses with its power.
+        // Other nodes rely on this node's votes and metadata records, so these must survive a power loss.
         let must_sync =
-            self.config.durability == Durability::Synced || (quorum.is_shared() && !metadata_ops.is_empty());
+            self.config.durability == Durability::Synced || (quorum.has_other_nodes() && !metadata_ops.is_empty());
         ops.append(&mut metadata_ops);
         let metadata_end = quorum.log.end_offset();
         let covered = broker.as_mut().map(|broker| broker.replicas.take_ops(&mut ops)).unwrap_or_default();
@@ -130,7 +130,7 @@ impl Node {
         if self.store.failing.take().is_some() {
             self.outputs.push_back(Output::Log("the store works again".to_owned()));
             if self.observed {
-                self.outputs.push_back(Output::Event(Event::StoreHealed));
+                self.outputs.push_back(Output::Event(Event::StoreRecovered));
             }
         }
         if let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() {
@@ -165,7 +165,7 @@ impl Node {
         }
     }
 
-    /// Begins to truncate the metadata log if the quorum wants that and nothing else writes it.
+    /// Begins to truncate the metadata log if the quorum requires it and no write is pending.
     pub(super) fn truncate_metadata(&mut self) {
         let Some(Machines { quorum, .. }) = self.phase.machines_mut() else { return };
         let is_idle =
@@ -196,7 +196,7 @@ impl Node {
             Ok(Ok(recovery)) => recovery,
             Ok(Err(reason)) => return self.refuse_files(reason),
             Err(why) => {
-                // The truncation starts again after the pause.
+                // The truncation is retried after the backoff.
                 self.report_store_failure(why);
                 self.store.retry_at = Some(self.now + BACKOFF);
                 return;

@@ -1,7 +1,7 @@
 //! Elections: which voter leads the next epoch.
 //!
-//! A voter that misses its leader first asks the others whether they would vote for it (KIP-996). Only if a majority would,
-//! it begins a new epoch and asks for their votes. A voter with a broken link therefore never ends an epoch that works.
+//! A voter that loses contact with its leader first requests pre-votes (KIP-996). Only if a majority grants them does
+//! it begin a new epoch and request real votes. A voter with a broken link therefore never disrupts a healthy leader.
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
@@ -11,7 +11,7 @@ use shore_wire::frame;
 use shore_wire::messages::{VoteRequest, VoteResponse, vote_request, vote_response};
 
 use super::leader::Leader;
-use super::{Progress, Quorum, answer, in_metadata_topic, is_metadata, sole};
+use super::{Quorum, RequestState, election_response, in_metadata_topic, is_metadata, single};
 use crate::api::text;
 
 /// The contents of the file `quorum-state`.
@@ -23,30 +23,30 @@ pub(crate) struct Election {
     pub voted: Option<i32>,
 }
 
-/// What a node does in the current epoch. A node without a vote is unattached or a follower, and has no timeout.
+/// A node's role in the current epoch. An observer (a non-voter) is unattached or a follower, and has no timeout.
 #[derive(Clone, Debug)]
 pub(super) enum State {
-    /// Looks for the leader. A voter asks for votes at `until`.
+    /// Looks for the leader. A voter starts an election at `until`.
     Unattached {
         until: Instant,
     },
-    /// Asks the other voters whether they would vote for it.
+    /// Requests pre-votes from the other voters.
     Prospective(Votes),
     /// Has voted for itself in a new epoch, and asks the others to do so.
     Candidate(Votes),
     Leader(Leader),
-    /// Fetches from the leader. Without an answer until `until`, a voter asks for votes.
+    /// Fetches from the leader. A voter starts an election if it gets no response before `until`.
     Follower {
         until: Instant,
         has_fetched: bool,
     },
-    /// Has led this epoch. Until `until`, it leaves the next one to the others.
+    /// Was the leader of this epoch. Does not start an election before `until`.
     Resigned {
         until: Instant,
     },
 }
 
-/// The votes that a voter has got, with its own.
+/// The votes that a voter has received, including its own.
 #[derive(Clone, Debug)]
 pub(super) struct Votes {
     until: Instant,
@@ -77,27 +77,28 @@ impl Quorum {
         self.stored_election = Some(election);
     }
 
-    /// The timeout of an election. It is random, so that two voters rarely ask for votes at the same time.
+    /// The election timeout. It is randomized, so that two voters rarely start an election at the same time.
     fn election_timeout(&mut self) -> Duration {
-        let least = self.settings.millis("controller.quorum.election.timeout.ms").max(Duration::from_millis(1));
-        least + Duration::from_micros(self.random.below(least.as_micros() as u64))
+        let min_timeout = self.settings.millis("controller.quorum.election.timeout.ms").max(Duration::from_millis(1));
+        min_timeout + Duration::from_micros(self.random.below(min_timeout.as_micros() as u64))
     }
 
-    /// When a voter asks for votes if it finds no leader from now on.
+    /// The time at which a voter starts an election unless it finds a leader first.
     fn next_election(&mut self) -> Instant {
         if self.is_voter() { self.now + self.election_timeout() } else { Instant::MAX }
     }
 
     fn enter(&mut self, election: Election, state: State) {
         let was_leader = self.is_leader();
-        (self.election, self.state) = (election, state);
-        self.following.restart(self.now);
-        let asks = matches!(
+        self.election = election;
+        self.state = state;
+        self.fetcher.restart(self.now);
+        let sends_requests = matches!(
             self.state,
             State::Prospective(_) | State::Candidate(_) | State::Leader(_) | State::Resigned { .. }
         );
-        let now = Progress::Waiting { until: self.now };
-        self.asking = self.other_voters().filter(|_| asks).map(|voter| (voter, now)).collect();
+        let now = RequestState::Waiting { until: self.now };
+        self.voter_requests = self.other_voters().filter(|_| sends_requests).map(|voter| (voter, now)).collect();
         if was_leader && !self.is_leader() {
             self.refuse_parked_fetches();
         }
@@ -108,7 +109,7 @@ impl Quorum {
         let until = match &self.state {
             State::Unattached { until } | State::Resigned { until } => *until,
             State::Candidate(votes) => votes.until,
-            State::Prospective(votes) if !self.is_lost(votes) => votes.until,
+            State::Prospective(votes) if !self.has_lost(votes) => votes.until,
             _ => self.next_election(),
         };
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
@@ -121,28 +122,28 @@ impl Quorum {
         self.enter(Election { epoch, leader: Some(leader), voted }, State::Follower { until, has_fetched: false });
     }
 
-    /// Asks the others whether they would vote for this voter.
+    /// Starts a pre-vote.
     pub(super) fn become_prospective(&mut self) {
-        let votes = self.own_vote();
+        let votes = self.initial_votes();
         self.enter(self.election, State::Prospective(votes));
         self.count_votes();
     }
 
     fn become_candidate(&mut self) {
         let election = Election { epoch: self.election.epoch + 1, leader: None, voted: Some(self.id()) };
-        let votes = self.own_vote();
+        let votes = self.initial_votes();
         self.enter(election, State::Candidate(votes));
         self.count_votes();
     }
 
     fn become_leader(&mut self, granted: &[i32]) {
-        let leader = Leader::new(self.log.end_offset(), self.now + self.check_interval());
+        let leader = Leader::new(self.log.end_offset(), self.now + self.check_quorum_interval());
         self.replicas.clear();
         self.enter(Election { leader: Some(self.id()), voted: None, ..self.election }, State::Leader(leader));
         self.begin_epoch(granted);
     }
 
-    /// Leaves the next epoch to another voter.
+    /// Steps down as the leader, so that another voter can lead the next epoch.
     pub fn resign(&mut self) {
         if self.is_leader() && self.other_voters().next().is_some() {
             let until = self.next_election();
@@ -150,16 +151,16 @@ impl Quorum {
         }
     }
 
-    fn own_vote(&mut self) -> Votes {
+    fn initial_votes(&mut self) -> Votes {
         Votes { until: self.next_election(), granted: vec![self.id()], rejected: Vec::new() }
     }
 
     /// Continues once a majority has voted.
     fn count_votes(&mut self) {
         match &self.state {
-            State::Prospective(votes) if self.is_won(votes) => self.become_candidate(),
-            State::Prospective(votes) if self.is_lost(votes) => self.give_up_election(),
-            State::Candidate(votes) if self.is_won(votes) => {
+            State::Prospective(votes) if self.has_won(votes) => self.become_candidate(),
+            State::Prospective(votes) if self.has_lost(votes) => self.give_up_election(),
+            State::Candidate(votes) if self.has_won(votes) => {
                 let granted = votes.granted.clone();
                 self.become_leader(&granted);
             }
@@ -168,12 +169,12 @@ impl Quorum {
         }
     }
 
-    fn is_won(&self, votes: &Votes) -> bool {
+    fn has_won(&self, votes: &Votes) -> bool {
         votes.granted.len() > self.voters.len() / 2
     }
 
     /// Whether a majority is out of reach.
-    fn is_lost(&self, votes: &Votes) -> bool {
+    fn has_lost(&self, votes: &Votes) -> bool {
         votes.rejected.len() >= self.voters.len() - self.voters.len() / 2
     }
 
@@ -195,9 +196,9 @@ impl Quorum {
             State::Unattached { until } | State::Follower { until, .. } if *until <= now => self.become_prospective(),
             State::Candidate(votes) if votes.until <= now => self.become_prospective(),
             State::Prospective(votes) if votes.until <= now => self.give_up_election(),
-            // In the same epoch, other nodes would still take this one for the leader.
+            // In the same epoch, other nodes would still consider this node the leader.
             State::Resigned { until } if *until <= now => self.become_unattached(self.election.epoch + 1),
-            State::Leader(leader) if leader.check_at <= now && self.voters.len() > 1 => self.resign(),
+            State::Leader(leader) if leader.check_quorum_at <= now && self.voters.len() > 1 => self.resign(),
             _ => {}
         }
     }
@@ -206,16 +207,16 @@ impl Quorum {
         let until = match &self.state {
             State::Unattached { until } | State::Follower { until, .. } | State::Resigned { until } => *until,
             State::Prospective(votes) | State::Candidate(votes) => votes.until,
-            State::Leader(leader) if self.voters.len() > 1 => leader.check_at.min(leader.begin_at),
+            State::Leader(leader) if self.voters.len() > 1 => leader.check_quorum_at.min(leader.begin_epoch_at),
             State::Leader(_) => return None,
         };
-        // A log that is being truncated belongs to no candidate.
+        // A node does not start an election while it truncates its log.
         Some(until).filter(|until| *until < Instant::MAX && self.truncation.is_none())
     }
 
-    /// Compares the epoch and the leader in a message with what this node knows, and follows the newer ones. Returns
-    /// whether the rest of the message counts.
-    pub(super) fn learn(&mut self, error: i16, leader: i32, epoch: i32) -> bool {
+    /// Compares the epoch and the leader in a message with what this node knows, and adopts them if they are newer.
+    /// Returns whether the caller should process the rest of the message.
+    pub(super) fn observe_epoch(&mut self, error: i16, leader: i32, epoch: i32) -> bool {
         let leader = Some(leader).filter(|leader| *leader >= 0 && *leader != self.id());
         let known = self.election;
         if epoch > known.epoch {
@@ -243,29 +244,30 @@ impl Quorum {
         partition.last_offset = self.log.end_offset();
         partition.pre_vote = matches!(self.state, State::Prospective(_));
         let mut request = VoteRequest::default();
-        (request.cluster_id, request.voter_id) = (self.cluster_id(), voter);
+        request.cluster_id = self.cluster_id();
+        request.voter_id = voter;
         request.topics = in_metadata_topic!(vote_request, partition);
         request
     }
 
-    pub(super) fn handle_vote(&mut self, voter: i32, version: i16, response: Bytes) {
+    pub(super) fn handle_vote_response(&mut self, voter: i32, version: i16, response: Bytes) {
         let Ok((_, response)) = frame::decode_response::<VoteResponse>(response, version) else { return };
-        let Some(partition) = sole(&response.topics).and_then(|topic| sole(&topic.partitions)) else { return };
-        if !self.learn(partition.error_code, partition.leader_id, partition.leader_epoch) {
+        let Some(partition) = single(&response.topics).and_then(|topic| single(&topic.partitions)) else { return };
+        if !self.observe_epoch(partition.error_code, partition.leader_id, partition.leader_epoch) {
             return;
         }
         let (State::Prospective(votes) | State::Candidate(votes)) = &mut self.state else { return };
-        let answers = if partition.vote_granted { &mut votes.granted } else { &mut votes.rejected };
-        if !answers.contains(&voter) {
-            answers.push(voter);
+        let voters = if partition.vote_granted { &mut votes.granted } else { &mut votes.rejected };
+        if !voters.contains(&voter) {
+            voters.push(voter);
         }
         self.count_votes();
     }
 
-    pub(super) fn answer_vote(&mut self, request: &VoteRequest) -> VoteResponse {
+    pub(super) fn handle_vote_request(&mut self, request: &VoteRequest) -> VoteResponse {
         let mut is_granted = false;
-        let mut response = answer!(self, request, vote_response::VoteResponse, asked => {
-            self.vote(request.voter_id, asked).map(|granted| is_granted = granted)
+        let mut response = election_response!(self, request, vote_response::VoteResponse, requested => {
+            self.vote(request.voter_id, requested).map(|granted| is_granted = granted)
         });
         for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             partition.vote_granted = is_granted;
@@ -273,32 +275,35 @@ impl Quorum {
         response
     }
 
-    /// Decides about a request for this node's vote. Returns whether the candidate gets it.
-    fn vote(&mut self, asked_voter: i32, asked: &vote_request::PartitionData) -> Result<bool, ErrorCode> {
-        let (candidate, epoch) = (asked.replica_id, asked.replica_epoch);
-        let is_epoch_valid = asked.last_offset_epoch < epoch || (asked.pre_vote && asked.last_offset_epoch == epoch);
-        if asked.last_offset < 0 || asked.last_offset_epoch < 0 || !is_epoch_valid {
+    /// Handles a vote request. Returns whether the vote is granted.
+    fn vote(&mut self, voter_id: i32, requested: &vote_request::PartitionData) -> Result<bool, ErrorCode> {
+        let (candidate, epoch) = (requested.replica_id, requested.replica_epoch);
+        let is_epoch_valid =
+            requested.last_offset_epoch < epoch || (requested.pre_vote && requested.last_offset_epoch == epoch);
+        if requested.last_offset < 0 || requested.last_offset_epoch < 0 || !is_epoch_valid {
             return Err(ErrorCode::InvalidRequest);
         }
         self.check_sender(candidate, epoch)?;
         if epoch > self.election.epoch {
             self.become_unattached(epoch);
         }
-        if asked_voter >= 0 && asked_voter != self.id() {
+        if voter_id >= 0 && voter_id != self.id() {
             return Err(ErrorCode::InvalidVoterKey);
         }
         let own = (self.log.latest_epoch().unwrap_or(0), self.log.end_offset());
-        let is_up_to_date = (asked.last_offset_epoch, asked.last_offset) >= own;
+        let is_up_to_date = (requested.last_offset_epoch, requested.last_offset) >= own;
         let is_granted = match &self.state {
             State::Leader(_) | State::Follower { has_fetched: true, .. } => false,
-            State::Follower { .. } | State::Candidate(_) | State::Resigned { .. } => asked.pre_vote && is_up_to_date,
-            State::Unattached { .. } | State::Prospective(_) if asked.pre_vote => is_up_to_date,
+            State::Follower { .. } | State::Candidate(_) | State::Resigned { .. } => {
+                requested.pre_vote && is_up_to_date
+            }
+            State::Unattached { .. } | State::Prospective(_) if requested.pre_vote => is_up_to_date,
             State::Unattached { .. } | State::Prospective(_) => match self.election {
                 Election { voted: Some(voted), .. } => voted == candidate,
                 Election { leader, .. } => leader.is_none() && is_up_to_date,
             },
         };
-        if is_granted && !asked.pre_vote && self.election.voted.is_none() {
+        if is_granted && !requested.pre_vote && self.election.voted.is_none() {
             self.election.voted = Some(candidate);
             let next_election = self.next_election();
             match &mut self.state {

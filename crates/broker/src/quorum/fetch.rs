@@ -7,7 +7,7 @@ use shore_wire::fetch::{CurrentLeader, EpochEnd, FetchResponseBuilder, FetchedPa
 use shore_wire::messages::FetchRequest;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 
-use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, sole};
+use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, single};
 use crate::api::{from_wire, to_wire};
 use crate::node::NodeAddress;
 use crate::reply::ReplyTo;
@@ -27,7 +27,7 @@ impl Quorum {
     pub(super) fn fetch(&mut self, reply_to: ReplyTo, request: FetchRequest) {
         // Versions without topic ids fail, as in Apache Kafka.
         let is_ours = |topic: &&FetchTopic| from_wire(topic.topic_id) == METADATA_TOPIC_ID;
-        let partition = sole(&request.topics).filter(is_ours).and_then(|topic| sole(&topic.partitions));
+        let partition = single(&request.topics).filter(is_ours).and_then(|topic| single(&topic.partitions));
         let partition = partition.filter(|partition| partition.partition == 0).ok_or(ErrorCode::InvalidRequest);
         let partition = match self.check_cluster(request.cluster_id.as_ref()).and(partition) {
             Ok(partition) => partition,
@@ -37,11 +37,11 @@ impl Quorum {
             }
         };
         if let Some(refused) = self.refuse_fetch(request.max_wait_ms, partition) {
-            return self.answer_with(reply_to, refused);
+            return self.respond_with_partition(reply_to, refused);
         }
         let replica = if reply_to.version >= 15 { request.replica_state.replica_id } else { request.replica_id };
         if replica >= 0 && replica != self.id() {
-            self.note_fetch(replica, from_wire(partition.replica_directory_id), partition.fetch_offset);
+            self.record_fetch(replica, from_wire(partition.replica_directory_id), partition.fetch_offset);
         }
         let parked = ParkedFetch {
             reply_to,
@@ -50,47 +50,48 @@ impl Quorum {
             known_high_watermark: partition.high_watermark,
             max_bytes: request.max_bytes.max(0) as usize,
         };
-        if request.max_wait_ms > 0 && !self.has_news(&parked) {
+        if request.max_wait_ms > 0 && !self.has_updates(&parked) {
             self.fetches.push(parked);
         } else {
-            self.answer_fetch(&parked);
+            self.complete_fetch(&parked);
         }
     }
 
-    /// Whether there are records for a fetch, or a later high watermark. Other nodes get no records that a failing store could
-    /// still take from this leader, because it would use their offsets again.
-    fn has_news(&self, fetch: &ParkedFetch) -> bool {
+    /// Whether there are records for a fetch, or a later high watermark. Only durable records count: after a store
+    /// failure, the leader would roll back the others and reuse their offsets.
+    fn has_updates(&self, fetch: &ParkedFetch) -> bool {
         fetch.from < self.log.durable_end() || fetch.known_high_watermark < self.known_high_watermark()
     }
 
     pub(super) fn wake_fetches(&mut self) {
         let parked = std::mem::take(&mut self.fetches);
-        let (due, waiting) = parked.into_iter().partition(|fetch| self.has_news(fetch));
+        let (due, waiting) = parked.into_iter().partition(|fetch| self.has_updates(fetch));
         self.fetches = waiting;
-        self.answer_fetches(due);
+        self.complete_fetches(due);
     }
 
     pub(super) fn expire_fetches(&mut self) {
         let now = self.now;
         let due = self.fetches.extract_if(.., |fetch| fetch.deadline <= now).collect();
-        self.answer_fetches(due);
+        self.complete_fetches(due);
     }
 
-    fn answer_fetches(&mut self, due: Vec<ParkedFetch>) {
+    fn complete_fetches(&mut self, due: Vec<ParkedFetch>) {
         for fetch in due {
-            self.answer_fetch(&fetch);
+            self.complete_fetch(&fetch);
         }
     }
 
-    /// Answers all waiting fetches, because this node no longer leads.
+    /// Fails all waiting fetches, because this node no longer leads.
     pub(super) fn refuse_parked_fetches(&mut self) {
         for fetch in std::mem::take(&mut self.fetches) {
             let refused = FetchedPartition { error: ErrorCode::NotLeaderOrFollower, ..self.fetched() };
-            self.answer_with(fetch.reply_to, refused);
+            self.respond_with_partition(fetch.reply_to, refused);
         }
     }
 
-    /// Checks the epochs in a fetch. Returns the answer if the node has to find another leader, or to truncate its log.
+    /// Checks the epochs in a fetch. Returns the response if the fetching node has to find another leader, or to
+    /// truncate its log.
     fn refuse_fetch(&self, max_wait_ms: i32, requested: &FetchPartition) -> Option<FetchedPartition> {
         let (known, last) = (requested.current_leader_epoch, requested.last_fetched_epoch);
         let refuse = |error| Some(FetchedPartition { error, high_watermark: -1, ..self.fetched() });
@@ -122,7 +123,7 @@ impl Quorum {
         }
     }
 
-    fn answer_fetch(&mut self, fetch: &ParkedFetch) {
+    fn complete_fetch(&mut self, fetch: &ParkedFetch) {
         let mut partition = self.fetched();
         match self.log.read(fetch.from, self.log.durable_end(), fetch.max_bytes, true) {
             Ok(Read::Ready { slices, .. }) => partition.records = slices,
@@ -130,10 +131,10 @@ impl Quorum {
             Ok(Read::Load(_)) => partition.error = ErrorCode::KafkaStorageError,
             Err(error) => partition.error = error.code(),
         }
-        self.answer_with(fetch.reply_to, partition);
+        self.respond_with_partition(fetch.reply_to, partition);
     }
 
-    fn answer_with(&mut self, reply_to: ReplyTo, partition: FetchedPartition) {
+    fn respond_with_partition(&mut self, reply_to: ReplyTo, partition: FetchedPartition) {
         let end_point = |leader| {
             let NodeAddress { id, host, port } = self.address(leader)?.clone();
             Some(NodeEndpoint { node_id: id.0, host, port: port.into(), rack: None })

@@ -1,4 +1,5 @@
-//! A node that does not lead the quorum fetches the metadata log. It asks the leader, or any voter if it knows none.
+//! A node that does not lead the quorum fetches the metadata log. It fetches from the leader, or from any voter if it
+//! knows no leader.
 
 use shore_base::{Duration, Instant};
 use shore_log::Origin;
@@ -6,31 +7,32 @@ use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaSta
 use shore_wire::messages::{FetchRequest, FetchResponse};
 
 use super::election::State;
-use super::{METADATA_TOPIC_ID, Progress, Quorum};
+use super::{METADATA_TOPIC_ID, Quorum, RequestState};
 use crate::api::to_wire;
 
-/// The fetches of a node.
+/// The state of a node's metadata fetches.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Following {
-    progress: Progress,
+pub(super) struct Fetcher {
+    request_state: RequestState,
     /// Whether the last fetch failed. The next one then goes to another voter, which may know another leader.
     has_failed: bool,
-    /// Takes turns with the voters.
-    turn: usize,
+    /// A counter that selects the voters round-robin.
+    round_robin: usize,
 }
 
-impl Following {
+impl Fetcher {
     pub fn new(now: Instant) -> Self {
-        Self { progress: Progress::Waiting { until: now }, has_failed: false, turn: 0 }
+        Self { request_state: RequestState::Waiting { until: now }, has_failed: false, round_robin: 0 }
     }
 
     /// Begins to fetch from another leader.
     pub fn restart(&mut self, now: Instant) {
-        (self.progress, self.has_failed) = (Progress::Waiting { until: now }, false);
+        self.request_state = RequestState::Waiting { until: now };
+        self.has_failed = false;
     }
 
     pub fn is_waiting_for(&self, number: u32) -> bool {
-        self.progress == Progress::InFlight { number }
+        self.request_state == RequestState::InFlight { number }
     }
 }
 
@@ -38,13 +40,14 @@ pub(super) const MAX_WAIT: Duration = Duration::from_millis(500);
 const FETCH_VERSION: i16 = 18;
 
 impl Quorum {
-    /// When the next fetch is due. The offset of a fetch tells the leader what a voter has stored, so a voter stores all
-    /// records before. Other nodes follow even if their store fails: a broker must know when it is replaced.
+    /// When the next fetch is due. The offset of a fetch tells the leader what a voter has stored, so a voter first
+    /// stores all its records. Observers keep fetching even if their store fails: a broker must know when it is
+    /// replaced.
     pub(super) fn next_fetch(&self) -> Option<Instant> {
         let fetches = matches!(self.state, State::Unattached { .. } | State::Follower { .. });
         let is_stored = !self.is_voter() || self.log.durable_end() == self.log.end_offset();
-        match self.following.progress {
-            Progress::Waiting { until } if fetches && is_stored && self.truncation.is_none() => Some(until),
+        match self.fetcher.request_state {
+            RequestState::Waiting { until } if fetches && is_stored && self.truncation.is_none() => Some(until),
             _ => None,
         }
     }
@@ -53,14 +56,14 @@ impl Quorum {
         if self.next_fetch().is_none_or(|at| at > self.now) {
             return;
         }
-        let leader = self.election.leader.filter(|_| !self.following.has_failed);
+        let leader = self.election.leader.filter(|_| !self.fetcher.has_failed);
         let others: Vec<i32> = self.other_voters().collect();
-        self.following.turn += 1;
-        let Some(voter) = leader.or_else(|| others.get(self.following.turn % others.len().max(1)).copied()) else {
+        self.fetcher.round_robin += 1;
+        let Some(voter) = leader.or_else(|| others.get(self.fetcher.round_robin % others.len().max(1)).copied()) else {
             return;
         };
-        let number = self.ask(voter, FETCH_VERSION, &self.fetch_request());
-        self.following.progress = Progress::InFlight { number };
+        let number = self.send_request(voter, FETCH_VERSION, &self.fetch_request());
+        self.fetcher.request_state = RequestState::InFlight { number };
     }
 
     fn fetch_request(&self) -> FetchRequest {
@@ -72,39 +75,45 @@ impl Quorum {
         partition.replica_directory_id = self.directory_id;
         partition.high_watermark = Some(self.high_watermark()).filter(|&end| end > 0).unwrap_or(-1);
         let mut topic = FetchTopic::default();
-        (topic.topic_id, topic.partitions) = (to_wire(METADATA_TOPIC_ID), vec![partition]);
+        topic.topic_id = to_wire(METADATA_TOPIC_ID);
+        topic.partitions = vec![partition];
         let mut replica = ReplicaState::default();
-        (replica.replica_id, replica.replica_epoch) = (self.id(), -1);
+        replica.replica_id = self.id();
+        replica.replica_epoch = -1;
         let mut request = FetchRequest::default();
         request.cluster_id = self.cluster_id();
-        (request.replica_state, request.topics) = (replica, vec![topic]);
-        (request.max_wait_ms, request.max_bytes) = (MAX_WAIT.as_millis() as i32, max_bytes);
+        request.replica_state = replica;
+        request.topics = vec![topic];
+        request.max_wait_ms = MAX_WAIT.as_millis() as i32;
+        request.max_bytes = max_bytes;
         request
     }
 
-    /// Appends the records of a response. `None` if the request was lost. Fails if the leader does not have records that this
-    /// node knows as committed.
-    pub(super) fn handle_fetched(&mut self, voter: i32, response: Option<FetchResponse>) -> Result<(), String> {
-        self.following.progress = Progress::Waiting { until: self.now + self.retry_backoff() };
+    /// Appends the records of a response. `None` if the request was lost. Fails if the leader does not have records
+    /// that this node knows to be committed.
+    pub(super) fn handle_fetch_response(&mut self, voter: i32, response: Option<FetchResponse>) -> Result<(), String> {
+        self.fetcher.request_state = RequestState::Waiting { until: self.now + self.retry_backoff() };
         let before = self.election;
         let fetched =
             response.and_then(|response| response.responses.into_iter().next()?.partitions.into_iter().next());
         let Some(partition) = fetched else {
-            self.following.has_failed = !self.following.has_failed;
+            self.fetcher.has_failed = !self.fetcher.has_failed;
             return Ok(());
         };
         let leader = partition.current_leader;
-        if !self.learn(partition.error_code, leader.leader_id, leader.leader_epoch) || Some(voter) != self.leader() {
-            // Without news, the next fetch goes to the known leader.
+        if !self.observe_epoch(partition.error_code, leader.leader_id, leader.leader_epoch)
+            || Some(voter) != self.leader()
+        {
+            // If the epoch and the leader are unchanged, the next fetch goes to the known leader.
             if before == self.election {
-                self.following.has_failed = false;
+                self.fetcher.has_failed = false;
             }
             return Ok(());
         }
         if partition.snapshot_id.end_offset >= 0 {
             return Err(format!(
-                "controller {voter} has a snapshot of its metadata, which this node cannot load. Join a new cluster whose \
-                 controllers have the config metadata.log.max.snapshot.interval.ms=0"
+                "controller {voter} has a snapshot of its metadata, which this node cannot load. Join a new cluster \
+                 whose controllers have the config metadata.log.max.snapshot.interval.ms=0"
             ));
         }
         if partition.diverging_epoch.end_offset >= 0 {
@@ -117,21 +126,22 @@ impl Quorum {
             let high_watermark = partition.high_watermark.max(self.high_watermark());
             self.log.set_high_watermark(high_watermark);
         }
-        self.following.restart(self.now);
+        self.fetcher.restart(self.now);
         let timeout = self.fetch_deadline();
         if let State::Follower { until, has_fetched } = &mut self.state {
-            (*until, *has_fetched) = (timeout, true);
+            *until = timeout;
+            *has_fetched = true;
         }
         Ok(())
     }
 
-    /// When a voter asks for votes if it gets no answer from its leader.
+    /// The time at which a voter starts an election unless its leader responds first.
     pub(super) fn fetch_deadline(&self) -> Instant {
         if self.is_voter() { self.now + self.fetch_timeout() } else { Instant::MAX }
     }
 
-    /// Plans to remove the records that the leader does not have. Its log has `epoch` up to `end`, and then a later epoch than
-    /// this one's.
+    /// Schedules a truncation to the point where this log diverges from the leader's. In the leader's log, `epoch` ends
+    /// at offset `end`.
     fn truncate_to(&mut self, epoch: i32, end: i64) -> Result<(), String> {
         let common_end = match self.log.end_offset_for_epoch(epoch) {
             (-1, _) => end,
@@ -141,8 +151,8 @@ impl Quorum {
         };
         if common_end < self.high_watermark() {
             return Err(format!(
-                "the controller has lost metadata that this node has: the log of node {} ends at offset {end}, epoch {epoch} \
-                 of this node does not",
+                "the controller has lost metadata that this node has: on node {}, epoch {epoch} ends at offset \
+                 {end}, but this node has committed later records",
                 self.leader().unwrap_or(-1)
             ));
         }
@@ -150,7 +160,7 @@ impl Quorum {
         Ok(())
     }
 
-    /// Where to truncate the log, if it has to be. No other writes of the log are pending then.
+    /// The offset to truncate the log to, if a truncation is pending. The log has no other pending writes then.
     pub fn truncation(&self) -> Option<i64> {
         self.truncation
     }
@@ -158,6 +168,7 @@ impl Quorum {
     /// Continues with the truncated log.
     pub fn finish_truncation(&mut self, mut log: shore_log::Log) {
         log.set_high_watermark(self.high_watermark());
-        (self.log, self.truncation) = (log, None);
+        self.log = log;
+        self.truncation = None;
     }
 }

@@ -12,7 +12,7 @@ use shore_wire::messages::{
 };
 
 use super::election::State;
-use super::{Progress, Quorum, answer, in_metadata_topic, is_metadata, sole};
+use super::{Quorum, RequestState, election_response, in_metadata_topic, is_metadata, single};
 use crate::api::text;
 
 #[derive(Clone, Debug)]
@@ -21,10 +21,10 @@ pub(super) struct Leader {
     start: i64,
     /// The voters that have fetched since a majority last did.
     fetched: BTreeSet<i32>,
-    /// The leader resigns unless a majority fetches before.
-    pub check_at: Instant,
+    /// The leader resigns unless a majority fetches before this time (check quorum).
+    pub check_quorum_at: Instant,
     /// When the leader next announces itself to voters that do not fetch.
-    pub begin_at: Instant,
+    pub begin_epoch_at: Instant,
 }
 
 /// The progress of another node that fetches the log.
@@ -33,7 +33,7 @@ pub(crate) struct Replica {
     pub directory_id: Uuid,
     pub end_offset: i64,
     pub fetched_at: Wall,
-    /// When the node had all records of the leader.
+    /// When the node was last caught up with the leader.
     pub caught_up_at: Option<Wall>,
 }
 
@@ -41,27 +41,27 @@ pub(crate) struct Replica {
 const OBSERVER_TIMEOUT_MS: i64 = 300_000;
 
 impl Leader {
-    pub fn new(start: i64, check_at: Instant) -> Self {
-        Self { start, fetched: BTreeSet::new(), check_at, begin_at: Instant::ZERO }
+    pub fn new(start: i64, check_quorum_at: Instant) -> Self {
+        Self { start, fetched: BTreeSet::new(), check_quorum_at, begin_epoch_at: Instant::ZERO }
     }
 }
 
 impl Quorum {
-    /// How long a leader goes on without a majority of the voters.
-    pub(super) fn check_interval(&self) -> Duration {
+    /// How long a leader stays in office without fetches from a majority of the voters.
+    pub(super) fn check_quorum_interval(&self) -> Duration {
         self.fetch_timeout().saturating_mul(3) / 2
     }
 
-    /// Notes how far another node has stored the log.
-    pub(super) fn note_fetch(&mut self, replica: i32, directory_id: Uuid, end_offset: i64) {
-        let check_at = self.now + self.check_interval();
+    /// Records how far another node has stored the log.
+    pub(super) fn record_fetch(&mut self, replica: i32, directory_id: Uuid, end_offset: i64) {
+        let check_quorum_at = self.now + self.check_quorum_interval();
         let State::Leader(leader) = &mut self.state else { return };
         if self.voters.contains(&replica) {
             leader.fetched.insert(replica);
             // The leader itself belongs to the majority.
             if leader.fetched.len() >= self.voters.len() / 2 {
                 leader.fetched.clear();
-                leader.check_at = check_at;
+                leader.check_quorum_at = check_quorum_at;
             }
         }
         let before = self.replicas.get(&replica).and_then(|known| known.caught_up_at);
@@ -86,7 +86,7 @@ impl Quorum {
         self.wake_fetches();
     }
 
-    /// The end of the committed records, once the leader knows it.
+    /// The high watermark. -1 until a new leader has committed a record of its own epoch.
     pub(super) fn known_high_watermark(&self) -> i64 {
         match &self.state {
             State::Leader(leader) if self.log.high_watermark() <= leader.start => -1,
@@ -95,19 +95,19 @@ impl Quorum {
     }
 
     /// Announces the leader again to the voters that do not fetch.
-    pub(super) fn remind_voters(&mut self) {
-        let is_due = |leader: &Leader| leader.begin_at <= self.now && self.voters.len() > 1;
+    pub(super) fn resend_begin_quorum_epoch(&mut self) {
+        let is_due = |leader: &Leader| leader.begin_epoch_at <= self.now && self.voters.len() > 1;
         if !matches!(&self.state, State::Leader(leader) if is_due(leader)) {
             return;
         }
         let interval = self.fetch_timeout() / 2;
         if let State::Leader(leader) = &mut self.state {
-            leader.begin_at = self.now + interval;
+            leader.begin_epoch_at = self.now + interval;
         }
-        let late = self.wall.as_millis() - interval.as_millis() as i64;
+        let cutoff = self.wall.as_millis() - interval.as_millis() as i64;
         for voter in self.other_voters().collect::<Vec<_>>() {
-            if self.replicas.get(&voter).is_none_or(|replica| replica.fetched_at.as_millis() <= late) {
-                self.asking.entry(voter).or_insert(Progress::Waiting { until: self.now });
+            if self.replicas.get(&voter).is_none_or(|replica| replica.fetched_at.as_millis() <= cutoff) {
+                self.voter_requests.entry(voter).or_insert(RequestState::Waiting { until: self.now });
             }
         }
     }
@@ -120,7 +120,7 @@ impl Quorum {
         self.replicas.get(&id)
     }
 
-    /// The nodes that are no voters and have fetched the log lately.
+    /// The non-voters that have fetched the log recently.
     pub fn observers(&self) -> impl Iterator<Item = (i32, &Replica)> {
         let is_current =
             |replica: &Replica| self.wall.as_millis() - replica.fetched_at.as_millis() < OBSERVER_TIMEOUT_MS;
@@ -128,50 +128,57 @@ impl Quorum {
         observers.filter(move |(_, replica)| is_current(replica)).map(|(&id, replica)| (id, replica))
     }
 
-    pub(super) fn begin_request(&self, voter: i32) -> BeginQuorumEpochRequest {
+    pub(super) fn begin_quorum_epoch_request(&self, voter: i32) -> BeginQuorumEpochRequest {
         let mut partition = begin_quorum_epoch_request::PartitionData::default();
-        (partition.leader_id, partition.leader_epoch) = (self.id(), self.election.epoch);
+        partition.leader_id = self.id();
+        partition.leader_epoch = self.election.epoch;
         let mut request = BeginQuorumEpochRequest::default();
-        (request.cluster_id, request.voter_id) = (self.cluster_id(), voter);
+        request.cluster_id = self.cluster_id();
+        request.voter_id = voter;
         request.topics = in_metadata_topic!(begin_quorum_epoch_request, partition);
         if let Some(address) = self.address(self.id()) {
             let mut end_point = begin_quorum_epoch_request::LeaderEndpoint::default();
-            (end_point.name, end_point.host) = (text("CONTROLLER"), text(&address.host));
+            end_point.name = text("CONTROLLER");
+            end_point.host = text(&address.host);
             end_point.port = address.port;
             request.leader_endpoints = vec![end_point];
         }
         request
     }
 
-    pub(super) fn handle_begun(&mut self, version: i16, response: Bytes) {
+    pub(super) fn handle_begin_quorum_epoch_response(&mut self, version: i16, response: Bytes) {
         let Ok((_, response)) = frame::decode_response::<BeginQuorumEpochResponse>(response, version) else { return };
-        if let Some(partition) = sole(&response.topics).and_then(|topic| sole(&topic.partitions)) {
-            self.learn(partition.error_code, partition.leader_id, partition.leader_epoch);
+        if let Some(partition) = single(&response.topics).and_then(|topic| single(&topic.partitions)) {
+            self.observe_epoch(partition.error_code, partition.leader_id, partition.leader_epoch);
         }
     }
 
-    pub(super) fn answer_begin(&mut self, request: &BeginQuorumEpochRequest) -> BeginQuorumEpochResponse {
-        answer!(self, request, begin_quorum_epoch_response::BeginQuorumEpochResponse, asked => {
-            self.follow_announced(request.voter_id, asked)
+    pub(super) fn handle_begin_quorum_epoch_request(
+        &mut self,
+        request: &BeginQuorumEpochRequest,
+    ) -> BeginQuorumEpochResponse {
+        election_response!(self, request, begin_quorum_epoch_response::BeginQuorumEpochResponse, requested => {
+            self.handle_begin_quorum_epoch(request.voter_id, requested)
         })
     }
 
-    fn follow_announced(
+    fn handle_begin_quorum_epoch(
         &mut self,
-        asked_voter: i32,
-        asked: &begin_quorum_epoch_request::PartitionData,
+        voter_id: i32,
+        requested: &begin_quorum_epoch_request::PartitionData,
     ) -> Result<(), ErrorCode> {
-        self.check_sender(asked.leader_id, asked.leader_epoch)?;
-        self.learn(0, asked.leader_id, asked.leader_epoch);
-        let is_for_other = asked_voter >= 0 && asked_voter != self.id();
+        self.check_sender(requested.leader_id, requested.leader_epoch)?;
+        self.observe_epoch(0, requested.leader_id, requested.leader_epoch);
+        let is_for_other = voter_id >= 0 && voter_id != self.id();
         if is_for_other { Err(ErrorCode::InvalidVoterKey) } else { Ok(()) }
     }
 
-    pub(super) fn end_request(&self) -> EndQuorumEpochRequest {
+    pub(super) fn end_quorum_epoch_request(&self) -> EndQuorumEpochRequest {
         let mut successors: Vec<i32> = self.other_voters().collect();
         successors.sort_by_key(|voter| std::cmp::Reverse(self.replicas.get(voter).map_or(0, |known| known.end_offset)));
         let mut partition = end_quorum_epoch_request::PartitionData::default();
-        (partition.leader_id, partition.leader_epoch) = (self.id(), self.election.epoch);
+        partition.leader_id = self.id();
+        partition.leader_epoch = self.election.epoch;
         let candidate = |&voter: &i32| {
             let mut candidate = end_quorum_epoch_request::ReplicaInfo::default();
             candidate.candidate_id = voter;
@@ -185,36 +192,45 @@ impl Quorum {
         request
     }
 
-    pub(super) fn answer_end(&mut self, request: &EndQuorumEpochRequest) -> EndQuorumEpochResponse {
-        answer!(self, request, end_quorum_epoch_response::EndQuorumEpochResponse, asked => self.succeed(asked))
+    pub(super) fn handle_end_quorum_epoch_request(
+        &mut self,
+        request: &EndQuorumEpochRequest,
+    ) -> EndQuorumEpochResponse {
+        election_response!(self, request, end_quorum_epoch_response::EndQuorumEpochResponse, requested => {
+            self.handle_end_quorum_epoch(requested)
+        })
     }
 
-    /// Plans to ask for votes, because the leader has resigned.
-    fn succeed(&mut self, asked: &end_quorum_epoch_request::PartitionData) -> Result<(), ErrorCode> {
-        self.check_sender(asked.leader_id, asked.leader_epoch)?;
-        self.learn(0, asked.leader_id, asked.leader_epoch);
-        let candidates: Vec<i32> = asked.preferred_candidates.iter().map(|candidate| candidate.candidate_id).collect();
-        let candidates = if candidates.is_empty() { &asked.preferred_successors } else { &candidates };
-        let backoff = self.succession_backoff(candidates);
+    /// Schedules an election, because the leader has resigned.
+    fn handle_end_quorum_epoch(
+        &mut self,
+        requested: &end_quorum_epoch_request::PartitionData,
+    ) -> Result<(), ErrorCode> {
+        self.check_sender(requested.leader_id, requested.leader_epoch)?;
+        self.observe_epoch(0, requested.leader_id, requested.leader_epoch);
+        let candidates: Vec<i32> =
+            requested.preferred_candidates.iter().map(|candidate| candidate.candidate_id).collect();
+        let candidates = if candidates.is_empty() { &requested.preferred_successors } else { &candidates };
+        let backoff = self.successor_backoff(candidates);
         if let State::Follower { until, .. } = &mut self.state
-            && self.election.leader == Some(asked.leader_id)
+            && self.election.leader == Some(requested.leader_id)
         {
             *until = self.now + backoff;
         }
         Ok(())
     }
 
-    /// How long this voter waits before it asks for votes after its leader has resigned. The one with the longest log is
-    /// the first of the `candidates`, and does not wait.
-    fn succession_backoff(&self, candidates: &[i32]) -> Duration {
-        let longest = self.settings.millis("controller.quorum.election.backoff.max.ms");
+    /// How long this voter waits before it starts an election after its leader has resigned. The voter with the longest
+    /// log is the first of the `candidates`, and does not wait.
+    fn successor_backoff(&self, candidates: &[i32]) -> Duration {
+        let max_backoff = self.settings.millis("controller.quorum.election.backoff.max.ms");
         match candidates.iter().position(|&candidate| candidate == self.id()) {
             Some(0) => Duration::ZERO,
             Some(position) => {
-                let first = longest.as_millis() as u64 >> (candidates.len() - 1).min(63);
-                longest.min(Duration::from_millis(first << (position - 1).min(31)))
+                let first = max_backoff.as_millis() as u64 >> (candidates.len() - 1).min(63);
+                max_backoff.min(Duration::from_millis(first << (position - 1).min(31)))
             }
-            None => longest,
+            None => max_backoff,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The quorum and its metadata log.
 //!
-//! The voters elect one of them as the leader of an epoch. The leader appends the records that its controller proposes, and
-//! all other nodes fetch them. Records are committed once a majority of the voters has stored them. Only then are they
-//! applied by brokers, and only then does the controller answer the requests that proposed them.
+//! The voters elect one of them as the leader of an epoch. The leader appends the records that its controller proposes,
+//! and all other nodes fetch them. Records are committed once a majority of the voters has stored them. Only then are
+//! they applied by brokers, and only then does the controller respond to the requests that proposed them.
 
 mod election;
 mod fetch;
@@ -25,7 +25,7 @@ use shore_wire::messages::{KafkaRequest, KafkaResponse, StrBytes};
 
 use crate::api::{RequestId, text, to_wire};
 use crate::broker::Purpose;
-use crate::channels::{Destination, Ended, Lane, Outgoing};
+use crate::channels::{Completion, Destination, Lane, Outgoing};
 use crate::config::Settings;
 use crate::image::MetadataImage;
 use crate::node::{NodeAddress, NodeConfig};
@@ -35,7 +35,7 @@ use crate::topic_name::METADATA_TOPIC;
 pub(crate) use election::Election;
 use election::State;
 use fetch::ParkedFetch;
-use follow::Following;
+use follow::Fetcher;
 pub(crate) use leader::Replica;
 pub(crate) use recovery::{MetadataRecovery, MetadataReplay, RecoveredMetadata, RecoveryStep, apply_batches};
 
@@ -62,11 +62,11 @@ pub(crate) struct Quorum {
     /// The state that the file `quorum-state` has.
     stored_election: Option<Election>,
     state: State,
-    /// The voters that have not answered the question of the current state.
-    asking: BTreeMap<i32, Progress>,
+    /// The voters that have not yet responded to the current state's Vote, BeginQuorumEpoch or EndQuorumEpoch request.
+    voter_requests: BTreeMap<i32, RequestState>,
     next_request: u32,
-    following: Following,
-    /// The end of the log that this node shares with its leader, if it has to remove later records.
+    fetcher: Fetcher,
+    /// The offset at which this log diverges from the leader's, while a truncation is pending.
     truncation: Option<i64>,
     fetches: Vec<ParkedFetch>,
     /// The other nodes that have fetched the log from this leader.
@@ -81,22 +81,22 @@ pub(crate) enum QuorumOutput {
     Send(Outgoing<Purpose>),
 }
 
-/// A request to another voter. Its number tells a late response from the one that the quorum waits for.
+/// Identifies a request to another voter. The number distinguishes a stale response from the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct RequestTag {
     voter: i32,
     number: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Progress {
+enum RequestState {
     Waiting { until: Instant },
     InFlight { number: u32 },
 }
 
-/// The voters of a cluster often start together. Each next one waits this much longer before it asks for votes, so that the
-/// first one wins at once.
-const START_INTERVAL: Duration = Duration::from_millis(150);
+/// The voters of a cluster often start together. Each one waits this much longer than the previous one before it starts
+/// an election, so that the first one wins at once.
+const STARTUP_STAGGER: Duration = Duration::from_millis(150);
 
 impl Quorum {
     /// Joins the quorum. A node that is the only voter leads the next epoch at once.
@@ -114,8 +114,8 @@ impl Quorum {
             voters.push(id);
         }
         let rank = voters.iter().position(|&voter| voter == id);
-        let until = rank.map_or(Instant::MAX, |rank| now + START_INTERVAL * rank as u32);
-        // A leader that starts again must not lead the same epoch, because it may have lost records.
+        let until = rank.map_or(Instant::MAX, |rank| now + STARTUP_STAGGER * rank as u32);
+        // A leader that restarts must not lead the same epoch, because it may have lost records.
         let was_leader = election.leader == Some(id);
         let state = match election.leader {
             Some(_) if was_leader => State::Resigned { until },
@@ -136,9 +136,9 @@ impl Quorum {
             election,
             stored_election: None,
             state,
-            asking: BTreeMap::new(),
+            voter_requests: BTreeMap::new(),
             next_request: 0,
-            following: Following::new(now),
+            fetcher: Fetcher::new(now),
             truncation: None,
             fetches: Vec::new(),
             replicas: BTreeMap::new(),
@@ -163,7 +163,7 @@ impl Quorum {
     }
 
     /// Whether there are other nodes.
-    pub fn is_shared(&self) -> bool {
+    pub fn has_other_nodes(&self) -> bool {
         !self.addresses.is_empty()
     }
 
@@ -235,12 +235,12 @@ impl Quorum {
         self.commit();
     }
 
-    /// Removes all records that are not stored, because a store call failed. A leader then gives up its epoch if there are
-    /// other voters.
+    /// Removes all records that are not stored, because a store call failed. A leader then gives up its epoch if there
+    /// are other voters.
     pub fn roll_back(&mut self) {
         self.log.store_failed();
         // The records of a fetch in flight would leave a gap.
-        self.following.restart(self.now);
+        self.fetcher.restart(self.now);
         self.resign();
         if self.is_leader() && self.log.latest_epoch() != Some(self.epoch()) {
             self.begin_epoch(&[self.id()]);
@@ -258,15 +258,15 @@ impl Quorum {
         match api {
             ApiKey::Fetch => self.fetch(to, frame::decode_request(body, version)?),
             ApiKey::Vote => {
-                let response = self.answer_vote(&frame::decode_request(body, version)?);
+                let response = self.handle_vote_request(&frame::decode_request(body, version)?);
                 self.respond(to, &response);
             }
             ApiKey::BeginQuorumEpoch => {
-                let response = self.answer_begin(&frame::decode_request(body, version)?);
+                let response = self.handle_begin_quorum_epoch_request(&frame::decode_request(body, version)?);
                 self.respond(to, &response);
             }
             ApiKey::EndQuorumEpoch => {
-                let response = self.answer_end(&frame::decode_request(body, version)?);
+                let response = self.handle_end_quorum_epoch_request(&frame::decode_request(body, version)?);
                 self.respond(to, &response);
             }
             _ => return Err(DecodeError::UnknownApiKey(api.key())),
@@ -278,56 +278,63 @@ impl Quorum {
         self.outputs.push_back(QuorumOutput::Respond { request: to.request, frame: to.frame(response) });
     }
 
-    /// Asks the voters what the current state needs.
-    fn ask_voters(&mut self) {
+    /// Sends the Vote, BeginQuorumEpoch or EndQuorumEpoch requests that are due.
+    fn send_voter_requests(&mut self) {
         let now = self.now;
-        let is_due = |progress: &Progress| matches!(progress, Progress::Waiting { until } if *until <= now);
-        let due: Vec<i32> = self.asking.iter().filter(|(_, at)| is_due(at)).map(|(&voter, _)| voter).collect();
+        let is_due =
+            |request_state: &RequestState| matches!(request_state, RequestState::Waiting { until } if *until <= now);
+        let due: Vec<i32> = self.voter_requests.iter().filter(|(_, at)| is_due(at)).map(|(&voter, _)| voter).collect();
         for voter in due {
             let number = match &self.state {
-                State::Prospective(_) | State::Candidate(_) => self.ask(voter, VOTE_VERSION, &self.vote_request(voter)),
-                State::Leader(_) => self.ask(voter, EPOCH_VERSION, &self.begin_request(voter)),
-                State::Resigned { .. } => self.ask(voter, EPOCH_VERSION, &self.end_request()),
+                State::Prospective(_) | State::Candidate(_) => {
+                    self.send_request(voter, VOTE_VERSION, &self.vote_request(voter))
+                }
+                State::Leader(_) => self.send_request(voter, EPOCH_VERSION, &self.begin_quorum_epoch_request(voter)),
+                State::Resigned { .. } => self.send_request(voter, EPOCH_VERSION, &self.end_quorum_epoch_request()),
                 State::Unattached { .. } | State::Follower { .. } => return,
             };
-            self.asking.insert(voter, Progress::InFlight { number });
+            self.voter_requests.insert(voter, RequestState::InFlight { number });
         }
     }
 
     /// Sends a request to another voter, and returns its number.
-    fn ask<M: KafkaRequest>(&mut self, voter: i32, version: i16, request: &M) -> u32 {
+    fn send_request<M: KafkaRequest>(&mut self, voter: i32, version: i16, request: &M) -> u32 {
         self.next_request = self.next_request.wrapping_add(1);
-        let question = Question { voter, number: self.next_request };
+        let tag = RequestTag { voter, number: self.next_request };
         let (lane, wait) = match ApiKey::from_key(M::API_KEY.value()) {
             Some(ApiKey::Fetch) => (Lane::Metadata, follow::MAX_WAIT),
             _ => (Lane::Elections, Duration::ZERO),
         };
         let deadline = self.now + wait + self.settings.millis("controller.quorum.request.timeout.ms");
-        let (to, purpose) = ((Destination::Voter(voter), lane), Purpose::Quorum(question));
+        let (to, purpose) = ((Destination::Voter(voter), lane), Purpose::Quorum(tag));
         self.outputs.push_back(QuorumOutput::Send(Outgoing::new(self.id(), to, version, request, deadline, purpose)));
-        question.number
+        tag.number
     }
 
-    /// Handles the answer of a voter, or its silence. Fails if this node cannot follow the leader.
-    pub fn handle_ended(&mut self, Question { voter, number }: Question, ended: Ended<Purpose>) -> Result<(), String> {
-        let (version, response) = (ended.request.version, ended.response);
-        if self.following.is_waiting_for(number) {
+    /// Handles a voter's response, or a lost request. Fails if this node cannot follow the leader.
+    pub fn handle_completion(
+        &mut self,
+        RequestTag { voter, number }: RequestTag,
+        completion: Completion<Purpose>,
+    ) -> Result<(), String> {
+        let (version, response) = (completion.request.version, completion.response);
+        if self.fetcher.is_waiting_for(number) {
             let response = response.and_then(|response| frame::decode_response(response, version).ok());
-            return self.handle_fetched(voter, response.map(|(_, response)| response));
+            return self.handle_fetch_response(voter, response.map(|(_, response)| response));
         }
-        if self.asking.get(&voter) != Some(&Progress::InFlight { number }) {
+        if self.voter_requests.get(&voter) != Some(&RequestState::InFlight { number }) {
             return Ok(());
         }
-        self.asking.remove(&voter);
+        self.voter_requests.remove(&voter);
         let until = self.now + self.retry_backoff();
         match (&self.state, response) {
-            // A voter that does not answer finds the next leader without this message.
+            // A voter that does not respond finds the next leader without this message.
             (State::Resigned { .. }, _) => {}
             (_, None) => {
-                self.asking.insert(voter, Progress::Waiting { until });
+                self.voter_requests.insert(voter, RequestState::Waiting { until });
             }
-            (State::Leader(_), Some(response)) => self.handle_begun(version, response),
-            (_, Some(response)) => self.handle_vote(voter, version, response),
+            (State::Leader(_), Some(response)) => self.handle_begin_quorum_epoch_response(version, response),
+            (_, Some(response)) => self.handle_vote_response(voter, version, response),
         }
         Ok(())
     }
@@ -336,7 +343,7 @@ impl Quorum {
         self.settings.millis("controller.quorum.retry.backoff.ms").max(Duration::from_millis(1))
     }
 
-    /// The next message. Those of a voter wait until the store has its vote and its epoch.
+    /// Returns the next output. A voter holds back its outputs until its vote and epoch are stored.
     pub fn poll(&mut self) -> Option<QuorumOutput> {
         if self.is_voter() && self.stored_election != Some(self.election) {
             return None;
@@ -351,9 +358,10 @@ impl Quorum {
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let response =
             self.fetches.iter().map(|fetch| (fetch.deadline, "response to a fetch of the metadata log")).min();
-        let waiting =
-            |progress: &Progress| if let Progress::Waiting { until } = progress { Some(*until) } else { None };
-        let request = self.asking.values().filter_map(waiting).min().map(|at| (at, "request to another voter"));
+        let waiting = |request_state: &RequestState| {
+            if let RequestState::Waiting { until } = request_state { Some(*until) } else { None }
+        };
+        let request = self.voter_requests.values().filter_map(waiting).min().map(|at| (at, "request to another voter"));
         let fetch = self.next_fetch().map(|at| (at, "fetch of the metadata log"));
         let election = self.next_election_step().map(|at| (at, "election of a controller"));
         [response, request, fetch, election].into_iter().flatten().min()
@@ -362,12 +370,12 @@ impl Quorum {
     pub fn wake(&mut self) {
         self.expire_fetches();
         self.expire_election();
-        self.remind_voters();
+        self.resend_begin_quorum_epoch();
     }
 
     /// Sends the requests that are due.
     pub fn send(&mut self) {
-        self.ask_voters();
+        self.send_voter_requests();
         self.fetch_from_leader();
     }
 
@@ -380,7 +388,7 @@ impl Quorum {
         Some(text(&self.node.cluster_id.to_string()))
     }
 
-    /// The controller's listener of a voter.
+    /// A voter's controller listener.
     pub fn address(&self, voter: i32) -> Option<&NodeAddress> {
         self.addresses.iter().find(|known| known.id.0 == voter)
     }
@@ -393,8 +401,8 @@ fn is_metadata(topic: &StrBytes) -> bool {
     topic.as_bytes() == METADATA_TOPIC.as_bytes()
 }
 
-/// The element of a list that must have one.
-fn sole<T>(list: &[T]) -> Option<&T> {
+/// Returns the only element of a list, or `None` if its length is not 1.
+fn single<T>(list: &[T]) -> Option<&T> {
     if let [only] = list { Some(only) } else { None }
 }
 
@@ -409,24 +417,27 @@ macro_rules! in_metadata_topic {
 }
 use in_metadata_topic;
 
-/// Answers a request about elections. `$outcome` handles its partition `$asked`. All these responses have the same fields, an
-/// error and the leader with its address, but types of their own.
-macro_rules! answer {
-    ($quorum:expr, $request:expr, $message:ident::$Response:ident, $asked:ident => $outcome:expr) => {{
+/// Builds the response to a Vote, BeginQuorumEpoch or EndQuorumEpoch request. `$outcome` handles its partition
+/// `$requested`. All these responses have the same fields, an error and the leader with its address, but types of their
+/// own.
+macro_rules! election_response {
+    ($quorum:expr, $request:expr, $message:ident::$Response:ident, $requested:ident => $outcome:expr) => {{
         let mut response = $Response::default();
-        let topic = sole(&$request.topics).filter(|topic| is_metadata(&topic.topic_name));
-        let partition = topic.and_then(|topic| sole(&topic.partitions)).ok_or(ErrorCode::InvalidRequest);
+        let topic = single(&$request.topics).filter(|topic| is_metadata(&topic.topic_name));
+        let partition = topic.and_then(|topic| single(&topic.partitions)).ok_or(ErrorCode::InvalidRequest);
         match $quorum.check_cluster($request.cluster_id.as_ref()).and(partition) {
             Err(error) => response.error_code = error.code(),
-            Ok($asked) => {
+            Ok($requested) => {
                 let outcome: Result<(), ErrorCode> = $outcome;
                 let mut partition = $message::PartitionData::default();
                 partition.error_code = outcome.err().map_or(0, ErrorCode::code);
-                (partition.leader_id, partition.leader_epoch) = ($quorum.leader().unwrap_or(-1), $quorum.epoch());
+                partition.leader_id = $quorum.leader().unwrap_or(-1);
+                partition.leader_epoch = $quorum.epoch();
                 response.topics = in_metadata_topic!($message, partition);
                 if let Some(leader) = $quorum.leader().and_then(|id| $quorum.address(id)) {
                     let mut end_point = $message::NodeEndpoint::default();
-                    (end_point.node_id, end_point.host) = (leader.id.0, text(&leader.host));
+                    end_point.node_id = leader.id.0;
+                    end_point.host = text(&leader.host);
                     end_point.port = leader.port;
                     response.node_endpoints = vec![end_point];
                 }
@@ -435,4 +446,4 @@ macro_rules! answer {
         response
     }};
 }
-use answer;
+use election_response;

@@ -52,11 +52,12 @@ pub(crate) enum RecoveryStep {
     Done(Box<RecoveredMetadata>),
 }
 
-/// The most bytes that are read of a snapshot. The metadata of a cluster is smaller.
+/// The read limit for a snapshot. The metadata of a cluster is smaller.
 const SNAPSHOT_BYTES: u64 = 256 << 20;
 
 impl MetadataRecovery {
-    /// Begins to open the log in `dir`, or creates it. `files` are all files of the node. Removes the records from `end` on.
+    /// Begins to open the log in `dir`, or creates it. `files` are all files of the node. Removes the records from
+    /// `end` on.
     pub fn start(dir: FileName, files: &[FileEntry], end: i64, wall: Wall) -> Self {
         let own: Vec<FileEntry> = files.iter().filter(|entry| entry.file.is_below(&dir)).cloned().collect();
         let snapshot = |entry: &FileEntry| Some((snapshot_end(&dir, &entry.file)?, entry.file.clone()));
@@ -71,8 +72,8 @@ impl MetadataRecovery {
         Self { snapshots, base: MetadataReplay::default(), stage }
     }
 
-    /// Continues until files must be loaded or the log is open. After a disk error, this can be called again. Fails if the
-    /// files are damaged.
+    /// Continues until files must be loaded or the log is open. After a disk error, this can be called again. Fails if
+    /// the files are damaged.
     pub fn step(&mut self) -> Result<RecoveryStep, String> {
         loop {
             self.stage = match std::mem::take(&mut self.stage) {
@@ -204,12 +205,13 @@ impl MetadataReplay {
 
 /// Applies batches of records and returns the offset after them.
 pub(crate) fn apply_batches(image: &mut MetadataImage, bytes: &[u8]) -> Result<Option<i64>, String> {
-    const LARGEST: usize = 64 << 20;
+    const MAX_RECORDS_BYTES: usize = 64 << 20;
     let mut next_offset = None;
     for batch in batches(bytes) {
         let batch = batch.map_err(|error| format!("a batch of the metadata log: {error}"))?;
         next_offset = Some(batch.next_offset());
-        let records = batch.records(LARGEST).map_err(|error| format!("records of the metadata log: {error}"))?;
+        let records =
+            batch.records(MAX_RECORDS_BYTES).map_err(|error| format!("records of the metadata log: {error}"))?;
         for record in &records {
             let record = record.map_err(|error| format!("a record of the metadata log: {error}"))?;
             if batch.is_control() {

@@ -1,8 +1,8 @@
-//! The leader of a partition follows the progress of the other replicas. So it knows which records are committed, and which
-//! replicas are in sync.
+//! The leader of a partition tracks the progress of its followers. From that it knows which records are committed, and
+//! which replicas are in sync.
 //!
-//! A follower has stored all records before the offset of its last fetch. It is caught up if it recently had all records
-//! that the leader had.
+//! A follower has stored all records before the offset of its last fetch. It is caught up if it recently had all
+//! records that the leader had.
 
 use std::collections::BTreeMap;
 
@@ -52,7 +52,7 @@ pub(crate) struct Conditions<'a> {
 
 impl Conditions<'_> {
     /// Whether a follower can be an in-sync replica.
-    fn allow(&self, id: i32, follower: &Follower) -> bool {
+    fn is_eligible(&self, id: i32, follower: &Follower) -> bool {
         let is_current =
             |broker: &BrokerRegistration| follower.broker_epoch < 0 || follower.broker_epoch == broker.epoch;
         self.image.is_active(id) && self.image.brokers.get(&id).is_some_and(is_current)
@@ -72,13 +72,14 @@ impl Leadership {
         };
         leadership.set_followers(record, now);
         for (id, follower) in &mut leadership.followers {
-            (follower.fetched_at, follower.leader_end) = (now, log_end);
+            follower.fetched_at = now;
+            follower.leader_end = log_end;
             follower.caught_up_at = record.isr.contains(id).then_some(now);
         }
         leadership
     }
 
-    /// Takes newer metadata of the same leader epoch.
+    /// Applies newer metadata of the same leader epoch.
     pub fn update(&mut self, record: &PartitionRecord, now: Instant) {
         if record.partition_epoch > self.partition_epoch {
             self.set_followers(record, now);
@@ -99,14 +100,16 @@ impl Leadership {
     /// The controller has confirmed these in-sync replicas.
     pub fn confirm(&mut self, partition_epoch: i32, isr: Vec<i32>) {
         if partition_epoch >= self.partition_epoch {
-            (self.partition_epoch, self.isr) = (partition_epoch, isr);
-            self.withdraw();
+            self.partition_epoch = partition_epoch;
+            self.isr = isr;
+            self.discard_pending_isr();
         }
     }
 
-    /// Returns to the in-sync replicas that the controller has confirmed.
-    pub fn withdraw(&mut self) {
-        (self.pending, self.awaits_metadata) = (None, false);
+    /// Reverts to the in-sync replicas that the controller has confirmed.
+    pub fn discard_pending_isr(&mut self) {
+        self.pending = None;
+        self.awaits_metadata = false;
     }
 
     /// Keeps the change until newer metadata arrives.
@@ -138,8 +141,8 @@ impl Leadership {
         self.followers.iter().map(|(&id, follower)| FollowerView { id, caught_up_at: follower.caught_up_at })
     }
 
-    /// The in-sync replicas that the controller has to confirm, each with the epoch of its broker. Sorted, as Apache Kafka's
-    /// sets of small numbers are.
+    /// The in-sync replicas that the controller has to confirm, each with the epoch of its broker. Sorted, which
+    /// matches the iteration order of Apache Kafka's sets for small ids.
     pub fn pending(&self) -> Option<Vec<(i32, i64)>> {
         let with_epoch = |&id: &i32| (id, self.followers.get(&id).map_or(-1, |follower| follower.broker_epoch));
         let pending = self.pending.as_ref().filter(|_| !self.awaits_metadata);
@@ -150,9 +153,9 @@ impl Leadership {
         })
     }
 
-    /// Notes the offset of a follower's fetch. `leader_end` is the end of the leader's log. Returns false if a newer broker
-    /// with the same id has fetched before.
-    pub fn note_fetch(
+    /// Records the offset of a follower's fetch. `leader_end` is the end of the leader's log. Returns false if a newer
+    /// broker with the same id has fetched before.
+    pub fn record_fetch(
         &mut self,
         (replica, broker_epoch): (i32, i64),
         offset: i64,
@@ -168,59 +171,61 @@ impl Leadership {
         } else if offset >= follower.leader_end {
             follower.caught_up_at = follower.caught_up_at.max(Some(follower.fetched_at));
         }
-        (follower.broker_epoch, follower.end_offset) = (broker_epoch, offset);
-        (follower.fetched_at, follower.leader_end) = (now, leader_end.max(follower.leader_end));
+        follower.broker_epoch = broker_epoch;
+        follower.end_offset = offset;
+        follower.fetched_at = now;
+        follower.leader_end = leader_end.max(follower.leader_end);
         true
     }
 
-    /// Notes where a follower's log begins. Returns whether that has changed.
-    pub fn note_log_start(&mut self, replica: i32, start: i64) -> bool {
+    /// Records a follower's log start offset. Returns whether that has changed.
+    pub fn record_log_start(&mut self, replica: i32, start: i64) -> bool {
         let follower = self.followers.get_mut(&replica).filter(|follower| follower.log_start != start);
         follower.map(|follower| follower.log_start = start).is_some()
     }
 
-    /// Where the logs of the followers begin.
+    /// The log start offsets of the followers.
     pub fn log_starts(&self) -> impl Iterator<Item = (i32, i64)> {
         self.followers.iter().map(|(&id, follower)| (id, follower.log_start))
     }
 
-    /// Returns the end of the records that are committed. `None` while there are too few in-sync replicas.
-    pub fn committed_end(&self, leader_end: i64, min_isr: usize, conditions: &Conditions<'_>) -> Option<i64> {
+    /// Returns the offset to which the high watermark can advance. `None` while there are too few in-sync replicas.
+    pub fn next_high_watermark(&self, leader_end: i64, min_isr: usize, conditions: &Conditions<'_>) -> Option<i64> {
         if self.isr.len() < min_isr {
             return None;
         }
         // A replica that is about to join counts already, so the high watermark cannot pass it meanwhile.
-        let must_have = |(id, follower): &(&i32, &Follower)| {
+        let is_required = |(id, follower): &(&i32, &Follower)| {
             self.isr.contains(id)
                 || self.pending.as_ref().is_some_and(|pending| pending.contains(id))
-                || (follower.is_caught_up(leader_end, conditions) && conditions.allow(**id, follower))
+                || (follower.is_caught_up(leader_end, conditions) && conditions.is_eligible(**id, follower))
         };
-        let ends = self.followers.iter().filter(must_have).map(|(_, follower)| follower.end_offset);
+        let ends = self.followers.iter().filter(is_required).map(|(_, follower)| follower.end_offset);
         Some(ends.fold(leader_end, i64::min))
     }
 
     /// Adds a follower to the in-sync replicas if it has all committed records. Returns whether the controller has to
     /// confirm a change.
-    pub fn admit(&mut self, replica: i32, high_watermark: i64, conditions: &Conditions<'_>) -> bool {
+    pub fn maybe_expand_isr(&mut self, replica: i32, high_watermark: i64, conditions: &Conditions<'_>) -> bool {
         let Some(follower) = self.followers.get(&replica) else { return false };
         let is_in_sync = follower.end_offset >= high_watermark.max(self.epoch_start);
         let can_join = self.pending.is_none() && !self.isr.contains(&replica);
-        if !can_join || !is_in_sync || !conditions.allow(replica, follower) {
+        if !can_join || !is_in_sync || !conditions.is_eligible(replica, follower) {
             return false;
         }
         self.pending = Some(self.isr.iter().copied().chain([replica]).collect());
         true
     }
 
-    /// Removes the followers that are no longer caught up from the in-sync replicas. Returns whether the controller has to
-    /// confirm a change.
-    pub fn exclude_late(&mut self, leader_end: i64, conditions: &Conditions<'_>) -> bool {
-        let is_late =
+    /// Removes the followers that are no longer caught up from the in-sync replicas. Returns whether the controller has
+    /// to confirm a change.
+    pub fn maybe_shrink_isr(&mut self, leader_end: i64, conditions: &Conditions<'_>) -> bool {
+        let is_lagging =
             |id: &i32| self.followers.get(id).is_some_and(|follower| !follower.is_caught_up(leader_end, conditions));
-        if self.pending.is_some() || !self.isr.iter().any(is_late) {
+        if self.pending.is_some() || !self.isr.iter().any(is_lagging) {
             return false;
         }
-        self.pending = Some(self.isr.iter().copied().filter(|id| !is_late(id)).collect());
+        self.pending = Some(self.isr.iter().copied().filter(|id| !is_lagging(id)).collect());
         true
     }
 }
@@ -240,7 +245,7 @@ mod tests {
     const LEADER: i32 = 1;
 
     /// A leadership, the end of the leader's log, its high watermark and the time in seconds.
-    struct Run {
+    struct Fixture {
         leadership: Leadership,
         end: i64,
         high_watermark: i64,
@@ -248,7 +253,7 @@ mod tests {
         image: MetadataImage,
     }
 
-    impl Run {
+    impl Fixture {
         fn start(isr: &[i32]) -> Self {
             let record = PartitionRecord {
                 replicas: vec![1, 2, 3],
@@ -265,9 +270,9 @@ mod tests {
             Self { leadership, end: 10, high_watermark: 5, now: 0, image }
         }
 
-        /// Runs steps such as `end=12 2@10 wait=5 late confirm`: the leader appends, a follower fetches, time passes, late
-        /// followers are excluded, the controller confirms. Returns the high watermark and the in-sync replicas, with `?`
-        /// if they are not confirmed.
+        /// Runs steps such as `end=12 2@10 wait=5 shrink confirm`: the leader appends, a follower fetches, time passes,
+        /// the ISR shrinks, the controller confirms. Returns the high watermark and the in-sync replicas, with `?` if
+        /// they are not confirmed.
         fn run(&mut self, steps: &str) -> String {
             for step in steps.split(' ') {
                 let number = || step.split(['=', '@']).nth(1).expect("a number").parse::<i64>().expect("a number");
@@ -277,8 +282,8 @@ mod tests {
                 match step.split(['=', '@']).next().expect("a step") {
                     "end" => self.end = number(),
                     "wait" => self.now += number() as u64,
-                    "late" => {
-                        self.leadership.exclude_late(self.end, &conditions);
+                    "shrink" => {
+                        self.leadership.maybe_shrink_isr(self.end, &conditions);
                     }
                     "confirm" => {
                         let isr = self.leadership.pending.clone().expect("a change");
@@ -286,11 +291,11 @@ mod tests {
                     }
                     replica => {
                         let replica = replica.parse().expect("a replica");
-                        assert!(self.leadership.note_fetch((replica, 7), number(), self.end, now));
-                        self.leadership.admit(replica, self.high_watermark, &conditions);
+                        assert!(self.leadership.record_fetch((replica, 7), number(), self.end, now));
+                        self.leadership.maybe_expand_isr(replica, self.high_watermark, &conditions);
                     }
                 }
-                let committed = self.leadership.committed_end(self.end, 2, &conditions);
+                let committed = self.leadership.next_high_watermark(self.end, 2, &conditions);
                 self.high_watermark = committed.unwrap_or(0).max(self.high_watermark);
             }
             let text = |isr: &[i32]| isr.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
@@ -303,15 +308,15 @@ mod tests {
 
     #[test]
     fn records_are_committed_when_all_in_sync_replicas_have_them() {
-        let mut run = Run::start(&[1, 2, 3]);
+        let mut fixture = Fixture::start(&[1, 2, 3]);
         for (steps, expected) in [
             ("end=12 2@12", "5 isr=1,2,3"),
             ("3@11", "11 isr=1,2,3"),
             ("3@12", "12 isr=1,2,3"),
             // Broker 3 stops. After 30 seconds, it no longer holds up the others.
             ("end=20 2@20", "12 isr=1,2,3"),
-            ("wait=20 2@20 late", "12 isr=1,2,3"),
-            ("wait=11 2@20 late", "12 isr=1,2?"),
+            ("wait=20 2@20 shrink", "12 isr=1,2,3"),
+            ("wait=11 2@20 shrink", "12 isr=1,2?"),
             ("confirm", "20 isr=1,2"),
             ("end=30 2@30", "30 isr=1,2"),
             // It returns, and joins once it has all committed records.
@@ -321,30 +326,30 @@ mod tests {
             ("end=31 2@31", "30 isr=1,2,3?"),
             ("confirm 3@31", "31 isr=1,2,3"),
             // A single in-sync replica is less than min.insync.replicas.
-            ("end=32 wait=31 late", "31 isr=1?"),
+            ("end=32 wait=31 shrink", "31 isr=1?"),
             ("confirm end=40", "31 isr=1"),
             ("2@40", "31 isr=1,2?"),
             ("confirm", "40 isr=1,2"),
         ] {
-            assert_eq!(run.run(steps), expected, "after {steps}");
+            assert_eq!(fixture.run(steps), expected, "after {steps}");
         }
     }
 
     #[test]
     fn a_follower_that_lags_by_less_than_the_limit_stays_in_sync() {
-        let mut run = Run::start(&[1, 2]);
+        let mut fixture = Fixture::start(&[1, 2]);
         // It never has all records, but always those of its previous fetch.
         for end in 1..20 {
-            let steps = format!("end={} wait=10 2@{} late", end * 100, (end - 1) * 100);
-            assert!(run.run(&steps).ends_with("isr=1,2"), "{steps}");
+            let steps = format!("end={} wait=10 2@{} shrink", end * 100, (end - 1) * 100);
+            assert!(fixture.run(&steps).ends_with("isr=1,2"), "{steps}");
         }
     }
 
     #[test]
-    fn fetches_of_an_earlier_process_are_refused() {
-        let mut run = Run::start(&[1, 2]);
-        assert!(run.leadership.note_fetch((2, 8), 10, 10, Instant::ZERO));
-        assert!(!run.leadership.note_fetch((2, 7), 0, 10, Instant::ZERO));
-        assert!(!run.leadership.note_fetch((4, 7), 0, 10, Instant::ZERO));
+    fn fetches_with_a_stale_broker_epoch_are_refused() {
+        let mut fixture = Fixture::start(&[1, 2]);
+        assert!(fixture.leadership.record_fetch((2, 8), 10, 10, Instant::ZERO));
+        assert!(!fixture.leadership.record_fetch((2, 7), 0, 10, Instant::ZERO));
+        assert!(!fixture.leadership.record_fetch((4, 7), 0, 10, Instant::ZERO));
     }
 }

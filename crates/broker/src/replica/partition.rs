@@ -33,7 +33,7 @@ pub(crate) enum Waiter {
     Marker { request: RequestId, slot: usize },
 }
 
-/// How far records must be before a waiter continues.
+/// The condition that a waiter waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Awaits {
     /// The leader has stored the records.
@@ -90,7 +90,7 @@ impl Waiters {
     }
 }
 
-/// How far a partition reached when a store call began. The call stores everything before that.
+/// A partition's end offset and appended bytes when a store call began. The call stores everything before that.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Extent {
     pub id: PartitionId,
@@ -129,19 +129,22 @@ impl Partition {
         }
     }
 
-    /// Begins a leader epoch of this broker, or takes newer metadata of the current one.
+    /// Begins a leader epoch of this broker, or applies newer metadata of the current one.
     pub fn lead(&mut self, record: &PartitionRecord, now: Instant) {
         if let Some(leadership) = self.leadership.as_mut().filter(|_| record.leader_epoch <= self.leader_epoch) {
             return leadership.update(record, now);
         }
-        (self.leader_id, self.leader_epoch) = (record.leader, record.leader_epoch);
+        self.leader_id = record.leader;
+        self.leader_epoch = record.leader_epoch;
         self.log.begin_epoch(record.leader_epoch);
         self.leadership = Some(Leadership::new(record, self.log.end_offset(), now, self.leadership.take()));
     }
 
     /// Follows another leader, or none. Returns the waiters, which this broker can no longer serve.
     pub fn follow(&mut self, record: &PartitionRecord) -> Vec<Waiter> {
-        (self.leader_id, self.leader_epoch, self.leadership) = (record.leader, record.leader_epoch, None);
+        self.leader_id = record.leader;
+        self.leader_epoch = record.leader_epoch;
+        self.leadership = None;
         self.take_waiters()
     }
 
@@ -158,8 +161,8 @@ impl Partition {
         self.leadership.as_ref().is_none_or(|leadership| leadership.isr().len() >= self.min_isr)
     }
 
-    /// Moves the high watermark to the end of the records that all in-sync replicas have stored. Returns the waiters for
-    /// these records.
+    /// Moves the high watermark to the end of the records that all in-sync replicas have stored. Returns the waiters
+    /// for these records.
     pub fn commit(&mut self, end: i64) -> Vec<Waiter> {
         if end > self.log.high_watermark() {
             self.log.set_high_watermark(end);
@@ -218,22 +221,22 @@ impl Partition {
     }
 
     /// Returns the newest batches that are in memory, oldest first.
-    pub fn newest_batches(&self, most: usize) -> Vec<BatchHeader> {
+    pub fn newest_batches(&self, max_batches: usize) -> Vec<BatchHeader> {
         let end = self.log.end_offset();
         // A batch can have many records: look back further until there are enough batches.
-        let mut reach = most as i64;
+        let mut lookback = max_batches as i64;
         loop {
-            let from = (end - reach).max(self.log.start_offset());
-            let mut found = self.log.batches(from, end, LOOK_BACK);
-            if found.len() >= most || from <= self.log.start_offset() || reach >= LOOK_BACK as i64 {
-                return found.split_off(found.len().saturating_sub(most));
+            let from = (end - lookback).max(self.log.start_offset());
+            let mut found = self.log.batches(from, end, MAX_LOOKBACK);
+            if found.len() >= max_batches || from <= self.log.start_offset() || lookback >= MAX_LOOKBACK as i64 {
+                return found.split_off(found.len().saturating_sub(max_batches));
             }
-            reach *= 8;
+            lookback *= 8;
         }
     }
 
-    /// Adds a waiter for all records before `end`, unless they are stored or committed already. Returns whether it has to
-    /// wait.
+    /// Adds a waiter for all records before `end`, unless they are stored or committed already. Returns whether it has
+    /// to wait.
     pub fn wait(&mut self, end: i64, awaits: Awaits, waiter: Waiter) -> bool {
         let (reached, waiters) = match awaits {
             Awaits::Store => (self.log.durable_end(), &mut self.awaiting_store),
@@ -260,7 +263,8 @@ impl Partition {
         self.log.durable_end() < extent.end
     }
 
-    /// Marks the log as durable up to `extent`. Returns the waiters for that, and the number of bytes that became durable.
+    /// Marks the log as durable up to `extent`. Returns the waiters for that, and the number of bytes that became
+    /// durable.
     pub fn mark_durable(&mut self, extent: Extent) -> (Vec<Waiter>, u64) {
         self.log.mark_durable(extent.end);
         let new_bytes = extent.bytes.saturating_sub(self.durable_bytes);
@@ -295,8 +299,8 @@ impl Partition {
 /// With memory durability, a log accepts records while the store fails, until this many bytes are not stored.
 const MAX_UNSTORED_BYTES: u64 = 16 << 20;
 
-/// The most records and batches to look back for the newest batches.
-const LOOK_BACK: usize = 1 << 15;
+/// The maximum number of records and batches to scan for the newest batches.
+const MAX_LOOKBACK: usize = 1 << 15;
 
 /// Returns the directory name of a partition, such as `orders-0`.
 pub(crate) fn directory_name(topic: &str, partition: i32) -> String {

@@ -129,8 +129,8 @@ struct Session {
     /// In reading order. A partition that returned records moves to the end, so that no partition starves.
     partitions: BTreeMap<u64, Cached>,
     /// Invariant: one entry per partition.
-    places: BTreeMap<Key, u64>,
-    next_place: u64,
+    positions: BTreeMap<Key, u64>,
+    next_position: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -204,38 +204,38 @@ impl FetchSessions {
         FetchContext::Incremental { session: request.session_id, epoch, requested }
     }
 
-    /// Returns the head of the response. `answers` has one item per partition of the context, in the same order;
+    /// Returns the head of the response. `results` has one item per partition of the context, in the same order;
     /// partitions without changes are removed from it.
     pub fn finish<A>(
         &mut self,
         now: Instant,
         context: &FetchContext,
-        answers: &mut Vec<A>,
+        results: &mut Vec<A>,
         state_of: impl Fn(&A) -> PartitionState,
     ) -> ResponseHead {
         match context {
             FetchContext::Sessionless { .. } => ResponseHead { session_id: NO_SESSION, error: ErrorCode::None },
             FetchContext::Refused(error) => {
-                answers.clear();
+                results.clear();
                 ResponseHead { session_id: NO_SESSION, error: *error }
             }
             FetchContext::Full { requested, uses_topic_ids, from_follower } => {
-                let answered = requested.iter().zip(answers.iter().map(state_of));
-                let session_id = self.open(now, answered, requested.len(), *uses_topic_ids, *from_follower);
+                let partitions = requested.iter().zip(results.iter().map(state_of));
+                let session_id = self.open(now, partitions, requested.len(), *uses_topic_ids, *from_follower);
                 ResponseHead { session_id, error: ErrorCode::None }
             }
             FetchContext::Incremental { session: id, epoch, .. } => {
                 let Some(session) = self.sessions.get_mut(id) else {
                     // The session was closed or evicted during the fetch. The response still includes records and
                     // errors.
-                    answers.retain(|answer| state_of(answer).has_records || state_of(answer).is_required);
+                    results.retain(|result| state_of(result).has_records || state_of(result).is_required);
                     return ResponseHead { session_id: *id, error: ErrorCode::None };
                 };
                 if session.epoch != *epoch {
-                    answers.clear();
+                    results.clear();
                     return ResponseHead { session_id: *id, error: ErrorCode::InvalidFetchSessionEpoch };
                 }
-                session.finish(answers, state_of);
+                session.finish(results, state_of);
                 ResponseHead { session_id: *id, error: ErrorCode::None }
             }
         }
@@ -266,14 +266,14 @@ impl FetchSessions {
             ranked_size: 0,
             epoch: next_epoch(INITIAL_EPOCH),
             partitions: BTreeMap::new(),
-            places: BTreeMap::new(),
-            next_place: 0,
+            positions: BTreeMap::new(),
+            next_position: 0,
         };
-        for (requested, answered) in partitions {
+        for (requested, state) in partitions {
             session.add(Cached {
                 requested: requested.clone(),
-                high_watermark: answered.high_watermark,
-                log_start_offset: answered.log_start_offset,
+                high_watermark: state.high_watermark,
+                log_start_offset: state.log_start_offset,
             });
         }
         session.ranked_size = session.partitions.len();
@@ -325,7 +325,7 @@ impl FetchSessions {
 
 impl Session {
     fn update_request(&mut self, requested: &RequestedPartition) {
-        match self.places.get(&requested.key()).and_then(|place| self.partitions.get_mut(place)) {
+        match self.positions.get(&requested.key()).and_then(|position| self.partitions.get_mut(position)) {
             Some(cached) => {
                 cached.requested = RequestedPartition { topic: cached.requested.topic.clone(), ..requested.clone() }
             }
@@ -334,34 +334,34 @@ impl Session {
     }
 
     fn add(&mut self, cached: Cached) {
-        if let Some(old) = self.places.insert(cached.requested.key(), self.next_place) {
+        if let Some(old) = self.positions.insert(cached.requested.key(), self.next_position) {
             self.partitions.remove(&old);
         }
-        self.partitions.insert(self.next_place, cached);
-        self.next_place += 1;
+        self.partitions.insert(self.next_position, cached);
+        self.next_position += 1;
     }
 
     fn remove_partition(&mut self, key: &Key) {
-        if let Some(place) = self.places.remove(key) {
-            self.partitions.remove(&place);
+        if let Some(position) = self.positions.remove(key) {
+            self.partitions.remove(&position);
         }
     }
 
-    /// Stores the new states of all partitions, and removes the answers that the response does not need. The partitions are
-    /// those of the request, because a later request would have changed the epoch.
-    fn finish<A>(&mut self, answers: &mut Vec<A>, state_of: impl Fn(&A) -> PartitionState) {
+    /// Stores the new states of all partitions, and removes the results that the response does not need. The partitions
+    /// are those of the request, because a later request would have changed the epoch.
+    fn finish<A>(&mut self, results: &mut Vec<A>, state_of: impl Fn(&A) -> PartitionState) {
         let mut partitions = self.partitions.iter_mut();
         let mut with_records = Vec::new();
-        answers.retain(|answer| {
-            let (place, cached) = partitions.next().expect("each partition has one answer");
-            let state = state_of(answer);
+        results.retain(|result| {
+            let (position, cached) = partitions.next().expect("each partition has one result");
+            let state = state_of(result);
             if state.has_records {
-                with_records.push(*place);
+                with_records.push(*position);
             }
             cached.update(state)
         });
-        for place in with_records {
-            if let Some(cached) = self.partitions.remove(&place) {
+        for position in with_records {
+            if let Some(cached) = self.partitions.remove(&position) {
                 self.add(cached);
             }
         }
@@ -370,14 +370,14 @@ impl Session {
 
 impl Cached {
     /// Stores the new state of the partition. Returns whether the response must include the partition.
-    fn update(&mut self, answered: PartitionState) -> bool {
-        let is_changed = self.high_watermark != answered.high_watermark
-            || self.log_start_offset != answered.log_start_offset
-            || answered.has_records
-            || answered.is_required;
-        self.log_start_offset = answered.log_start_offset;
+    fn update(&mut self, state: PartitionState) -> bool {
+        let is_changed = self.high_watermark != state.high_watermark
+            || self.log_start_offset != state.log_start_offset
+            || state.has_records
+            || state.is_required;
+        self.log_start_offset = state.log_start_offset;
         // The first response after an error includes the partition even if nothing else changed.
-        self.high_watermark = if answered.is_error { -1 } else { answered.high_watermark };
+        self.high_watermark = if state.is_error { -1 } else { state.high_watermark };
         is_changed
     }
 }
@@ -450,7 +450,7 @@ mod tests {
 
     /// Finishes a fetch. `state_of` gives the high watermark of each partition and whether it has records. Returns the
     /// head of the response and its partitions.
-    fn answer(
+    fn finish_fetch(
         sessions: &mut FetchSessions,
         context: &FetchContext,
         state_of: impl Fn(i32) -> (i64, bool),
@@ -465,7 +465,7 @@ mod tests {
 
     fn open(sessions: &mut FetchSessions, partitions: &[(i32, i64)]) -> i32 {
         let context = sessions.begin(Instant::ZERO, &request(0, 0, partitions, &[]), V12, &|_| None);
-        answer(sessions, &context, |_| (0, false)).0.session_id
+        finish_fetch(sessions, &context, |_| (0, false)).0.session_id
     }
 
     fn partitions(context: &FetchContext) -> Vec<(i32, i64)> {
@@ -476,7 +476,7 @@ mod tests {
     fn a_full_fetch_opens_a_session_and_returns_all_partitions() {
         let mut sessions = sessions(10);
         let context = sessions.begin(Instant::ZERO, &request(0, 0, &[(0, 5), (1, 6)], &[]), V12, &|_| None);
-        let (head, returned) = answer(&mut sessions, &context, |_| (9, false));
+        let (head, returned) = finish_fetch(&mut sessions, &context, |_| (9, false));
         assert_ne!(head.session_id, 0);
         assert_eq!(returned, [0, 1]);
         assert_eq!(sessions.len(), 1);
@@ -487,7 +487,7 @@ mod tests {
         let mut sessions = sessions(10);
         let id = open(&mut sessions, &[(0, 0)]);
         let context = sessions.begin(Instant::ZERO, &request(id, -1, &[(0, 5)], &[]), V12, &|_| None);
-        assert_eq!(answer(&mut sessions, &context, |_| (9, false)).0.session_id, 0);
+        assert_eq!(finish_fetch(&mut sessions, &context, |_| (9, false)).0.session_id, 0);
         assert_eq!(sessions.len(), 0);
     }
 
@@ -497,7 +497,7 @@ mod tests {
         let id = open(&mut sessions, &[(0, 0), (1, 0), (2, 0)]);
         let context = sessions.begin(Instant::ZERO, &request(id, 1, &[(1, 7)], &[]), V12, &|_| None);
         assert_eq!(partitions(&context), [(0, 0), (1, 7), (2, 0)]);
-        let (head, returned) = answer(&mut sessions, &context, |partition| (i64::from(partition == 2), false));
+        let (head, returned) = finish_fetch(&mut sessions, &context, |partition| (i64::from(partition == 2), false));
         assert_eq!((head.session_id, returned), (id, vec![2]));
     }
 
@@ -506,7 +506,7 @@ mod tests {
         let mut sessions = sessions(10);
         let id = open(&mut sessions, &[(0, 0), (1, 0), (2, 0)]);
         let context = sessions.begin(Instant::ZERO, &request(id, 1, &[], &[]), V12, &|_| None);
-        answer(&mut sessions, &context, |partition| (0, partition == 0));
+        finish_fetch(&mut sessions, &context, |partition| (0, partition == 0));
         let context = sessions.begin(Instant::ZERO, &request(id, 2, &[], &[]), V12, &|_| None);
         assert_eq!(partitions(&context), [(1, 0), (2, 0), (0, 0)]);
     }
@@ -515,10 +515,11 @@ mod tests {
     fn a_topic_that_is_unknown_at_first_gets_its_name_later() {
         let mut sessions = sessions(10);
         let mut by_id = request(0, 0, &[(0, 0)], &[]);
-        (by_id.topics[0].topic, by_id.topics[0].topic_id) = (StrBytes::default(), to_wire(Uuid([7; 16])));
+        by_id.topics[0].topic = StrBytes::default();
+        by_id.topics[0].topic_id = to_wire(Uuid([7; 16]));
         let context = sessions.begin(Instant::ZERO, &by_id, FIRST_VERSION_WITH_TOPIC_IDS, &|_| None);
         assert_eq!(context.requested()[0].topic.name, None);
-        let id = answer(&mut sessions, &context, |_| (0, false)).0.session_id;
+        let id = finish_fetch(&mut sessions, &context, |_| (0, false)).0.session_id;
         for (epoch, known) in [(1, "t"), (2, "renamed")] {
             let later = request(id, epoch, &[], &[]);
             let context =
@@ -533,15 +534,15 @@ mod tests {
         let id = open(&mut sessions, &[(0, 0)]);
         for (epoch, is_error, returned) in [(1, true, 1), (2, false, 1), (3, false, 0)] {
             let context = sessions.begin(Instant::ZERO, &request(id, epoch, &[], &[]), V12, &|_| None);
-            let mut answers = vec![()];
-            sessions.finish(Instant::ZERO, &context, &mut answers, |()| PartitionState {
+            let mut results = vec![()];
+            sessions.finish(Instant::ZERO, &context, &mut results, |()| PartitionState {
                 high_watermark: 0,
                 log_start_offset: 0,
                 has_records: false,
                 is_required: is_error,
                 is_error,
             });
-            assert_eq!(answers.len(), returned, "epoch {epoch}");
+            assert_eq!(results.len(), returned, "epoch {epoch}");
         }
     }
 
@@ -579,7 +580,7 @@ mod tests {
         let id = open(&mut sessions, &[(0, 0)]);
         let first = sessions.begin(Instant::ZERO, &request(id, 1, &[], &[]), V12, &|_| None);
         sessions.begin(Instant::ZERO, &request(id, 2, &[], &[]), V12, &|_| None);
-        let (head, returned) = answer(&mut sessions, &first, |_| (9, true));
+        let (head, returned) = finish_fetch(&mut sessions, &first, |_| (9, true));
         assert_eq!((head.error, returned), (ErrorCode::InvalidFetchSessionEpoch, vec![]));
     }
 
@@ -601,8 +602,8 @@ mod tests {
             let mut request = request(0, 0, &requested[0], &[]);
             request.replica_id = if from_follower { 2 } else { -1 };
             let context = sessions.begin(now, &request, V12, &|_| None);
-            let mut answers = vec![(); size as usize];
-            let head = sessions.finish(now, &context, &mut answers, |()| PartitionState {
+            let mut results = vec![(); size as usize];
+            let head = sessions.finish(now, &context, &mut results, |()| PartitionState {
                 high_watermark: 0,
                 log_start_offset: 0,
                 has_records: false,

@@ -149,7 +149,7 @@ impl Shard {
             return Err(ErrorCode::InvalidProducerIdMapping);
         };
         let (id, metadata) = (id.clone(), &transaction.metadata);
-        // Checked before the producer, because the pending transition may give it a new id.
+        // Check this before the producer id, which the pending transition may change.
         if transaction.pending.is_some() {
             return Err(ErrorCode::ConcurrentTransactions);
         }

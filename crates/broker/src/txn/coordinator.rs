@@ -93,7 +93,7 @@ impl TxnCoordinator {
 
     // Writes and time
 
-    /// Takes the result of a [`TxnOutput::Append`]. If a write fails, all later writes of its partition fail too.
+    /// Handles the result of a [`TxnOutput::Append`]. If a write fails, all later writes of its partition fail too.
     pub fn finish_write(&mut self, now: Instant, wall: Wall, write: WriteId, result: Result<(), ErrorCode>) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.get_mut(&write.partition) {

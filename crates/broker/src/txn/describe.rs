@@ -63,7 +63,9 @@ impl TxnCoordinator {
         let mut states = BTreeSet::new();
         for name in &request.state_filters {
             match TransactionState::from_name(name) {
-                Some(state) => drop(states.insert(state)),
+                Some(state) => {
+                    states.insert(state);
+                }
                 None if response.unknown_state_filters.contains(name) => {}
                 None => response.unknown_state_filters.push(name.clone()),
             }

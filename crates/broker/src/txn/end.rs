@@ -36,8 +36,8 @@ pub(super) enum EndCause {
     Timeout,
 }
 
-/// The decision about an EndTxn request.
-enum Verdict {
+/// How to handle an EndTxn request.
+enum Decision {
     /// Go to `state`, PrepareCommit or PrepareAbort. `is_empty` means that no transaction is open, so that the abort
     /// only bumps the epoch.
     Prepare {
@@ -87,18 +87,18 @@ impl Shard {
         };
         let client = if version >= EPOCH_BUMP_VERSION { TransactionVersion::V2 } else { TransactionVersion::V0 };
         let (id, metadata, is_pending) = (id.clone(), &transaction.metadata, transaction.pending.is_some());
-        let verdict = if client.bumps_epoch() {
+        let decision = if client.bumps_epoch() {
             metadata.end_v2(is_pending, request)
         } else {
             metadata.end_v1(is_pending, request)
         };
-        match verdict {
-            Verdict::Reject(error) => return Err(error),
-            Verdict::AlreadyDone => {
+        match decision {
+            Decision::Reject(error) => return Err(error),
+            Decision::AlreadyDone => {
                 let producer = client.bumps_epoch().then_some((metadata.producer_id, metadata.producer_epoch));
                 fx.respond_end(cause, producer);
             }
-            Verdict::Prepare { state, is_empty } => {
+            Decision::Prepare { state, is_empty } => {
                 let next_producer_id = next_producer_id(metadata, client, ids)?;
                 let next = metadata.prepare_end(state, client, next_producer_id, is_empty, fx.now_ms());
                 self.propose(fx, &id, next, FollowUp::SendMarkers(cause));
@@ -147,31 +147,33 @@ pub(super) fn take_producer_id(ids: &mut Range<i64>) -> Result<i64, ErrorCode> {
 }
 
 impl TransactionMetadata {
-    /// Decides about clients before KIP-890. They keep their epoch between transactions, so the state shows whether a
-    /// request is a retry.
-    fn end_v1(&self, is_pending: bool, request: &EndTxnRequest) -> Verdict {
+    /// Validates EndTxn from clients before KIP-890. They keep their epoch between transactions, so the state shows
+    /// whether a request is a retry.
+    fn end_v1(&self, is_pending: bool, request: &EndTxnRequest) -> Decision {
         if self.producer_id != request.producer_id {
-            return Verdict::Reject(ErrorCode::InvalidProducerIdMapping);
+            return Decision::Reject(ErrorCode::InvalidProducerIdMapping);
         }
         if self.producer_epoch != request.producer_epoch {
-            return Verdict::Reject(ErrorCode::ProducerFenced);
+            return Decision::Reject(ErrorCode::ProducerFenced);
         }
         if is_pending {
-            return Verdict::Reject(ErrorCode::ConcurrentTransactions);
+            return Decision::Reject(ErrorCode::ConcurrentTransactions);
         }
         match (self.state, request.committed) {
-            (TransactionState::Ongoing, commit) => Verdict::Prepare { state: prepared(commit), is_empty: false },
-            (TransactionState::CompleteCommit, true) | (TransactionState::CompleteAbort, false) => Verdict::AlreadyDone,
-            (TransactionState::PrepareCommit, true) | (TransactionState::PrepareAbort, false) => {
-                Verdict::Reject(ErrorCode::ConcurrentTransactions)
+            (TransactionState::Ongoing, commit) => Decision::Prepare { state: prepared(commit), is_empty: false },
+            (TransactionState::CompleteCommit, true) | (TransactionState::CompleteAbort, false) => {
+                Decision::AlreadyDone
             }
-            _ => Verdict::Reject(ErrorCode::InvalidTxnState),
+            (TransactionState::PrepareCommit, true) | (TransactionState::PrepareAbort, false) => {
+                Decision::Reject(ErrorCode::ConcurrentTransactions)
+            }
+            _ => Decision::Reject(ErrorCode::InvalidTxnState),
         }
     }
 
-    /// Decides about clients with KIP-890. A retry has the epoch before the last bump, a new request the current one.
-    /// An abort is always allowed, because the client may be unsure whether its transaction began.
-    fn end_v2(&self, is_pending: bool, request: &EndTxnRequest) -> Verdict {
+    /// Validates EndTxn from clients with KIP-890. A retry has the epoch before the last bump, a new request the
+    /// current one. An abort is always allowed, because the client may be unsure whether its transaction began.
+    fn end_v2(&self, is_pending: bool, request: &EndTxnRequest) -> Decision {
         use TransactionState::{
             CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit, PrepareEpochFence,
         };
@@ -186,26 +188,26 @@ impl TransactionMetadata {
             PrepareCommit | PrepareAbort => is_previous_epoch,
             CompleteCommit | CompleteAbort => is_previous_epoch || is_previous_id || is_current,
         };
-        // Checked before the producer, because the pending transition may give it a new id.
+        // Check this before the producer id, which the pending transition may change.
         if is_pending {
-            return Verdict::Reject(ErrorCode::ConcurrentTransactions);
+            return Decision::Reject(ErrorCode::ConcurrentTransactions);
         }
         if self.producer_id != request.producer_id && !is_previous_id {
-            return Verdict::Reject(ErrorCode::InvalidProducerIdMapping);
+            return Decision::Reject(ErrorCode::InvalidProducerIdMapping);
         }
         if !is_valid_epoch {
-            return Verdict::Reject(ErrorCode::ProducerFenced);
+            return Decision::Reject(ErrorCode::ProducerFenced);
         }
         let is_retry = is_previous_epoch || is_previous_id;
         match (self.state, commit) {
-            (Ongoing, commit) => Verdict::Prepare { state: prepared(commit), is_empty: false },
-            (CompleteCommit, true) | (CompleteAbort, false) if is_retry => Verdict::AlreadyDone,
+            (Ongoing, commit) => Decision::Prepare { state: prepared(commit), is_empty: false },
+            (CompleteCommit, true) | (CompleteAbort, false) if is_retry => Decision::AlreadyDone,
             (CompleteCommit | CompleteAbort, false) if !is_retry => {
-                Verdict::Prepare { state: PrepareAbort, is_empty: true }
+                Decision::Prepare { state: PrepareAbort, is_empty: true }
             }
-            (Empty, false) => Verdict::Prepare { state: PrepareAbort, is_empty: true },
-            (PrepareCommit, true) | (PrepareAbort, false) => Verdict::Reject(ErrorCode::ConcurrentTransactions),
-            _ => Verdict::Reject(ErrorCode::InvalidTxnState),
+            (Empty, false) => Decision::Prepare { state: PrepareAbort, is_empty: true },
+            (PrepareCommit, true) | (PrepareAbort, false) => Decision::Reject(ErrorCode::ConcurrentTransactions),
+            _ => Decision::Reject(ErrorCode::InvalidTxnState),
         }
     }
 }

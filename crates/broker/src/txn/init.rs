@@ -112,10 +112,14 @@ impl TransactionMetadata {
 pub(super) fn init_response(version: i16, result: Result<(i64, i16), ErrorCode>) -> TxnResponse {
     let mut response = InitProducerIdResponse::default();
     match result {
-        Ok((producer_id, epoch)) => (response.producer_id, response.producer_epoch) = (producer_id, epoch),
+        Ok((producer_id, epoch)) => {
+            response.producer_id = producer_id;
+            response.producer_epoch = epoch;
+        }
         Err(error) => {
             response.error_code = error_for_version(error, version, FENCED_ERROR_VERSION).code();
-            (response.producer_id, response.producer_epoch) = (NO_PRODUCER_ID, NO_PRODUCER_EPOCH);
+            response.producer_id = NO_PRODUCER_ID;
+            response.producer_epoch = NO_PRODUCER_EPOCH;
         }
     }
     TxnResponse::InitProducerId(response)

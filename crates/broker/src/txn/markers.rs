@@ -14,7 +14,7 @@ use super::shard::{Completion, FollowUp, Shard};
 use super::state::TransactionState;
 
 impl TxnCoordinator {
-    /// Takes the results of [`TxnOutput::SendMarkers`] for some or all of its partitions.
+    /// Handles the results of [`TxnOutput::SendMarkers`] for some or all of its partitions.
     pub fn handle_marker_results(
         &mut self,
         now: Instant,

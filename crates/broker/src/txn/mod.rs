@@ -29,7 +29,7 @@
 //! - `coordinator`, `shard`: all transactional ids, with one shard per partition, and the writes in flight
 //! - `init`, `add`, `end`, `markers`, `expire`: the steps above, and timeouts
 //! - `effects`, named `fx` in the code: the config, time, timers and outputs, which all shards share
-//! - `describe`, `view`, `event`: reports for admin clients, screens and observers; `pattern`: the regular expressions
+//! - `describe`, `view`, `event`: reports for admin clients, the UI and observers; `pattern`: the regular expressions
 //!   of ListTransactions
 
 mod add;

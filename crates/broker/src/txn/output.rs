@@ -49,7 +49,7 @@ pub struct Markers {
     pub partitions: Vec<(Arc<str>, i32)>,
 }
 
-/// A response that fits the version of its request.
+/// A response that is valid in the version of its request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TxnResponse {
     InitProducerId(InitProducerIdResponse),

@@ -124,15 +124,19 @@ impl Shard {
         }
     }
 
-    /// Applies a committed record. State that a restart must find again changes only here.
+    /// Applies a committed record. Persistent state changes only here.
     pub fn apply(&mut self, id: Arc<str>, metadata: Option<TransactionMetadata>) {
         match metadata {
-            Some(metadata) => drop(self.transactions.insert(id, Transaction::new(metadata))),
-            None => drop(self.transactions.remove(&id)),
+            Some(metadata) => {
+                self.transactions.insert(id, Transaction::new(metadata));
+            }
+            None => {
+                self.transactions.remove(&id);
+            }
         }
     }
 
-    /// Takes the result of a write. Success includes all earlier writes, failure all later ones.
+    /// Handles the result of a write. A success also applies to all earlier writes, a failure to all later ones.
     pub fn finish_write(&mut self, fx: &mut Effects, write: WriteId, result: Result<(), ErrorCode>) {
         match result {
             Ok(()) => {

@@ -1,4 +1,4 @@
-//! Snapshots of transactional ids for screens and tests.
+//! Snapshots of transactional ids for the UI and tests.
 
 use std::sync::Arc;
 

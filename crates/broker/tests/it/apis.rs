@@ -1,4 +1,4 @@
-//! Every advertised API answers in every version, and other requests are rejected.
+//! Every advertised API responds in every version, and other requests are rejected.
 
 use bytes::Bytes;
 use shore_broker::{Input, api};
@@ -11,15 +11,15 @@ use shore_wire::messages::{
 use crate::harness::Server;
 
 /// Sends the smallest valid request of an API in one version.
-fn ask_least(server: &mut Server, api: ApiKey, version: i16) {
-    macro_rules! least {
+fn call_minimal(server: &mut Server, api: ApiKey, version: i16) {
+    macro_rules! minimal {
         ($request:ident) => {{
-            server.ask(version, &messages::$request::default());
+            server.call(version, &messages::$request::default());
         }};
         ($request:ident, $($field:ident = $value:expr),+) => {{
             let mut request = messages::$request::default();
             $(request.$field = $value;)+
-            server.ask(version, &request);
+            server.call(version, &request);
         }};
     }
     if version < oldest_message(api) {
@@ -27,73 +27,73 @@ fn ask_least(server: &mut Server, api: ApiKey, version: i16) {
         return;
     }
     match api {
-        ApiKey::Produce => least!(ProduceRequest, acks = -1, transactional_id = None),
-        ApiKey::Fetch => least!(FetchRequest, session_epoch = if version < 7 { -1 } else { 0 }),
-        ApiKey::ListOffsets => least!(ListOffsetsRequest, replica_id = -1),
-        ApiKey::Metadata => least!(MetadataRequest),
-        ApiKey::OffsetCommit => least!(OffsetCommitRequest, group_id = "g".into()),
-        ApiKey::OffsetFetch if version >= 8 => least!(OffsetFetchRequest),
-        ApiKey::OffsetFetch => least!(OffsetFetchRequest, group_id = "g".into()),
-        ApiKey::FindCoordinator => least!(FindCoordinatorRequest),
-        ApiKey::JoinGroup => least!(JoinGroupRequest),
-        ApiKey::Heartbeat => least!(HeartbeatRequest),
-        ApiKey::LeaveGroup => least!(LeaveGroupRequest),
-        ApiKey::SyncGroup => least!(SyncGroupRequest),
-        ApiKey::DescribeGroups => least!(DescribeGroupsRequest, groups = vec!["g".into()]),
-        ApiKey::ListGroups => least!(ListGroupsRequest),
-        ApiKey::DeleteGroups => least!(DeleteGroupsRequest),
-        ApiKey::OffsetDelete => least!(OffsetDeleteRequest),
-        ApiKey::ApiVersions => least!(
+        ApiKey::Produce => minimal!(ProduceRequest, acks = -1, transactional_id = None),
+        ApiKey::Fetch => minimal!(FetchRequest, session_epoch = if version < 7 { -1 } else { 0 }),
+        ApiKey::ListOffsets => minimal!(ListOffsetsRequest, replica_id = -1),
+        ApiKey::Metadata => minimal!(MetadataRequest),
+        ApiKey::OffsetCommit => minimal!(OffsetCommitRequest, group_id = "g".into()),
+        ApiKey::OffsetFetch if version >= 8 => minimal!(OffsetFetchRequest),
+        ApiKey::OffsetFetch => minimal!(OffsetFetchRequest, group_id = "g".into()),
+        ApiKey::FindCoordinator => minimal!(FindCoordinatorRequest),
+        ApiKey::JoinGroup => minimal!(JoinGroupRequest),
+        ApiKey::Heartbeat => minimal!(HeartbeatRequest),
+        ApiKey::LeaveGroup => minimal!(LeaveGroupRequest),
+        ApiKey::SyncGroup => minimal!(SyncGroupRequest),
+        ApiKey::DescribeGroups => minimal!(DescribeGroupsRequest, groups = vec!["g".into()]),
+        ApiKey::ListGroups => minimal!(ListGroupsRequest),
+        ApiKey::DeleteGroups => minimal!(DeleteGroupsRequest),
+        ApiKey::OffsetDelete => minimal!(OffsetDeleteRequest),
+        ApiKey::ApiVersions => minimal!(
             ApiVersionsRequest,
             client_software_name = if version >= 3 { "test".into() } else { Default::default() },
             client_software_version = if version >= 3 { "1".into() } else { Default::default() }
         ),
-        ApiKey::CreateTopics => least!(CreateTopicsRequest),
-        ApiKey::DeleteTopics => least!(DeleteTopicsRequest),
-        ApiKey::InitProducerId => least!(InitProducerIdRequest, transactional_id = None),
-        ApiKey::AddPartitionsToTxn => least!(AddPartitionsToTxnRequest),
-        ApiKey::AddOffsetsToTxn => least!(AddOffsetsToTxnRequest),
-        ApiKey::EndTxn => least!(EndTxnRequest),
-        ApiKey::WriteTxnMarkers => least!(WriteTxnMarkersRequest),
-        ApiKey::TxnOffsetCommit => least!(TxnOffsetCommitRequest),
-        ApiKey::DescribeProducers => least!(DescribeProducersRequest),
-        ApiKey::DescribeTransactions => least!(DescribeTransactionsRequest),
-        ApiKey::ListTransactions => least!(ListTransactionsRequest),
-        ApiKey::DescribeConfigs => least!(DescribeConfigsRequest),
-        ApiKey::DescribeCluster => least!(DescribeClusterRequest),
-        ApiKey::AlterConfigs => least!(AlterConfigsRequest),
-        ApiKey::CreatePartitions => least!(CreatePartitionsRequest),
-        ApiKey::IncrementalAlterConfigs => least!(IncrementalAlterConfigsRequest),
-        ApiKey::OffsetForLeaderEpoch => least!(OffsetForLeaderEpochRequest),
-        ApiKey::DescribeLogDirs => least!(DescribeLogDirsRequest),
-        ApiKey::DescribeTopicPartitions => least!(DescribeTopicPartitionsRequest),
-        ApiKey::SaslHandshake => least!(SaslHandshakeRequest),
-        ApiKey::SaslAuthenticate => least!(SaslAuthenticateRequest),
-        ApiKey::DescribeAcls => least!(
+        ApiKey::CreateTopics => minimal!(CreateTopicsRequest),
+        ApiKey::DeleteTopics => minimal!(DeleteTopicsRequest),
+        ApiKey::InitProducerId => minimal!(InitProducerIdRequest, transactional_id = None),
+        ApiKey::AddPartitionsToTxn => minimal!(AddPartitionsToTxnRequest),
+        ApiKey::AddOffsetsToTxn => minimal!(AddOffsetsToTxnRequest),
+        ApiKey::EndTxn => minimal!(EndTxnRequest),
+        ApiKey::WriteTxnMarkers => minimal!(WriteTxnMarkersRequest),
+        ApiKey::TxnOffsetCommit => minimal!(TxnOffsetCommitRequest),
+        ApiKey::DescribeProducers => minimal!(DescribeProducersRequest),
+        ApiKey::DescribeTransactions => minimal!(DescribeTransactionsRequest),
+        ApiKey::ListTransactions => minimal!(ListTransactionsRequest),
+        ApiKey::DescribeConfigs => minimal!(DescribeConfigsRequest),
+        ApiKey::DescribeCluster => minimal!(DescribeClusterRequest),
+        ApiKey::AlterConfigs => minimal!(AlterConfigsRequest),
+        ApiKey::CreatePartitions => minimal!(CreatePartitionsRequest),
+        ApiKey::IncrementalAlterConfigs => minimal!(IncrementalAlterConfigsRequest),
+        ApiKey::OffsetForLeaderEpoch => minimal!(OffsetForLeaderEpochRequest),
+        ApiKey::DescribeLogDirs => minimal!(DescribeLogDirsRequest),
+        ApiKey::DescribeTopicPartitions => minimal!(DescribeTopicPartitionsRequest),
+        ApiKey::SaslHandshake => minimal!(SaslHandshakeRequest),
+        ApiKey::SaslAuthenticate => minimal!(SaslAuthenticateRequest),
+        ApiKey::DescribeAcls => minimal!(
             DescribeAclsRequest,
             resource_type_filter = 1,
             pattern_type_filter = 3,
             operation = 1,
             permission_type = 1
         ),
-        ApiKey::CreateAcls => least!(CreateAclsRequest),
-        ApiKey::DeleteAcls => least!(DeleteAclsRequest),
-        ApiKey::CreateDelegationToken => least!(CreateDelegationTokenRequest),
-        ApiKey::RenewDelegationToken => least!(RenewDelegationTokenRequest),
-        ApiKey::ExpireDelegationToken => least!(ExpireDelegationTokenRequest),
-        ApiKey::DescribeDelegationToken => least!(DescribeDelegationTokenRequest),
-        ApiKey::ElectLeaders => least!(ElectLeadersRequest),
-        ApiKey::AlterPartitionReassignments => least!(AlterPartitionReassignmentsRequest),
-        ApiKey::ListPartitionReassignments => least!(ListPartitionReassignmentsRequest),
-        ApiKey::DescribeUserScramCredentials => least!(DescribeUserScramCredentialsRequest),
-        ApiKey::DescribeQuorum => least!(DescribeQuorumRequest),
-        ApiKey::DeleteRecords => least!(DeleteRecordsRequest),
-        ApiKey::ListConfigResources => least!(ListConfigResourcesRequest),
-        ApiKey::AlterReplicaLogDirs => least!(AlterReplicaLogDirsRequest),
-        ApiKey::DescribeClientQuotas => least!(DescribeClientQuotasRequest),
-        ApiKey::AlterClientQuotas => least!(AlterClientQuotasRequest),
-        ApiKey::UpdateFeatures => least!(UpdateFeaturesRequest),
-        ApiKey::UnregisterBroker => least!(UnregisterBrokerRequest),
+        ApiKey::CreateAcls => minimal!(CreateAclsRequest),
+        ApiKey::DeleteAcls => minimal!(DeleteAclsRequest),
+        ApiKey::CreateDelegationToken => minimal!(CreateDelegationTokenRequest),
+        ApiKey::RenewDelegationToken => minimal!(RenewDelegationTokenRequest),
+        ApiKey::ExpireDelegationToken => minimal!(ExpireDelegationTokenRequest),
+        ApiKey::DescribeDelegationToken => minimal!(DescribeDelegationTokenRequest),
+        ApiKey::ElectLeaders => minimal!(ElectLeadersRequest),
+        ApiKey::AlterPartitionReassignments => minimal!(AlterPartitionReassignmentsRequest),
+        ApiKey::ListPartitionReassignments => minimal!(ListPartitionReassignmentsRequest),
+        ApiKey::DescribeUserScramCredentials => minimal!(DescribeUserScramCredentialsRequest),
+        ApiKey::DescribeQuorum => minimal!(DescribeQuorumRequest),
+        ApiKey::DeleteRecords => minimal!(DeleteRecordsRequest),
+        ApiKey::ListConfigResources => minimal!(ListConfigResourcesRequest),
+        ApiKey::AlterReplicaLogDirs => minimal!(AlterReplicaLogDirsRequest),
+        ApiKey::DescribeClientQuotas => minimal!(DescribeClientQuotasRequest),
+        ApiKey::AlterClientQuotas => minimal!(AlterClientQuotasRequest),
+        ApiKey::UpdateFeatures => minimal!(UpdateFeaturesRequest),
+        ApiKey::UnregisterBroker => minimal!(UnregisterBrokerRequest),
         api => panic!("{api} is advertised and not tested"),
     }
 }
@@ -106,11 +106,11 @@ fn oldest_message(api: ApiKey) -> i16 {
 }
 
 #[test]
-fn every_advertised_api_answers_in_every_version() {
+fn every_advertised_api_responds_in_every_version() {
     let mut server = Server::start();
     for (api, versions) in api::served_apis() {
         for version in versions.min..=versions.max {
-            ask_least(&mut server, api, version);
+            call_minimal(&mut server, api, version);
         }
     }
 }
@@ -121,7 +121,7 @@ fn api_versions_lists_every_served_api() {
     let mut request = ApiVersionsRequest::default();
     request.client_software_name = "test".into();
     request.client_software_version = "1.0".into();
-    let response = server.ask(4, &request);
+    let response = server.call(4, &request);
     for range in &response.api_keys {
         let api = ApiKey::from_key(range.api_key).expect("a known key");
         let served = api::served_apis().find(|(key, _)| *key == api).expect("a served key").1;
@@ -135,7 +135,7 @@ fn api_versions_lists_every_served_api() {
     };
     assert_eq!((level("metadata.version"), level("group.version"), level("kraft.version")), (Some(30), Some(1), None));
     assert_eq!(response.supported_features.len(), 7);
-    assert_eq!(server.ask(3, &request).supported_features.len(), 1);
+    assert_eq!(server.call(3, &request).supported_features.len(), 1);
 }
 
 fn raw(server: &mut Server, bytes: &[u8]) -> Result<Option<Bytes>, String> {
@@ -143,16 +143,17 @@ fn raw(server: &mut Server, bytes: &[u8]) -> Result<Option<Bytes>, String> {
     server.input(Input::Request { conn, frame: Bytes::copy_from_slice(bytes) });
     match server.closed.get(&conn) {
         Some(reason) => Err(reason.clone()),
-        None => Ok(server.raw_answer(conn)),
+        None => Ok(server.take_raw_response(conn)),
     }
 }
 
 #[test]
-fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
+fn an_unknown_version_of_api_versions_gets_a_version_0_response() {
     let mut server = Server::start();
-    let answer = raw(&mut server, &[0, 18, 0, 99, 0, 0, 0, 5, 0xff, 0xff, 0]).expect("an answer").expect("an answer");
+    let response =
+        raw(&mut server, &[0, 18, 0, 99, 0, 0, 0, 5, 0xff, 0xff, 0]).expect("a response").expect("a response");
     // Correlation id, code 35, one range: key 18, versions 0 to 4.
-    assert_eq!(&answer[..], [0, 0, 0, 5, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4]);
+    assert_eq!(&response[..], [0, 0, 0, 5, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4]);
 }
 
 #[test]
@@ -176,7 +177,7 @@ fn an_invalid_client_software_name_is_rejected() {
     let mut request = ApiVersionsRequest::default();
     request.client_software_name = "no spaces".into();
     request.client_software_version = "1".into();
-    let response: ApiVersionsResponse = server.ask(3, &request);
+    let response: ApiVersionsResponse = server.call(3, &request);
     assert_eq!(response.error_code, ErrorCode::InvalidRequest.code());
     assert!(response.api_keys.is_empty());
 }
@@ -186,7 +187,7 @@ fn describe_cluster_lists_the_brokers() {
     let mut server = Server::start();
     let mut request = DescribeClusterRequest::default();
     request.include_cluster_authorized_operations = true;
-    let response = server.ask(2, &request);
+    let response = server.call(2, &request);
     assert_eq!((response.cluster_id.as_str(), response.controller_id), ("kafkashoreAAAAAAAAAAAw", 1));
     assert_eq!(response.cluster_authorized_operations, 8096);
     let brokers: Vec<_> = response.brokers.iter().map(|node| (node.broker_id, node.host.as_str(), node.port)).collect();
@@ -207,7 +208,7 @@ fn configs_are_described_with_their_source() {
     let mut request = DescribeConfigsRequest::default();
     request.resources = vec![topic, broker];
     request.include_synonyms = true;
-    let response = server.ask(4, &request);
+    let response = server.call(4, &request);
     let find = |resource: usize, name: &str| {
         let entry = response.results[resource].configs.iter().find(|entry| entry.name.as_str() == name);
         let entry = entry.unwrap_or_else(|| panic!("{name} is missing"));

@@ -1,4 +1,4 @@
-//! The controller with several brokers. Broker 1 is real. Of the others, the tests send the requests.
+//! The controller with several brokers. Broker 1 is real. The tests send the requests of the other brokers.
 
 use std::fmt::Write;
 
@@ -43,27 +43,32 @@ impl Cluster {
         let mut topic = new_topic("orders");
         topic.assignments = vec![assignment];
         let mut request = CreateTopicsRequest::default();
-        (request.topics, request.timeout_ms) = (vec![topic], 1_000);
-        assert_eq!(cluster.server.ask(7, &request).topics[0].error_code, 0);
+        request.topics = vec![topic];
+        request.timeout_ms = 1_000;
+        assert_eq!(cluster.server.call(7, &request).topics[0].error_code, 0);
         cluster
     }
 
     /// Registers a broker. Returns the error code.
     fn register(&mut self, broker: i32, incarnation: u8, previous_epoch: i64) -> i16 {
         let mut listener = Listener::default();
-        (listener.name, listener.host, listener.port) = ("PLAINTEXT".into(), "localhost".into(), 9092 + broker as u16);
+        listener.name = "PLAINTEXT".into();
+        listener.host = "localhost".into();
+        listener.port = 9092 + broker as u16;
         let mut request = BrokerRegistrationRequest::default();
-        (request.broker_id, request.previous_broker_epoch) = (broker, previous_epoch);
+        request.broker_id = broker;
+        request.previous_broker_epoch = previous_epoch;
         request.cluster_id = config().cluster_id.to_string().into();
         request.incarnation_id = uuid(incarnation);
         request.listeners = vec![listener];
         for name in self.server.node.view().features.into_keys() {
             let mut feature = Feature::default();
-            (feature.name, feature.max_supported_version) = (name.into(), i16::MAX);
+            feature.name = name.into();
+            feature.max_supported_version = i16::MAX;
             request.features.push(feature);
         }
         request.log_dirs = vec![uuid(100 + broker as u8)];
-        let response = self.server.ask_on(self.controller, 4, &request);
+        let response = self.server.call_on(self.controller, 4, &request);
         if response.error_code == 0 {
             self.epochs[broker as usize - 2] = response.broker_epoch;
         }
@@ -72,27 +77,32 @@ impl Cluster {
 
     fn heartbeat(&mut self, broker: i32, want_shut_down: bool) -> BrokerHeartbeatResponse {
         let mut request = BrokerHeartbeatRequest::default();
-        (request.broker_id, request.broker_epoch) = (broker, self.epochs[broker as usize - 2]);
-        (request.current_metadata_offset, request.want_shut_down) = (i64::MAX, want_shut_down);
-        self.server.ask_on(self.controller, 1, &request)
+        request.broker_id = broker;
+        request.broker_epoch = self.epochs[broker as usize - 2];
+        request.current_metadata_offset = i64::MAX;
+        request.want_shut_down = want_shut_down;
+        self.server.call_on(self.controller, 1, &request)
     }
 
     /// The leader sends new in-sync replicas. Returns the error code.
-    fn alter_isr(&mut self, leader: i32, epochs: (i32, i32), isr: &[i32]) -> i16 {
+    fn alter_isr(&mut self, leader: i32, (leader_epoch, partition_epoch): (i32, i32), isr: &[i32]) -> i16 {
         let mut partition = PartitionData::default();
-        (partition.leader_epoch, partition.partition_epoch) = epochs;
+        partition.leader_epoch = leader_epoch;
+        partition.partition_epoch = partition_epoch;
         for &id in isr {
             let mut state = BrokerState::default();
-            (state.broker_id, state.broker_epoch) = (id, -1);
+            state.broker_id = id;
+            state.broker_epoch = -1;
             partition.new_isr_with_epochs.push(state);
         }
         let mut topic = TopicData::default();
         topic.topic_id = self.server.metadata(12, Some(&["orders"])).topics[0].topic_id;
         topic.partitions = vec![partition];
         let mut request = AlterPartitionRequest::default();
-        (request.broker_id, request.broker_epoch) = (leader, self.epochs[leader as usize - 2]);
+        request.broker_id = leader;
+        request.broker_epoch = self.epochs[leader as usize - 2];
         request.topics = vec![topic];
-        let response = self.server.ask_on(self.controller, 3, &request);
+        let response = self.server.call_on(self.controller, 3, &request);
         assert_eq!(response.error_code, 0);
         response.topics[0].partitions[0].error_code
     }
@@ -100,28 +110,33 @@ impl Cluster {
     /// A follower fetches from broker 1, and tells where its log ends and begins.
     fn fetch_as(&mut self, follower: i32, offset: i64, log_start: i64) {
         let mut partition = FetchPartition::default();
-        (partition.fetch_offset, partition.log_start_offset) = (offset, log_start);
+        partition.fetch_offset = offset;
+        partition.log_start_offset = log_start;
         partition.partition_max_bytes = 1 << 20;
         let mut topic = FetchTopic::default();
         topic.topic_id = self.server.metadata(12, Some(&["orders"])).topics[0].topic_id;
         topic.partitions = vec![partition];
         let mut replica = ReplicaState::default();
-        (replica.replica_id, replica.replica_epoch) = (follower, self.epochs[follower as usize - 2]);
+        replica.replica_id = follower;
+        replica.replica_epoch = self.epochs[follower as usize - 2];
         let mut request = FetchRequest::default();
-        (request.replica_state, request.topics, request.max_bytes) = (replica, vec![topic], 1 << 20);
-        let response = self.server.ask(17, &request);
+        request.replica_state = replica;
+        request.topics = vec![topic];
+        request.max_bytes = 1 << 20;
+        let response = self.server.call(17, &request);
         assert_eq!(response.responses[0].partitions[0].error_code, 0);
     }
 
-    /// Moves the partition. `None` cancels the move. Returns the error code.
+    /// Reassigns the partition. `None` cancels the reassignment. Returns the error code.
     fn reassign(&mut self, replicas: Option<&[i32]>) -> i16 {
         let mut partition = ReassignablePartition::default();
         partition.replicas = replicas.map(<[i32]>::to_vec);
         let mut topic = ReassignableTopic::default();
-        (topic.name, topic.partitions) = ("orders".into(), vec![partition]);
+        topic.name = "orders".into();
+        topic.partitions = vec![partition];
         let mut request = AlterPartitionReassignmentsRequest::default();
         request.topics = vec![topic];
-        self.server.ask(1, &request).responses[0].partitions[0].error_code
+        self.server.call(1, &request).responses[0].partitions[0].error_code
     }
 
     /// The partition, without empty fields: `1,2,3 leader=1 isr=1,2`.
@@ -129,12 +144,13 @@ impl Cluster {
         let mut topic = TopicRequest::default();
         topic.name = "orders".into();
         let mut request = DescribeTopicPartitionsRequest::default();
-        (request.topics, request.response_partition_limit) = (vec![topic], 10);
-        let response = self.server.ask(0, &request);
+        request.topics = vec![topic];
+        request.response_partition_limit = 10;
+        let response = self.server.call(0, &request);
         let partition = &response.topics[0].partitions[0];
         let mut all = ListPartitionReassignmentsRequest::default();
         all.topics = None;
-        let moves = self.server.ask(0, &all).topics;
+        let moves = self.server.call(0, &all).topics;
         let ongoing = moves.first().map(|topic| &topic.partitions[0]);
         let mut text = format!("{} leader={}", ids(&partition.replica_nodes), partition.leader_id);
         for (name, replicas) in [
@@ -182,7 +198,7 @@ fn a_broker_hands_over_its_partitions_before_it_stops() {
     assert_eq!(cluster.alter_isr(3, (1, 1), &[3, 4, 2]), 0);
     let mut request = ElectLeadersRequest::default();
     request.topic_partitions = None;
-    assert_eq!(cluster.server.ask(2, &request).replica_election_results[0].partition_result[0].error_code, 0);
+    assert_eq!(cluster.server.call(2, &request).replica_election_results[0].partition_result[0].error_code, 0);
     assert_eq!(cluster.partition(), "2,3,4 leader=2 isr=3,4,2");
 }
 
@@ -196,7 +212,8 @@ fn a_broker_without_heartbeats_is_replaced() {
     assert_eq!(cluster.partition(), "2,3 leader=3 isr=3");
     cluster.server.advance(Duration::from_secs(5));
     assert_eq!(cluster.partition(), "2,3 leader=-1 eligible=3 last=3");
-    // Broker 2 may lack records, broker 3 has lost some: it was killed. But no other broker has more of them.
+    // Broker 2 may lack records. Broker 3 was killed and may have lost some, but as the last known leader it is the
+    // best candidate.
     assert_eq!(cluster.register(2, 2, -1), 0);
     assert!(!cluster.heartbeat(2, false).is_fenced);
     assert_eq!(cluster.partition(), "2,3 leader=-1 eligible=3 last=3");
@@ -229,7 +246,7 @@ fn only_the_current_leader_changes_the_in_sync_replicas() {
 }
 
 #[test]
-fn a_partition_moves_once_the_new_replicas_are_in_sync() {
+fn a_reassignment_completes_once_the_new_replicas_are_in_sync() {
     let mut cluster = Cluster::start(&[2, 3]);
     assert_eq!(cluster.reassign(Some(&[4, 3])), 0);
     assert_eq!(cluster.partition(), "4,3,2 leader=2 isr=2,3 adding=4 removing=2");
@@ -242,10 +259,12 @@ fn a_partition_moves_once_the_new_replicas_are_in_sync() {
     assert_eq!(cluster.partition(), "4,3 leader=4 isr=3,4");
     assert_eq!(cluster.reassign(Some(&[3, 4])), 0);
     assert_eq!(cluster.partition(), "3,4 leader=4 isr=3,4");
-    // The preferred leader returns by itself.
+    // The controller moves the leadership back to the preferred replica automatically.
     for _ in 0..100 {
         cluster.server.advance(Duration::from_secs(4));
-        (2..=4).for_each(|broker| drop(cluster.heartbeat(broker, false)));
+        for broker in 2..=4 {
+            cluster.heartbeat(broker, false);
+        }
     }
     assert_eq!(cluster.partition(), "3,4 leader=3 isr=3,4");
 }
@@ -264,16 +283,18 @@ fn records_are_deleted_once_all_live_replicas_have_deleted_them() {
         let mut requested = DeleteRecordsPartition::default();
         requested.offset = before;
         let mut topic = DeleteRecordsTopic::default();
-        (topic.name, topic.partitions) = ("orders".into(), vec![requested]);
+        topic.name = "orders".into();
+        topic.partitions = vec![requested];
         let mut request = DeleteRecordsRequest::default();
-        (request.topics, request.timeout_ms) = (vec![topic], timeout_ms);
+        request.topics = vec![topic];
+        request.timeout_ms = timeout_ms;
         let conn = cluster.server.connect();
         cluster.server.send(conn, 2, &request);
         cluster.fetch_as(2, 3, 0);
-        assert_eq!(cluster.server.answer::<DeleteRecordsResponse>(conn, 2), None, "before {before}");
+        assert_eq!(cluster.server.take_response::<DeleteRecordsResponse>(conn, 2), None, "before {before}");
         cluster.fetch_as(2, 3, 2);
         cluster.server.advance(Duration::from_millis(100));
-        let (_, response) = cluster.server.answer::<DeleteRecordsResponse>(conn, 2).expect("a response");
+        let (_, response) = cluster.server.take_response::<DeleteRecordsResponse>(conn, 2).expect("a response");
         let partition = &response.topics[0].partitions[0];
         assert_eq!((partition.low_watermark, partition.error_code), expected, "before {before}");
     }

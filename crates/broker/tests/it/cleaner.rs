@@ -17,7 +17,7 @@ const COMPACT: [(&str, &str); 3] =
 fn put(server: &mut Server, n: i64, key: &str, value: &str) {
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(WALL + n * 10, Some(key.as_bytes()), Some(value.as_bytes()), []);
-    let response = server.ask(9, &produce_request("t", 0, -1, batch.finish()));
+    let response = server.call(9, &produce_request("t", 0, -1, batch.finish()));
     assert_eq!(produced(&response), (n, 0));
 }
 
@@ -28,7 +28,7 @@ fn contents(server: &mut Server) -> Vec<(i64, String, String)> {
     loop {
         let mut request = fetch_request("t", 0, from);
         request.max_wait_ms = 0;
-        let response = server.ask(12, &request);
+        let response = server.call(12, &request);
         let bytes = response.responses[0].partitions[0].records.clone().unwrap_or_default();
         let before = from;
         for batch in batches(&bytes).map(|batch| batch.expect("a batch")) {
@@ -97,8 +97,8 @@ fn a_read_waits_while_segments_are_swapped() {
     server.disk = Disk::Hangs;
     server.advance(Duration::from_secs(15));
     let is_swap = |op: &StoreOp| matches!(op, StoreOp::Rename { to, .. } if to.as_str().ends_with(".swap"));
-    while !server.kept_ops().iter().any(is_swap) {
-        server.answer_one();
+    while !server.pending_ops().iter().any(is_swap) {
+        server.complete_store_call();
         server.advance(Duration::from_millis(1));
     }
     let mut waiting = Vec::new();
@@ -107,13 +107,13 @@ fn a_read_waits_while_segments_are_swapped() {
         let mut request = fetch_request("t", 0, offset);
         request.max_wait_ms = 0;
         server.send(conn, 12, &request);
-        assert!(server.raw_answer(conn).is_none(), "offset {offset}");
+        assert!(server.take_raw_response(conn).is_none(), "offset {offset}");
         waiting.push((conn, offset));
     }
     server.set_disk(Disk::Works);
     for (conn, offset) in waiting {
-        let answer = server.raw_answer(conn).expect("an answer once the disk works");
-        let (_, response) = frame::decode_response::<FetchResponse>(answer, 12).expect("an answer");
+        let response = server.take_raw_response(conn).expect("a response once the disk works");
+        let (_, response) = frame::decode_response::<FetchResponse>(response, 12).expect("a response");
         let partition = &response.responses[0].partitions[0];
         assert_eq!(partition.error_code, 0, "offset {offset}");
         let records = partition.records.clone().expect("records");
@@ -128,8 +128,8 @@ fn cleaning_continues_after_a_disk_failure() {
     for failing_from in 0..12 {
         let mut server = filled().crash();
         server.advance(Duration::from_millis(14_999));
-        for turn in 0..30 {
-            if turn == failing_from {
+        for tick in 0..30 {
+            if tick == failing_from {
                 server.set_disk(Disk::Fails);
             }
             server.advance(Duration::from_millis(1));
@@ -137,30 +137,30 @@ fn cleaning_continues_after_a_disk_failure() {
         server.advance(Duration::from_secs(2));
         server.set_disk(Disk::Works);
         server.advance(Duration::from_secs(2));
-        assert_eq!(contents(&mut server), newest(), "failing from turn {failing_from}");
+        assert_eq!(contents(&mut server), newest(), "failing from tick {failing_from}");
         let mut server = server.crash();
-        assert_eq!(contents(&mut server), newest(), "failing from turn {failing_from}");
+        assert_eq!(contents(&mut server), newest(), "failing from tick {failing_from}");
     }
 }
 
 #[test]
 fn deleting_a_topic_during_cleaning_removes_all_its_files() {
-    for turns in 0..8 {
+    for ticks in 0..8 {
         let mut server = filled().crash();
         server.advance(Duration::from_millis(14_999));
         server.disk = Disk::Hangs;
-        for _ in 0..turns {
+        for _ in 0..ticks {
             server.advance(Duration::from_millis(1));
-            server.answer_store();
+            server.complete_store_calls();
         }
         server.set_disk(Disk::Works);
         let mut request = DeleteTopicsRequest::default();
         request.topic_names = vec!["t".into()];
         request.timeout_ms = 1000;
-        assert_eq!(server.ask(3, &request).responses[0].error_code, 0);
+        assert_eq!(server.call(3, &request).responses[0].error_code, 0);
         server.advance(Duration::from_secs(60));
         let list = server.store.list(&"n1/d0/t-0".into());
-        assert_eq!(list, [], "after {turns} turns");
+        assert_eq!(list, [], "after {ticks} ticks");
         server.create_topic("t", 1, &COMPACT);
         put(&mut server, 0, "k", "v");
         server.advance(Duration::from_secs(60));

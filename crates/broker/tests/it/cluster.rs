@@ -22,30 +22,32 @@ fn update(
 ) -> Result<usize, String> {
     let mut request = UpdateFeaturesRequest::default();
     request.validate_only = validate_only;
-    for &(feature, level, way) in updates {
+    for &(feature, level, upgrade_type) in updates {
         let mut update = FeatureUpdateKey::default();
-        (update.feature, update.max_version_level) = (feature.into(), level);
+        update.feature = feature.into();
+        update.max_version_level = level;
         if version >= 1 {
-            update.upgrade_type = way;
+            update.upgrade_type = upgrade_type;
         }
         request.feature_updates.push(update);
     }
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     match response.error_code {
         0 => Ok(response.results.len()),
         code => {
             assert_eq!(code, ErrorCode::InvalidUpdateVersion.code());
             let why = response.error_message.expect("a reason").to_string();
             let head = "The update failed for all features since the following feature had an error: ";
-            Err(why.strip_prefix(head).expect("Kafka's words").to_owned())
+            Err(why.strip_prefix(head).expect("Kafka's message").to_owned())
         }
     }
 }
 
 fn level(server: &mut Server, feature: &str) -> Option<i16> {
     let mut request = ApiVersionsRequest::default();
-    (request.client_software_name, request.client_software_version) = ("test".into(), "1".into());
-    let response = server.ask(4, &request);
+    request.client_software_name = "test".into();
+    request.client_software_version = "1".into();
+    let response = server.call(4, &request);
     let mut features = response.finalized_features.iter();
     features.find(|finalized| finalized.name.as_str() == feature).map(|finalized| finalized.max_version_level)
 }
@@ -73,7 +75,7 @@ fn features_can_be_downgraded_and_upgraded() {
 #[test]
 fn one_invalid_feature_fails_the_whole_request() {
     let mut server = Server::start();
-    for (feature, to, way, why) in [
+    for (feature, to, upgrade_type, why) in [
         (
             "no.such",
             1,
@@ -127,7 +129,7 @@ fn one_invalid_feature_fails_the_whole_request() {
             "Invalid update version 1 for feature kraft.version. Can't downgrade to a newer version.",
         ),
     ] {
-        let updates = [("share.version", 0, SAFE), (feature, to, way)];
+        let updates = [("share.version", 0, SAFE), (feature, to, upgrade_type)];
         assert_eq!(update(&mut server, 2, false, &updates), Err(why.to_owned()));
         assert_eq!(level(&mut server, "share.version"), Some(1), "{feature}");
     }
@@ -139,11 +141,11 @@ fn an_unregistered_broker_registers_again() {
     server.create_topic("t", 1, &[]);
     let mut request = UnregisterBrokerRequest::default();
     request.broker_id = 7;
-    let response = server.ask(0, &request);
+    let response = server.call(0, &request);
     assert_eq!(response.error_code, ErrorCode::BrokerIdNotRegistered.code());
     assert_eq!(response.error_message.as_deref(), Some("Broker ID 7 is not currently registered"));
     request.broker_id = 1;
-    assert_eq!(server.ask(0, &request).error_code, 0);
+    assert_eq!(server.call(0, &request).error_code, 0);
     assert_eq!(server.metadata(12, Some(&["t"])).topics[0].partitions[0].leader_id, -1);
     for _ in 0..5 {
         server.advance(Duration::from_secs(1));
@@ -164,13 +166,15 @@ fn replicas_cannot_leave_the_only_log_directory() {
             ("/elsewhere", "t", 1, LogDirNotFound),
             ("n1/d0", &*long, 0, InvalidTopicException),
         ] {
-            let mut asked = AlterReplicaLogDirTopic::default();
-            (asked.name, asked.partitions) = (topic.into(), vec![partition]);
+            let mut requested = AlterReplicaLogDirTopic::default();
+            requested.name = topic.into();
+            requested.partitions = vec![partition];
             let mut directory = AlterReplicaLogDir::default();
-            (directory.path, directory.topics) = (path.into(), vec![asked]);
+            directory.path = path.into();
+            directory.topics = vec![requested];
             let mut request = AlterReplicaLogDirsRequest::default();
             request.dirs = vec![directory];
-            let response = server.ask(version, &request);
+            let response = server.call(version, &request);
             let result = &response.results[0];
             assert_eq!((&*result.topic_name, result.partitions[0].partition_index), (topic, partition));
             assert_eq!(result.partitions[0].error_code, error.code(), "{path} {topic}");

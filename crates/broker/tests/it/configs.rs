@@ -29,27 +29,30 @@ fn alter(server: &mut Server, version: i16, resources: &[Resource]) -> Vec<(i16,
     let mut request = IncrementalAlterConfigsRequest::default();
     for (kind, name, changes) in resources {
         let mut resource = incremental_alter_configs_request::AlterConfigsResource::default();
-        (resource.resource_type, resource.resource_name) = (*kind, (*name).into());
+        resource.resource_type = *kind;
+        resource.resource_name = (*name).into();
         for (name, operation, value) in *changes {
             let mut config = incremental_alter_configs_request::AlterableConfig::default();
-            (config.name, config.config_operation) = ((*name).into(), *operation);
+            config.name = (*name).into();
+            config.config_operation = *operation;
             config.value = value.map(Into::into);
             resource.configs.push(config);
         }
         request.resources.push(resource);
     }
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     response.responses.iter().map(|it| (it.error_code, it.error_message.as_ref().map(ToString::to_string))).collect()
 }
 
 /// Returns the value of a config and its source.
 fn describe(server: &mut Server, kind: i8, name: &str, config: &str) -> (String, i8) {
     let mut resource = DescribeConfigsResource::default();
-    (resource.resource_type, resource.resource_name) = (kind, name.into());
+    resource.resource_type = kind;
+    resource.resource_name = name.into();
     resource.configuration_keys = Some(vec![config.into()]);
     let mut request = DescribeConfigsRequest::default();
     request.resources = vec![resource];
-    let response = server.ask(4, &request);
+    let response = server.call(4, &request);
     let config = response.results[0].configs.first().expect("the config is there");
     (config.value.as_ref().map(ToString::to_string).unwrap_or_default(), config.config_source)
 }
@@ -61,11 +64,13 @@ fn a_config_in_another_unit_is_a_synonym_only_if_the_described_one_is_set() {
         config.static_configs.insert(given.to_owned(), "5".to_owned());
         let mut server = Server::with(config);
         let mut resource = DescribeConfigsResource::default();
-        (resource.resource_type, resource.resource_name) = (BROKER, "1".into());
+        resource.resource_type = BROKER;
+        resource.resource_name = "1".into();
         resource.configuration_keys = Some(vec!["log.retention.ms".into()]);
         let mut request = DescribeConfigsRequest::default();
-        (request.resources, request.include_synonyms) = (vec![resource], true);
-        let response = server.ask(4, &request);
+        request.resources = vec![resource];
+        request.include_synonyms = true;
+        let response = server.call(4, &request);
         response.results[0].configs[0].synonyms.iter().map(|synonym| synonym.name.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(synonyms("log.retention.ms"), ["log.retention.ms", "log.retention.hours"]);
@@ -75,7 +80,8 @@ fn a_config_in_another_unit_is_a_synonym_only_if_the_described_one_is_set() {
 #[test]
 fn the_identity_of_a_node_is_described_as_static_configs() {
     let mut given = config();
-    (given.advertised_host, given.advertised_port) = ("::1".to_owned(), 19092);
+    given.advertised_host = "::1".to_owned();
+    given.advertised_port = 19092;
     given.static_configs.insert("broker.id".to_owned(), "1".to_owned());
     let mut server = Server::with(given);
     for (name, value) in [
@@ -90,7 +96,7 @@ fn the_identity_of_a_node_is_described_as_static_configs() {
 }
 
 #[test]
-fn a_node_does_not_start_with_configs_that_it_cannot_follow() {
+fn a_node_does_not_start_with_invalid_or_unsupported_configs() {
     for (name, value, why) in [
         ("node.id", "7", "node.id cannot be 7: this node's id is 1"),
         ("broker.id", "7", "node.id cannot be 7: this node's id is 1"),
@@ -206,18 +212,20 @@ fn alter_configs_removes_configs_that_it_does_not_name() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[("retention.ms", "1000"), ("segment.ms", "5000")]);
     let mut config = alter_configs_request::AlterableConfig::default();
-    (config.name, config.value) = ("retention.ms".into(), Some("2000".into()));
+    config.name = "retention.ms".into();
+    config.value = Some("2000".into());
     let mut resource = alter_configs_request::AlterConfigsResource::default();
-    (resource.resource_type, resource.resource_name) = (TOPIC, "orders".into());
+    resource.resource_type = TOPIC;
+    resource.resource_name = "orders".into();
     resource.configs = vec![config];
     let mut request = AlterConfigsRequest::default();
     request.resources = vec![resource];
     request.validate_only = true;
-    assert_eq!(server.ask(0, &request).responses[0].error_code, 0);
+    assert_eq!(server.call(0, &request).responses[0].error_code, 0);
     assert_eq!(describe(&mut server, TOPIC, "orders", "retention.ms"), ("1000".to_owned(), 1));
     request.validate_only = false;
     for version in 0..=2 {
-        assert_eq!(server.ask(version, &request).responses[0].error_code, 0);
+        assert_eq!(server.call(version, &request).responses[0].error_code, 0);
     }
     assert_eq!(describe(&mut server, TOPIC, "orders", "retention.ms"), ("2000".to_owned(), 1));
     assert_eq!(describe(&mut server, TOPIC, "orders", "segment.ms"), ("604800000".to_owned(), 5));
@@ -252,10 +260,11 @@ fn a_throttle_is_described_only_while_it_is_set() {
     assert_eq!(describe(&mut server, BROKER, "1", name), ("1000".to_owned(), 2));
     assert_eq!(alter(&mut server, 1, &[(BROKER, "1", &[(name, DELETE, None)])]), [(0, None)]);
     let mut resource = DescribeConfigsResource::default();
-    (resource.resource_type, resource.resource_name) = (BROKER, "1".into());
+    resource.resource_type = BROKER;
+    resource.resource_name = "1".into();
     let mut request = DescribeConfigsRequest::default();
     request.resources = vec![resource];
-    let described = server.ask(4, &request);
+    let described = server.call(4, &request);
     assert!(described.results[0].configs.iter().all(|config| config.name.as_str() != name));
 }
 
@@ -274,17 +283,18 @@ fn groups_and_client_metrics_have_configs_and_are_listed() {
     assert_eq!(altered, [(0, None), (0, None)]);
     assert_eq!(describe(&mut server, GROUP, "g", "consumer.session.timeout.ms"), ("50000".to_owned(), 8));
     assert_eq!(describe(&mut server, CLIENT_METRICS, "m", "match"), ("client_id=a.*".to_owned(), 7));
-    let listed = server.ask(1, &ListConfigResourcesRequest::default());
+    let listed = server.call(1, &ListConfigResourcesRequest::default());
     let names: Vec<(i8, &str)> =
         listed.config_resources.iter().map(|it| (it.resource_type, it.resource_name.as_str())).collect();
     assert_eq!(names, [(GROUP, "g"), (CLIENT_METRICS, "m"), (8, "1"), (BROKER, "1"), (TOPIC, "orders")]);
-    let old = server.ask(0, &ListConfigResourcesRequest::default());
+    let old = server.call(0, &ListConfigResourcesRequest::default());
     assert_eq!(old.config_resources.len(), 1);
 }
 
 fn grow(server: &mut Server, version: i16, name: &str, count: i32, assigned: Option<&[&[i32]]>) -> (i16, String) {
     let mut topic = CreatePartitionsTopic::default();
-    (topic.name, topic.count) = (name.into(), count);
+    topic.name = name.into();
+    topic.count = count;
     topic.assignments = assigned.map(|partitions| {
         let assignment = |brokers: &&[i32]| {
             let mut assignment = CreatePartitionsAssignment::default();
@@ -296,7 +306,7 @@ fn grow(server: &mut Server, version: i16, name: &str, count: i32, assigned: Opt
     let mut request = CreatePartitionsRequest::default();
     request.topics = vec![topic];
     request.timeout_ms = 1_000;
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let result = &response.results[0];
     (result.error_code, result.error_message.as_ref().map(ToString::to_string).unwrap_or_default())
 }
@@ -339,11 +349,13 @@ fn partitions_can_be_added_but_not_removed() {
         assert_eq!(grow(&mut server, 3, name, count, assigned), (code.code(), why.to_owned()));
     }
     assert_eq!(grow(&mut server, 3, "orders", 20_000, None), (ErrorCode::UnknownServerError.code(), String::new()));
-    let mut late = CreatePartitionsRequest::default();
+    let mut zero_timeout = CreatePartitionsRequest::default();
     let mut topic = CreatePartitionsTopic::default();
-    (topic.name, topic.count) = ("orders".into(), 9);
-    (late.topics, late.timeout_ms) = (vec![topic], 0);
-    assert_eq!(server.ask(3, &late).results[0].error_code, ErrorCode::RequestTimedOut.code());
+    topic.name = "orders".into();
+    topic.count = 9;
+    zero_timeout.topics = vec![topic];
+    zero_timeout.timeout_ms = 0;
+    assert_eq!(server.call(3, &zero_timeout).results[0].error_code, ErrorCode::RequestTimedOut.code());
     assert_eq!(grow(&mut server, 3, "orders", 6, Some(&[&[1]])), (0, String::new()));
     let mut server = server.restart();
     assert_eq!(server.metadata(12, Some(&["orders"])).topics[0].partitions.len(), 6);

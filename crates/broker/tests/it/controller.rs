@@ -17,24 +17,26 @@ fn a_partition_with_its_preferred_leader_needs_no_election() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
     let mut wanted = TopicPartitions::default();
-    (wanted.topic, wanted.partitions) = ("orders".into(), vec![0, 1]);
+    wanted.topic = "orders".into();
+    wanted.partitions = vec![0, 1];
     for version in 0..=2 {
         let mut request = ElectLeadersRequest::default();
         request.topic_partitions = Some(vec![wanted.clone()]);
-        let response = server.ask(version, &request);
+        let response = server.call(version, &request);
         let codes: Vec<i16> =
             response.replica_election_results[0].partition_result.iter().map(|result| result.error_code).collect();
         let expected = [ErrorCode::ElectionNotNeeded, ErrorCode::UnknownTopicOrPartition];
         assert_eq!(codes, expected.map(ErrorCode::code));
         request.topic_partitions = None;
-        let all = server.ask(version, &request);
+        let all = server.call(version, &request);
         assert_eq!(all.replica_election_results[0].partition_result, []);
     }
     // A request for no partitions succeeds even with an unknown election type.
-    for (asked, code) in [(None, ErrorCode::InvalidRequest), (Some(Vec::new()), ErrorCode::None)] {
+    for (requested, code) in [(None, ErrorCode::InvalidRequest), (Some(Vec::new()), ErrorCode::None)] {
         let mut request = ElectLeadersRequest::default();
-        (request.election_type, request.topic_partitions) = (7, asked);
-        let response = server.ask(2, &request);
+        request.election_type = 7;
+        request.topic_partitions = requested;
+        let response = server.call(2, &request);
         assert_eq!((response.error_code, response.replica_election_results), (code.code(), Vec::new()));
     }
 }
@@ -44,11 +46,13 @@ fn an_election_with_a_timeout_of_zero_times_out() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
     let mut wanted = TopicPartitions::default();
-    (wanted.topic, wanted.partitions) = ("orders".into(), vec![0]);
+    wanted.topic = "orders".into();
+    wanted.partitions = vec![0];
     let mut request = ElectLeadersRequest::default();
-    (request.topic_partitions, request.timeout_ms) = (Some(vec![wanted]), 0);
+    request.topic_partitions = Some(vec![wanted]);
+    request.timeout_ms = 0;
     for version in 0..=2 {
-        let response = server.ask(version, &request);
+        let response = server.call(version, &request);
         let result = &response.replica_election_results[0].partition_result[0];
         assert_eq!(result.error_code, ErrorCode::RequestTimedOut.code());
     }
@@ -68,22 +72,24 @@ fn the_only_valid_reassignment_is_the_current_one() {
         ("nowhere", 0, Some(vec![1]), UnknownTopicOrPartition.code()),
     ] {
         for version in 0..=1 {
-            let mut asked = ReassignablePartition::default();
-            (asked.partition_index, asked.replicas) = (partition, replicas.clone());
+            let mut requested = ReassignablePartition::default();
+            requested.partition_index = partition;
+            requested.replicas = replicas.clone();
             let mut wanted = ReassignableTopic::default();
-            (wanted.name, wanted.partitions) = (topic.into(), vec![asked]);
+            wanted.name = topic.into();
+            wanted.partitions = vec![requested];
             let mut request = AlterPartitionReassignmentsRequest::default();
             request.topics = vec![wanted];
-            let response = server.ask(version, &request);
+            let response = server.call(version, &request);
             assert_eq!(response.responses[0].partitions[0].error_code, code, "{topic}-{partition} {replicas:?}");
         }
     }
     let mut nothing = AlterPartitionReassignmentsRequest::default();
     nothing.allow_replication_factor_change = false;
-    assert!(server.ask(1, &nothing).allow_replication_factor_change);
+    assert!(server.call(1, &nothing).allow_replication_factor_change);
     let mut request = ListPartitionReassignmentsRequest::default();
     request.topics = None;
-    assert_eq!(server.ask(0, &request).topics, []);
+    assert_eq!(server.call(0, &request).topics, []);
 }
 
 #[test]
@@ -91,11 +97,12 @@ fn the_node_is_the_only_voter() {
     let mut server = Server::start();
     for (name, code) in [("__cluster_metadata", 0), ("orders", ErrorCode::UnknownTopicOrPartition.code())] {
         let mut topic = TopicData::default();
-        (topic.topic_name, topic.partitions) = (name.into(), vec![PartitionData::default()]);
+        topic.topic_name = name.into();
+        topic.partitions = vec![PartitionData::default()];
         let mut request = DescribeQuorumRequest::default();
         request.topics = vec![topic];
         for version in 0..=2 {
-            let response = server.ask(version, &request);
+            let response = server.call(version, &request);
             let partition = &response.topics[0].partitions[0];
             assert_eq!(partition.error_code, code);
             if code == 0 {
@@ -113,11 +120,13 @@ fn creating_acls_fails_without_an_authorizer() {
     let mut request = CreateAclsRequest::default();
     request.creations = vec![create_acls_request::AclCreation::default(); 2];
     for creation in &mut request.creations {
-        (creation.resource_type, creation.resource_pattern_type) = (2, 3);
-        (creation.operation, creation.permission_type) = (3, 3);
+        creation.resource_type = 2;
+        creation.resource_pattern_type = 3;
+        creation.operation = 3;
+        creation.permission_type = 3;
     }
     for version in 1..=3 {
-        let response = server.ask(version, &request);
+        let response = server.call(version, &request);
         let codes: Vec<i16> = response.results.iter().map(|result| result.error_code).collect();
         assert_eq!(codes, [ErrorCode::SecurityDisabled.code(); 2]);
     }
@@ -149,7 +158,7 @@ fn a_token_owner_needs_a_type_and_a_name() {
         (None, ErrorCode::UnknownServerError, "ANONYMOUS"),
     ] {
         request.owner_principal_type = kind;
-        let response = server.ask(3, &request);
+        let response = server.call(3, &request);
         assert_eq!((response.error_code, response.principal_name.as_str()), (code.code(), owner));
     }
 }

@@ -1,5 +1,5 @@
-//! The request versions that Apache Kafka 4 dropped are answered as by Apache Kafka 3.9.1. `dropped.mjs` recorded its
-//! answers in tests/wire/dropped.txt.
+//! The request versions that Apache Kafka 4 dropped get the same responses as from Apache Kafka 3.9.1. `dropped.mjs`
+//! recorded those responses in tests/wire/dropped.txt.
 
 use bytes::Bytes;
 use shore_base::Duration;
@@ -16,7 +16,7 @@ use shore_wire::messages::{FetchRequest, fetch_request};
 use crate::harness::{Server, WALL, batch, batch_with, produce_request, produced};
 
 /// Sends a request body and returns the response body. The generated messages do not support these versions.
-fn ask(server: &mut Server, key: i16, version: i16, body: &[u8]) -> Bytes {
+fn call(server: &mut Server, key: i16, version: i16, body: &[u8]) -> Bytes {
     let api = ApiKey::from_key(key).expect("a key");
     let conn = server.connect();
     let frame = frame::request_with_body(api, 7, Some("x"), version, body).expect("a request");
@@ -25,9 +25,10 @@ fn ask(server: &mut Server, key: i16, version: i16, body: &[u8]) -> Bytes {
     if api == ApiKey::Fetch {
         server.advance(Duration::from_millis(100));
     }
-    let answer = server.raw_answer(conn).unwrap_or_else(|| panic!("{api} v{version}: {:?}", server.closed.get(&conn)));
+    let response =
+        server.take_raw_response(conn).unwrap_or_else(|| panic!("{api} v{version}: {:?}", server.closed.get(&conn)));
     server.input(Input::Disconnected { conn });
-    answer.slice(4..)
+    response.slice(4..)
 }
 
 fn bytes(digits: &str) -> Vec<u8> {
@@ -36,7 +37,7 @@ fn bytes(digits: &str) -> Vec<u8> {
 }
 
 #[test]
-fn requests_are_answered_as_by_apache_kafka_3_9() {
+fn responses_match_apache_kafka_3_9() {
     let mut server = Server::start();
     let transcript = include_str!("../../../../tests/wire/dropped.txt");
     assert!(transcript.lines().count() >= 50);
@@ -44,7 +45,7 @@ fn requests_are_answered_as_by_apache_kafka_3_9() {
         let words: Vec<&str> = line.split(' ').collect();
         let number = |word: &str| word.parse().expect("a number");
         let (key, version, request, expected) = (number(words[1]), number(words[2]), bytes(words[3]), bytes(words[4]));
-        let actual = ask(&mut server, key, version, &request);
+        let actual = call(&mut server, key, version, &request);
         if key == ApiKey::Fetch.key() {
             assert_eq!(fetched(&actual, version), fetched(&expected, version), "{line}");
         } else {
@@ -67,7 +68,7 @@ fn fetched(body: &[u8], version: i16) -> (Vec<u8>, Vec<u8>) {
         reader.take(4 + 2 + 8)?;
         reader.bytes()
     };
-    let set = head().expect("an answer for one partition");
+    let set = head().expect("a response for one partition");
     let whole = messages(set).map_while(Result::ok).map(|message| message.size()).sum();
     (body[..body.len() - set.len() - 4].to_vec(), set[..whole].to_vec())
 }
@@ -84,7 +85,7 @@ fn fetch(server: &mut Server, version: i16, topic: &str, offset: i64, max_bytes:
     body.extend([0, 0, 0, 1, 0, 0, 0, 0]);
     body.extend(offset.to_be_bytes());
     body.extend(max_bytes.to_be_bytes());
-    ask(server, 1, version, &body)
+    call(server, 1, version, &body)
 }
 
 /// Returns the error code and the message set of a response for one partition.
@@ -115,19 +116,21 @@ fn a_message_set_is_stored_as_one_batch_with_its_codec() {
             body.extend((set.len() as i32).to_be_bytes());
             body.extend(set);
             let version = if words[2] == "0" { 1 } else { 2 };
-            let answer = ask(&mut server, 0, version, &body);
-            let mut place = Reader::new(&answer[4 + 2 + name.len() + 4 + 4..]);
-            assert_eq!((place.i16(), place.i64()), (Ok(0), Ok(next)), "{name} {}", words[1]);
+            let response = call(&mut server, 0, version, &body);
+            let mut reader = Reader::new(&response[4 + 2 + name.len() + 4 + 4..]);
+            assert_eq!((reader.i16(), reader.i64()), (Ok(0), Ok(next)), "{name} {}", words[1]);
 
             let mut request = FetchRequest::default();
             request.max_bytes = i32::MAX;
             let mut partition = fetch_request::FetchPartition::default();
-            (partition.fetch_offset, partition.partition_max_bytes) = (next, i32::MAX);
+            partition.fetch_offset = next;
+            partition.partition_max_bytes = i32::MAX;
             let mut topic = fetch_request::FetchTopic::default();
-            (topic.topic, topic.partitions) = (name.into(), vec![partition]);
+            topic.topic = name.into();
+            topic.partitions = vec![partition];
             request.topics = vec![topic];
             request.session_epoch = -1;
-            let response = server.ask(12, &request);
+            let response = server.call(12, &request);
             let records = response.responses[0].partitions[0].records.clone().expect("records");
             let (actual, expected) =
                 (BatchView::parse(&records).expect("a batch"), BatchView::parse(&stored).expect("a batch"));
@@ -154,7 +157,7 @@ fn each_record_format_needs_its_versions_of_produce() {
     let two = [batch(&["a"]), batch(&["b"])].concat().into();
     for records in [set.into(), torn, two] {
         for version in [5, 9] {
-            let response = server.ask(version, &produce_request("t", 0, -1, Bytes::clone(&records)));
+            let response = server.call(version, &produce_request("t", 0, -1, Bytes::clone(&records)));
             assert_eq!(produced(&response), (-1, ErrorCode::InvalidRecord.code()), "v{version}");
             // The batch was rejected before it reached the log.
             assert_eq!(response.responses[0].partition_responses[0].log_start_offset, -1, "v{version}");
@@ -166,9 +169,9 @@ fn each_record_format_needs_its_versions_of_produce() {
         let mut body = vec![0, 1, 0, 0, 0, 100, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1, 0, 0, 0, 0];
         body.extend((records.len() as i32).to_be_bytes());
         body.extend(&records);
-        let answer = ask(&mut server, 0, 2, &body);
-        let mut place = Reader::new(&answer[15..]);
-        assert_eq!((place.i16(), place.i64()), (Ok(0), Ok(offset as i64)));
+        let response = call(&mut server, 0, 2, &body);
+        let mut reader = Reader::new(&response[15..]);
+        assert_eq!((reader.i16(), reader.i64()), (Ok(0), Ok(offset as i64)));
     }
     // A batch that cannot be converted ends the message set. If it is the first batch, the partition fails.
     let (error, converted) = set_of(&fetch(&mut server, 2, "t", 0, 1 << 20), 2);
@@ -213,8 +216,8 @@ fn version_0_cannot_move_replicas_to_an_unknown_directory() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     let body = [&[0, 0, 0, 1, 0, 1][..], b"/", &[0, 0, 0, 1, 0, 1], b"t", &[0, 0, 0, 1, 0, 0, 0, 0]].concat();
-    let answer = ask(&mut server, 34, 0, &body);
+    let response = call(&mut server, 34, 0, &body);
     let error = ErrorCode::LogDirNotFound.code() as u8;
     let expected = [&[0, 0, 0, 0, 0, 0, 0, 1, 0, 1][..], b"t", &[0, 0, 0, 1, 0, 0, 0, 0, 0, error]].concat();
-    assert_eq!(&answer[..], expected);
+    assert_eq!(&response[..], expected);
 }

@@ -1,5 +1,5 @@
-//! Replays what three controllers of Apache Kafka said to each other while one of them stopped and another was killed. Our
-//! quorum takes the place of each controller in turn: it gets the recorded messages, and has to send the same ones.
+//! Replays the traffic between three Apache Kafka controllers while one of them stopped and another was killed. Our
+//! quorum replaces one controller at a time: it gets the recorded messages, and has to send the same ones.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -15,7 +15,7 @@ use shore_wire::messages::{
 };
 
 use crate::harness::config;
-use crate::recording::{Exchange, Recording, Substitute, decode_request};
+use crate::recording::{Exchange, Recording, ReplayNode, decode_request};
 
 /// The timeouts of the three controllers, for elections and for fetches.
 const TIMEOUTS: [&str; 3] = ["1000", "2500", "4000"];
@@ -23,7 +23,7 @@ const TIMEOUTS: [&str; 3] = ["1000", "2500", "4000"];
 #[test]
 fn our_quorum_elects_like_apache_kafka() {
     let mut recording = Recording::read(include_str!("elections.txt"));
-    // Before the first election, the controllers look for a leader in an order of their own.
+    // Before the first election, the controllers look for a leader in an arbitrary order.
     let first = recording.exchanges.iter().position(|exchange| exchange.api != "Fetch").unwrap();
     recording.exchanges.drain(..first);
     let compared = [1, 2, 3].map(|id| recording.replay(id));
@@ -36,47 +36,51 @@ impl Recording {
         voter.rsplit(':').next().unwrap().parse().unwrap()
     }
 
-    /// Whether a controller sent a fetch before it had handled another message. Our quorum handles messages at once, and can
-    /// send another fetch.
+    /// Whether a controller sent a fetch before it had handled another message. Our quorum handles messages at once,
+    /// and can send another fetch.
     fn has_crossed(&self, fetch: &Exchange) -> bool {
         let mut others = self.exchanges.iter().filter(|other| other.to == fetch.from && other.api != "Fetch");
-        fetch.api == "Fetch" && others.any(|other| other.asked <= fetch.asked && fetch.asked <= other.answered)
+        fetch.api == "Fetch"
+            && others.any(|other| other.requested_at <= fetch.requested_at && fetch.requested_at <= other.responded_at)
     }
 
     /// Whether a controller fetched the same records again, because another message came before the response.
     fn is_repeated(&self, fetch: &Exchange) -> bool {
-        let mut later = self.exchanges.iter().filter(|other| other.from == fetch.from && other.asked > fetch.asked);
+        let mut later =
+            self.exchanges.iter().filter(|other| other.from == fetch.from && other.requested_at > fetch.requested_at);
         let next = later.find(|other| other.api == "Fetch");
         fetch.has_records() && next.is_some_and(|next| next.fetch_offset() == fetch.fetch_offset())
     }
 
-    /// Lets our quorum take the place of a controller until it leads. Returns how many of its messages were compared.
+    /// Replays the recording with our quorum as controller `id`, until it becomes the leader. Returns how many of its
+    /// messages were compared.
     fn replay(&self, id: i32) -> usize {
         let of_node = self.exchanges.iter().filter(|exchange| (exchange.from == id) != (exchange.to == id));
         let of_node = of_node.filter(|exchange| exchange.to == id || !self.is_repeated(exchange));
-        let asked = of_node.clone().map(|exchange| (exchange.asked, false, exchange));
-        let answered =
-            of_node.filter(|exchange| exchange.from == id).map(|exchange| (exchange.answered, true, exchange));
-        let mut events: Vec<(Instant, bool, &Exchange)> = asked.chain(answered).collect();
+        let requests = of_node.clone().map(|exchange| (exchange.requested_at, false, exchange));
+        let responses =
+            of_node.filter(|exchange| exchange.from == id).map(|exchange| (exchange.responded_at, true, exchange));
+        let mut events: Vec<(Instant, bool, &Exchange)> = requests.chain(responses).collect();
         events.sort_by_key(|(at, is_response, _)| (*at, !is_response));
 
-        let mut controller = Substitute::start_controller(id, self, events[0].0);
+        let mut controller = ReplayNode::start_controller(id, self, events[0].0);
         // The connections on which our quorum waits for responses, by the time of the recorded request.
         let mut waiting = BTreeMap::new();
         let mut compared = 0;
         for (at, is_response, exchange) in events {
             controller.advance(at);
             if is_response {
-                if let Some((conn, request)) = waiting.remove(&exchange.asked) {
+                if let Some((conn, request)) = waiting.remove(&exchange.requested_at) {
                     controller.respond(conn, &request, &exchange.response);
                 }
                 continue;
             }
             if exchange.to == id {
-                let response = controller.ask(exchange);
-                // Our leader has other records.
+                let response = controller.call(exchange);
+                // Successful fetches are not compared, because our leader's log has different records.
                 if exchange.api != "Fetch" || exchange.is_refused_fetch() {
-                    let response = response.unwrap_or_else(|| panic!("controller {id} does not answer {exchange:?}"));
+                    let response =
+                        response.unwrap_or_else(|| panic!("controller {id} does not respond to {exchange:?}"));
                     assert_eq!(exchange.response_text(&response), exchange.response_text(&exchange.response));
                     compared += 1;
                 }
@@ -85,12 +89,12 @@ impl Recording {
             let sent = controller.next_request(exchange, self.port(exchange.to));
             let (ours, theirs) =
                 (sent.as_ref().map(|(_, sent)| exchange.request_text(sent)), exchange.request_text(&exchange.request));
-            // Without a leader, each controller asks the others in an order of its own.
+            // Without a leader, each controller fetches from the others in an arbitrary order.
             if ours.as_ref() != Some(&theirs) && (exchange.is_refused_fetch() || self.has_crossed(exchange)) {
                 continue;
             }
-            assert_eq!(ours, Some(theirs), "controller {id} at {:?}", exchange.asked);
-            waiting.extend(sent.map(|sent| (exchange.asked, sent)));
+            assert_eq!(ours, Some(theirs), "controller {id} at {:?}", exchange.requested_at);
+            waiting.extend(sent.map(|sent| (exchange.requested_at, sent)));
             compared += 1;
             if exchange.api == "BeginQuorumEpoch" {
                 break;
@@ -148,7 +152,7 @@ fn response_text<M: RequestResponsePair<Response: KafkaResponse + Debug>>(versio
     format!("{:#?}", frame::decode_response::<M::Response>(response.clone(), version).unwrap().1)
 }
 
-impl Substitute {
+impl ReplayNode {
     fn start_controller(id: i32, recording: &Recording, now: Instant) -> Self {
         let (mut config, at) = (config(), id as usize - 1);
         config.node_id = NodeId(id);
@@ -168,7 +172,7 @@ impl Substitute {
     }
 
     /// Delivers a recorded request, and returns the response.
-    fn ask(&mut self, exchange: &Exchange) -> Option<Bytes> {
+    fn call(&mut self, exchange: &Exchange) -> Option<Bytes> {
         let conn = ConnId(exchange.from as u64);
         self.input(Input::Request { conn, frame: exchange.request.clone() });
         let at = self.responses.iter().position(|(to, _)| *to == conn)?;

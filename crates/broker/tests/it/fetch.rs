@@ -11,16 +11,16 @@ use shore_wire::messages::{FetchRequest, FetchResponse, ListOffsetsRequest, List
 use crate::harness::{Disk, Server, WALL, batch, produce_request};
 
 pub fn fetch_request(topic: &str, partition: i32, offset: i64) -> FetchRequest {
-    let mut asked = FetchPartition::default();
-    asked.partition = partition;
-    asked.fetch_offset = offset;
-    asked.partition_max_bytes = 1 << 20;
-    asked.current_leader_epoch = -1;
-    asked.last_fetched_epoch = -1;
-    asked.log_start_offset = -1;
+    let mut requested = FetchPartition::default();
+    requested.partition = partition;
+    requested.fetch_offset = offset;
+    requested.partition_max_bytes = 1 << 20;
+    requested.current_leader_epoch = -1;
+    requested.last_fetched_epoch = -1;
+    requested.log_start_offset = -1;
     let mut wanted = FetchTopic::default();
     wanted.topic = topic.into();
-    wanted.partitions = vec![asked];
+    wanted.partitions = vec![requested];
     let mut request = FetchRequest::default();
     request.replica_id = -1;
     request.max_bytes = 50 << 20;
@@ -48,7 +48,7 @@ pub fn values(response: &FetchResponse) -> Vec<String> {
 pub fn fetch_values(server: &mut Server, topic: &str, partition: i32, offset: i64) -> Vec<String> {
     let mut request = fetch_request(topic, partition, offset);
     request.max_wait_ms = 0;
-    let response = server.ask(12, &request);
+    let response = server.call(12, &request);
     let all = values(&response);
     let first = response
         .responses
@@ -63,27 +63,27 @@ fn error_of(response: &FetchResponse) -> i16 {
     response.responses[0].partitions[0].error_code
 }
 
-fn waits(server: &mut Server, conn: ConnId) -> Option<Vec<String>> {
-    server.answer::<FetchResponse>(conn, 12).map(|(_, response)| values(&response))
+fn fetched_values(server: &mut Server, conn: ConnId) -> Option<Vec<String>> {
+    server.take_response::<FetchResponse>(conn, 12).map(|(_, response)| values(&response))
 }
 
 #[test]
-fn a_fetch_waits_for_records_and_is_answered_when_they_are_stored() {
+fn a_fetch_waits_for_records_and_completes_when_they_are_stored() {
     let mut server = Server::start();
     server.create_topic("t", 2, &[]);
     let mut request = fetch_request("t", 0, 0);
     request.max_wait_ms = 10_000;
     let conn = server.connect();
     server.send(conn, 12, &request);
-    assert_eq!(waits(&mut server, conn), None);
+    assert_eq!(fetched_values(&mut server, conn), None);
     server.produce("t", 1, &["elsewhere"]);
-    assert_eq!(waits(&mut server, conn), None);
+    assert_eq!(fetched_values(&mut server, conn), None);
     server.produce("t", 0, &["here"]);
-    assert_eq!(waits(&mut server, conn), Some(vec!["here".to_owned()]));
+    assert_eq!(fetched_values(&mut server, conn), Some(vec!["here".to_owned()]));
 }
 
 #[test]
-fn a_fetch_without_records_is_answered_after_its_maximum_wait() {
+fn a_fetch_without_records_completes_after_its_maximum_wait() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     let mut request = fetch_request("t", 0, 0);
@@ -91,9 +91,9 @@ fn a_fetch_without_records_is_answered_after_its_maximum_wait() {
     let conn = server.connect();
     server.send(conn, 12, &request);
     server.advance(Duration::from_millis(499));
-    assert_eq!(waits(&mut server, conn), None);
+    assert_eq!(fetched_values(&mut server, conn), None);
     server.advance(Duration::from_millis(2));
-    assert_eq!(waits(&mut server, conn), Some(vec![]));
+    assert_eq!(fetched_values(&mut server, conn), Some(vec![]));
 }
 
 #[test]
@@ -108,9 +108,9 @@ fn min_bytes_counts_several_appends() {
     server.send(conn, 12, &request);
     server.produce("t", 0, &["aaaa"]);
     server.produce("t", 0, &["bbbb"]);
-    assert_eq!(waits(&mut server, conn), None);
+    assert_eq!(fetched_values(&mut server, conn), None);
     server.produce("t", 0, &["cccc"]);
-    assert_eq!(waits(&mut server, conn).map(|values| values.len()), Some(3));
+    assert_eq!(fetched_values(&mut server, conn).map(|values| values.len()), Some(3));
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn only_the_first_batch_may_exceed_the_limits() {
     let mut request = fetch_request("t", 0, 0);
     request.max_bytes = 1;
     request.topics[0].partitions[0].partition_max_bytes = 1;
-    assert_eq!(values(&server.ask(12, &request)), ["a long enough value", "and another"]);
+    assert_eq!(values(&server.call(12, &request)), ["a long enough value", "and another"]);
 }
 
 #[test]
@@ -137,9 +137,9 @@ fn a_partition_with_more_records_uses_up_the_limit() {
     other.partition = 1;
     request.topics[0].partitions.push(other);
     request.max_bytes = 300;
-    assert_eq!(values(&server.ask(12, &request)), ["first"]);
+    assert_eq!(values(&server.call(12, &request)), ["first"]);
     request.max_bytes = 3000;
-    assert_eq!(values(&server.ask(12, &request)).len(), 3);
+    assert_eq!(values(&server.call(12, &request)).len(), 3);
 }
 
 #[test]
@@ -149,14 +149,14 @@ fn invalid_fetches_are_rejected() {
     server.produce("t", 0, &["a"]);
     let mut negative = fetch_request("t", 0, 0);
     negative.topics[0].partitions[0].partition_max_bytes = -1;
-    assert_eq!(error_of(&server.ask(12, &negative)), ErrorCode::UnknownServerError.code());
+    assert_eq!(error_of(&server.call(12, &negative)), ErrorCode::UnknownServerError.code());
     let mut follower = fetch_request("t", 0, 0);
     follower.replica_id = 7;
-    assert_eq!(error_of(&server.ask(12, &follower)), ErrorCode::NotLeaderOrFollower.code());
+    assert_eq!(error_of(&server.call(12, &follower)), ErrorCode::NotLeaderOrFollower.code());
     let mut isolated = fetch_request("t", 0, 0);
     isolated.isolation_level = 2;
     for (version, partitions) in [(12, 1), (13, 0)] {
-        let response = server.ask(version, &isolated);
+        let response = server.call(version, &isolated);
         assert_eq!(response.error_code, ErrorCode::UnknownServerError.code());
         assert_eq!(response.responses.len(), partitions, "v{version}");
     }
@@ -168,7 +168,7 @@ fn unknown_topics_come_last_in_the_response() {
     server.create_topic("t", 1, &[]);
     let mut request = fetch_request("nowhere", 0, 0);
     request.topics.extend(fetch_request("t", 0, 0).topics);
-    let names: Vec<String> = server.ask(12, &request).responses.iter().map(|topic| topic.topic.to_string()).collect();
+    let names: Vec<String> = server.call(12, &request).responses.iter().map(|topic| topic.topic.to_string()).collect();
     assert_eq!(names, ["t", "nowhere"]);
 }
 
@@ -177,19 +177,19 @@ fn wrong_offsets_epochs_and_topics_are_rejected() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     server.produce("t", 0, &["a"]);
-    assert_eq!(error_of(&server.ask(12, &fetch_request("t", 0, 9))), ErrorCode::OffsetOutOfRange.code());
-    assert_eq!(error_of(&server.ask(12, &fetch_request("u", 0, 0))), ErrorCode::UnknownTopicOrPartition.code());
+    assert_eq!(error_of(&server.call(12, &fetch_request("t", 0, 9))), ErrorCode::OffsetOutOfRange.code());
+    assert_eq!(error_of(&server.call(12, &fetch_request("u", 0, 0))), ErrorCode::UnknownTopicOrPartition.code());
     let mut request = fetch_request("t", 0, 0);
     request.topics[0].partitions[0].current_leader_epoch = 5;
-    assert_eq!(error_of(&server.ask(12, &request)), ErrorCode::UnknownLeaderEpoch.code());
+    assert_eq!(error_of(&server.call(12, &request)), ErrorCode::UnknownLeaderEpoch.code());
     // Every restart begins a new leader epoch.
     let mut server = server.restart();
     request.topics[0].partitions[0].current_leader_epoch = 0;
-    assert_eq!(error_of(&server.ask(12, &request)), ErrorCode::FencedLeaderEpoch.code());
+    assert_eq!(error_of(&server.call(12, &request)), ErrorCode::FencedLeaderEpoch.code());
     let mut by_id = fetch_request("t", 0, 0);
     by_id.topics[0].topic = Default::default();
     by_id.topics[0].topic_id = Uuid::from_bytes([3; 16]);
-    assert_eq!(error_of(&server.ask(13, &by_id)), ErrorCode::UnknownTopicId.code());
+    assert_eq!(error_of(&server.call(13, &by_id)), ErrorCode::UnknownTopicId.code());
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn a_fetch_session_returns_only_changed_partitions() {
         })
         .collect();
     request.session_epoch = 0;
-    let opened = server.ask(12, &request);
+    let opened = server.call(12, &request);
     assert_ne!(opened.session_id, 0);
     assert_eq!(opened.responses[0].partitions.len(), 3);
     server.produce("t", 1, &["new"]);
@@ -216,12 +216,12 @@ fn a_fetch_session_returns_only_changed_partitions() {
     next.min_bytes = 1;
     next.session_id = opened.session_id;
     next.session_epoch = 1;
-    let second = server.ask(12, &next);
+    let second = server.call(12, &next);
     assert_eq!(second.responses[0].partitions.len(), 1);
     assert_eq!(values(&second), ["new"]);
-    assert_eq!(server.ask(12, &next).error_code, ErrorCode::InvalidFetchSessionEpoch.code());
+    assert_eq!(server.call(12, &next).error_code, ErrorCode::InvalidFetchSessionEpoch.code());
     next.session_id = 12345;
-    assert_eq!(server.ask(12, &next).error_code, ErrorCode::FetchSessionIdNotFound.code());
+    assert_eq!(server.call(12, &next).error_code, ErrorCode::FetchSessionIdNotFound.code());
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn a_disconnect_cancels_a_waiting_fetch() {
     server.input(Input::Disconnected { conn });
     assert_eq!(server.node.view().topics[0].partitions[0].log.as_ref().map(|log| log.waiting_fetches), Some(0));
     server.produce("t", 0, &["a"]);
-    assert_eq!(waits(&mut server, conn), None);
+    assert_eq!(fetched_values(&mut server, conn), None);
 }
 
 /// Starts a node with the smallest cache and a topic with this many batches in each partition.
@@ -295,10 +295,10 @@ fn a_fetch_loads_no_more_than_it_can_return() {
     server.set_disk(Disk::Hangs);
     let conn = server.connect();
     server.send(conn, 12, &request);
-    let asked: u64 = server.kept_reads().iter().map(|range| range.len).sum();
-    assert!((100_000..600_000).contains(&asked), "{asked} bytes");
+    let load_bytes: u64 = server.pending_reads().iter().map(|range| range.len).sum();
+    assert!((100_000..600_000).contains(&load_bytes), "{load_bytes} bytes");
     server.set_disk(Disk::Works);
-    assert_eq!(waits(&mut server, conn).map(|values| values.len()), Some(2));
+    assert_eq!(fetched_values(&mut server, conn).map(|values| values.len()), Some(2));
 }
 
 #[test]
@@ -306,30 +306,33 @@ fn list_offsets_rejects_repeated_partitions_and_unknown_isolation_levels() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     let mut partition = ListOffsetsPartition::default();
-    (partition.timestamp, partition.current_leader_epoch) = (-1, -1);
+    partition.timestamp = -1;
+    partition.current_leader_epoch = -1;
     let mut topic = ListOffsetsTopic::default();
-    (topic.name, topic.partitions) = ("t".into(), vec![partition.clone(), partition]);
+    topic.name = "t".into();
+    topic.partitions = vec![partition.clone(), partition];
     let mut request = ListOffsetsRequest::default();
-    (request.replica_id, request.topics) = (-1, vec![topic]);
+    request.replica_id = -1;
+    request.topics = vec![topic];
     let codes = |response: ListOffsetsResponse| {
         response.topics[0].partitions.iter().map(|partition| partition.error_code).collect::<Vec<_>>()
     };
-    assert_eq!(codes(server.ask(6, &request)), [ErrorCode::InvalidRequest.code()]);
+    assert_eq!(codes(server.call(6, &request)), [ErrorCode::InvalidRequest.code()]);
     request.isolation_level = 2;
-    assert_eq!(codes(server.ask(6, &request)), [ErrorCode::UnknownServerError.code(); 2]);
+    assert_eq!(codes(server.call(6, &request)), [ErrorCode::UnknownServerError.code(); 2]);
 }
 
 fn list_offset(server: &mut Server, version: i16, topic: &str, timestamp: i64) -> (i16, i64, i64) {
-    let mut asked = ListOffsetsPartition::default();
-    asked.timestamp = timestamp;
-    asked.current_leader_epoch = -1;
+    let mut requested = ListOffsetsPartition::default();
+    requested.timestamp = timestamp;
+    requested.current_leader_epoch = -1;
     let mut wanted = ListOffsetsTopic::default();
     wanted.name = topic.into();
-    wanted.partitions = vec![asked];
+    wanted.partitions = vec![requested];
     let mut request = ListOffsetsRequest::default();
     request.replica_id = -1;
     request.topics = vec![wanted];
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.timestamp, found.offset)
 }
@@ -371,7 +374,7 @@ fn retention_moves_the_log_start() {
     server.advance(Duration::from_secs(31));
     let (_, _, earliest) = list_offset(&mut server, 7, "t", -2);
     assert!(earliest > 0);
-    assert_eq!(error_of(&server.ask(12, &fetch_request("t", 0, 0))), ErrorCode::OffsetOutOfRange.code());
+    assert_eq!(error_of(&server.call(12, &fetch_request("t", 0, 0))), ErrorCode::OffsetOutOfRange.code());
     let mut server = server.restart();
     assert_eq!(list_offset(&mut server, 7, "t", -2).2, earliest);
 }

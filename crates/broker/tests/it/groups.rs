@@ -19,7 +19,7 @@ use crate::harness::{Disk, Server};
 fn find(server: &mut Server) -> (i16, i32) {
     let mut request = FindCoordinatorRequest::default();
     request.key = "g".into();
-    let response = server.ask(2, &request);
+    let response = server.call(2, &request);
     (response.error_code, response.node_id)
 }
 
@@ -55,7 +55,7 @@ fn join(server: &mut Server) -> JoinGroupResponse {
     let conn = server.connect();
     server.send(conn, 2, &request);
     server.advance(Duration::from_millis(10));
-    server.answer::<JoinGroupResponse>(conn, 2).expect("an answer").1
+    server.take_response::<JoinGroupResponse>(conn, 2).expect("a response").1
 }
 
 fn commit(server: &mut Server, member: &str, generation: i32, offset: i64) -> i16 {
@@ -70,7 +70,7 @@ fn commit(server: &mut Server, member: &str, generation: i32, offset: i64) -> i1
     request.member_id = member.into();
     request.generation_id_or_member_epoch = generation;
     request.topics = vec![topic];
-    server.ask(6, &request).topics[0].partitions[0].error_code
+    server.call(6, &request).topics[0].partitions[0].error_code
 }
 
 fn commit_topic(name: &str, partitions: &[i32]) -> OffsetCommitRequestTopic {
@@ -89,12 +89,13 @@ fn commit_results_are_grouped_by_topic() {
     let mut server = server_with_coordinator();
     server.create_topic("u", 1, &[]);
     let mut request = OffsetCommitRequest::default();
-    (request.group_id, request.generation_id_or_member_epoch) = ("g".into(), -1);
+    request.group_id = "g".into();
+    request.generation_id_or_member_epoch = -1;
     let mut named = vec![commit_topic("t", &[0, 9]), commit_topic("gone", &[0]), commit_topic("u", &[0])];
     named.extend((0..30_000).map(|n| commit_topic(&format!("gone-{n}"), &[0])));
     named.extend([commit_topic("gone", &[1]), commit_topic("t", &[8])]);
     request.topics = named;
-    let response = server.ask(6, &request);
+    let response = server.call(6, &request);
     let results = |at: usize| {
         let topic: &OffsetCommitResponseTopic = &response.topics[at];
         let partitions = topic.partitions.iter().map(|partition| (partition.partition_index, partition.error_code));
@@ -115,7 +116,7 @@ fn committed(server: &mut Server) -> (i16, i64) {
     let mut request = OffsetFetchRequest::default();
     request.group_id = "g".into();
     request.topics = Some(vec![topic]);
-    let response = server.ask(5, &request);
+    let response = server.call(5, &request);
     (response.error_code, response.topics[0].partitions[0].committed_offset)
 }
 
@@ -132,18 +133,18 @@ fn members_and_committed_offsets_survive_a_kill() {
     sync.member_id = joined.member_id.clone();
     sync.generation_id = 1;
     sync.assignments = vec![assignment];
-    let synced = server.ask(2, &sync);
+    let synced = server.call(2, &sync);
     assert_eq!((synced.error_code, &synced.assignment[..]), (0, &b"all"[..]));
     let mut heartbeat = HeartbeatRequest::default();
     heartbeat.group_id = "g".into();
     heartbeat.member_id = joined.member_id.clone();
     heartbeat.generation_id = 1;
-    assert_eq!(server.ask(3, &heartbeat).error_code, 0);
+    assert_eq!(server.call(3, &heartbeat).error_code, 0);
     assert_eq!(commit(&mut server, &joined.member_id, 1, 42), 0);
     assert_eq!(committed(&mut server), (0, 42));
     let mut server = server.crash();
     assert_eq!(committed(&mut server), (0, 42));
-    assert_eq!(server.ask(3, &heartbeat).error_code, 0);
+    assert_eq!(server.call(3, &heartbeat).error_code, 0);
     assert_eq!(server.node.view().groups[0].members.len(), 1);
 }
 

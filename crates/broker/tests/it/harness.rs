@@ -33,9 +33,9 @@ pub struct Server {
     pub events: Vec<shore_broker::event::Event>,
     pub writes: usize,
     /// The number of writes after which the disk hangs.
-    most_writes: usize,
-    kept: VecDeque<StoreCall>,
-    answers: BTreeMap<ConnId, VecDeque<Bytes>>,
+    max_writes: usize,
+    pending_calls: VecDeque<StoreCall>,
+    responses: BTreeMap<ConnId, VecDeque<Bytes>>,
     pub closed: BTreeMap<ConnId, String>,
     pub is_ready: bool,
     pub boot_failures: Vec<String>,
@@ -96,9 +96,9 @@ impl Server {
             log: Vec::new(),
             events: Vec::new(),
             writes: 0,
-            most_writes: usize::MAX,
-            kept: VecDeque::new(),
-            answers: BTreeMap::new(),
+            max_writes: usize::MAX,
+            pending_calls: VecDeque::new(),
+            responses: BTreeMap::new(),
             closed: BTreeMap::new(),
             is_ready: false,
             boot_failures: Vec::new(),
@@ -119,7 +119,7 @@ impl Server {
     pub fn drain(&mut self) {
         while let Some(output) = self.node.poll() {
             match output {
-                Output::Respond { conn, frame } => self.answers.entry(conn).or_default().push_back(frame.body()),
+                Output::Respond { conn, frame } => self.responses.entry(conn).or_default().push_back(frame.body()),
                 Output::Close { conn, reason } => {
                     self.closed.insert(conn, reason);
                 }
@@ -127,9 +127,9 @@ impl Server {
                 Output::Dial { conn, .. } => self.node.handle(self.now, Input::ChannelClosed { conn }),
                 Output::Send { .. } | Output::HangUp { .. } => {}
                 Output::Store(request) => {
-                    self.kept.push_back(request);
+                    self.pending_calls.push_back(request);
                     if self.disk != Disk::Hangs {
-                        self.answer_store();
+                        self.complete_store_calls();
                     }
                 }
                 Output::Event(event) => self.events.push(event),
@@ -141,55 +141,55 @@ impl Server {
         }
     }
 
-    pub fn answer_store(&mut self) {
-        while self.answer_one() {}
+    pub fn complete_store_calls(&mut self) {
+        while self.complete_store_call() {}
         self.drain();
     }
 
     /// Lets the disk hang after this many writes since the start.
     pub fn stop_disk_after(&mut self, writes: usize) {
-        self.most_writes = writes;
+        self.max_writes = writes;
     }
 
     /// Returns the ops of the oldest pending store call.
-    pub fn kept_ops(&self) -> &[StoreOp] {
-        match self.kept.front() {
+    pub fn pending_ops(&self) -> &[StoreOp] {
+        match self.pending_calls.front() {
             Some(StoreCall::Store { ops, .. }) => ops,
             _ => &[],
         }
     }
 
     /// Returns the reads of the oldest pending store call.
-    pub fn kept_reads(&self) -> &[ReadRange] {
-        match self.kept.front() {
+    pub fn pending_reads(&self) -> &[ReadRange] {
+        match self.pending_calls.front() {
             Some(StoreCall::Load { reads, .. }) => reads,
             _ => &[],
         }
     }
 
-    /// Answers the oldest pending store call. Returns false if there is none or if the disk hangs from now on.
-    pub fn answer_one(&mut self) -> bool {
-        let is_write = !self.kept_ops().is_empty();
-        if is_write && self.writes >= self.most_writes {
+    /// Completes the oldest pending store call. Returns false if there is none or if the disk hangs from now on.
+    pub fn complete_store_call(&mut self) -> bool {
+        let is_write = !self.pending_ops().is_empty();
+        if is_write && self.writes >= self.max_writes {
             self.disk = Disk::Hangs;
             return false;
         }
-        let Some(request) = self.kept.pop_front() else { return false };
+        let Some(request) = self.pending_calls.pop_front() else { return false };
         self.writes += usize::from(is_write);
         let reply = match request {
             StoreCall::Store { token, .. } if self.disk == Disk::Fails => {
                 StoreReply::Stored { token, result: Err(StoreError::Full("the test's disk".to_owned())) }
             }
-            request => self.store.carry_out(request),
+            request => self.store.execute(request),
         };
         self.node.handle(self.now, Input::Store(reply));
         true
     }
 
-    /// Carries out the oldest pending store call.
+    /// Executes the oldest pending store call.
     pub fn store_once(&mut self) {
-        let request = self.kept.pop_front().expect("a pending store call");
-        let reply = self.store.carry_out(request);
+        let request = self.pending_calls.pop_front().expect("a pending store call");
+        let reply = self.store.execute(request);
         self.node.handle(self.now, Input::Store(reply));
         self.drain();
     }
@@ -197,7 +197,7 @@ impl Server {
     pub fn set_disk(&mut self, disk: Disk) {
         self.disk = disk;
         if disk != Disk::Hangs {
-            self.answer_store();
+            self.complete_store_calls();
         }
     }
 
@@ -246,37 +246,37 @@ impl Server {
     }
 
     /// Returns the next response on a connection, if there is one.
-    pub fn answer<R: KafkaResponse>(&mut self, conn: ConnId, version: i16) -> Option<(i32, R)> {
-        let bytes = self.answers.get_mut(&conn)?.pop_front()?;
+    pub fn take_response<R: KafkaResponse>(&mut self, conn: ConnId, version: i16) -> Option<(i32, R)> {
+        let bytes = self.responses.get_mut(&conn)?.pop_front()?;
         let decoded = frame::decode_response(bytes, version)
             .unwrap_or_else(|error| panic!("response {} v{version}: {error}", R::API_KEY.value()));
         Some(decoded)
     }
 
-    pub fn raw_answer(&mut self, conn: ConnId) -> Option<Bytes> {
-        self.answers.get_mut(&conn)?.pop_front()
+    pub fn take_raw_response(&mut self, conn: ConnId) -> Option<Bytes> {
+        self.responses.get_mut(&conn)?.pop_front()
     }
 
-    pub fn ask<M>(&mut self, version: i16, request: &M) -> M::Response
+    pub fn call<M>(&mut self, version: i16, request: &M) -> M::Response
     where
         M: KafkaRequest + RequestResponsePair,
         M::Response: KafkaResponse,
     {
         let conn = self.connect();
-        let answer = self.ask_on(conn, version, request);
+        let response = self.call_on(conn, version, request);
         self.input(Input::Disconnected { conn });
-        answer
+        response
     }
 
-    pub fn ask_on<M>(&mut self, conn: ConnId, version: i16, request: &M) -> M::Response
+    pub fn call_on<M>(&mut self, conn: ConnId, version: i16, request: &M) -> M::Response
     where
         M: KafkaRequest + RequestResponsePair,
         M::Response: KafkaResponse,
     {
         let sent = self.send(conn, version, request);
-        let (id, response) = self
-            .answer(conn, version)
-            .unwrap_or_else(|| panic!("no answer to {} v{version}: {:?}", M::API_KEY.value(), self.closed.get(&conn)));
+        let (id, response) = self.take_response(conn, version).unwrap_or_else(|| {
+            panic!("no response to {} v{version}: {:?}", M::API_KEY.value(), self.closed.get(&conn))
+        });
         assert_eq!(id, sent);
         response
     }
@@ -307,7 +307,7 @@ impl Server {
         let mut request = CreateTopicsRequest::default();
         request.topics = vec![topic];
         request.timeout_ms = 1_000;
-        self.ask(7, &request)
+        self.call(7, &request)
     }
 
     pub fn metadata(&mut self, version: i16, topics: Option<&[&str]>) -> MetadataResponse {
@@ -316,12 +316,12 @@ impl Server {
         if topics.is_none() && version > 0 {
             request.topics = None;
         }
-        self.ask(version, &request)
+        self.call(version, &request)
     }
 
     /// Produces one batch of these values and returns its base offset and error code.
     pub fn produce(&mut self, topic: &str, partition: i32, values: &[&str]) -> (i64, i16) {
-        let response = self.ask(9, &produce_request(topic, partition, -1, batch(values)));
+        let response = self.call(9, &produce_request(topic, partition, -1, batch(values)));
         produced(&response)
     }
 }

@@ -1,5 +1,6 @@
-//! Replays how our broker joined a node of Apache Kafka and copied a partition from it. The broker gets the recorded responses,
-//! and has to send the requests that Apache Kafka has accepted. If they change, record them again: `cargo xtask oracle joining`.
+//! Replays how our broker joined a node of Apache Kafka and replicated a partition from it. The broker gets the
+//! recorded responses, and has to send the requests that Apache Kafka has accepted. If they change, record them again:
+//! `cargo xtask oracle joining`.
 
 use bytes::Bytes;
 use shore_base::NodeId;
@@ -7,19 +8,19 @@ use shore_broker::Input;
 use shore_wire::messages::{BrokerHeartbeatRequest, BrokerRegistrationRequest, FetchRequest};
 
 use crate::harness::config;
-use crate::recording::{Exchange, Recording, Substitute, decode_request};
+use crate::recording::{Exchange, Recording, ReplayNode, decode_request};
 
 #[test]
-fn our_broker_joins_apache_kafka_and_copies_its_records() {
+fn our_broker_joins_apache_kafka_and_replicates_its_records() {
     let recording = Recording::read(include_str!("joining.txt"));
     let mut config = config();
     config.node_id = NodeId(4);
     config.static_configs.insert("process.roles".to_owned(), "broker".to_owned());
     let mut broker =
-        Substitute::start(config, recording.voters, recording.directories[0], recording.exchanges[0].asked);
+        ReplayNode::start(config, recording.voters, recording.directories[0], recording.exchanges[0].requested_at);
     broker.input(Input::Wake);
     for exchange in &recording.exchanges {
-        broker.advance(exchange.answered);
+        broker.advance(exchange.responded_at);
         let expected = describe(exchange, &exchange.request);
         let of_api = broker.sent.iter().enumerate().filter(|(_, (_, sent))| sent[..4] == exchange.request[..4]);
         let sent: Vec<(usize, String)> = of_api.map(|(at, (_, sent))| (at, describe(exchange, sent))).collect();
@@ -29,7 +30,11 @@ fn our_broker_joins_apache_kafka_and_copies_its_records() {
         }
         let Some((at, _)) = sent.iter().find(|(_, sent)| *sent == expected) else {
             let sent: Vec<String> = sent.into_iter().map(|(_, sent)| sent).collect();
-            panic!("at {}, Apache Kafka got\n{expected}\nbut our broker has sent\n{}", exchange.asked, sent.join("\n"));
+            panic!(
+                "at {}, Apache Kafka got\n{expected}\nbut our broker has sent\n{}",
+                exchange.requested_at,
+                sent.join("\n")
+            );
         };
         let (conn, request) = broker.sent.remove(*at);
         broker.respond(conn, &request, &exchange.response);
@@ -47,12 +52,14 @@ fn describe(exchange: &Exchange, request: &Bytes) -> String {
         "Fetch" => format!("{:#?}", decode_request::<FetchRequest>(exchange.version, request)),
         "BrokerHeartbeat" => {
             let mut request: BrokerHeartbeatRequest = decode_request(exchange.version, request);
-            (request.current_metadata_offset, request.want_fence) = Default::default();
+            request.current_metadata_offset = 0;
+            request.want_fence = false;
             format!("{request:#?}")
         }
         "BrokerRegistration" => {
             let mut request: BrokerRegistrationRequest = decode_request(exchange.version, request);
-            (request.incarnation_id, request.listeners[0].port) = Default::default();
+            request.incarnation_id = Default::default();
+            request.listeners[0].port = 0;
             format!("{request:#?}")
         }
         other => panic!("{other}"),

@@ -17,7 +17,7 @@ fn keeps_frame<M: KafkaRequest>(server: &mut Server, version: i16, request: &M) 
     let frame = encode_request(1, Some("a client id"), version, request).expect("encodes").body();
     let frame = Bytes::copy_from_slice(&frame);
     server.input(Input::Request { conn, frame: frame.clone() });
-    assert!(server.raw_answer(conn).is_none(), "the request was answered at once");
+    assert!(server.take_raw_response(conn).is_none(), "the request completed at once");
     !frame.is_unique()
 }
 
@@ -26,7 +26,7 @@ fn requests_that_wait_for_the_store_release_their_frames() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     // Creates the offsets topic.
-    server.ask(2, &find());
+    server.call(2, &find());
     server.set_disk(Disk::Hangs);
     for version in [3, 8, 9, 12] {
         assert!(!keeps_frame(&mut server, version, &produce_request("t", 0, -1, batch(&["a"]))), "Produce {version}");
@@ -38,7 +38,9 @@ fn requests_that_wait_for_the_store_release_their_frames() {
     topic.topic = "t".into();
     topic.partitions = vec![partition];
     let mut fetch = FetchRequest::default();
-    (fetch.max_wait_ms, fetch.min_bytes, fetch.max_bytes) = (30_000, 1, 1 << 20);
+    fetch.max_wait_ms = 30_000;
+    fetch.min_bytes = 1;
+    fetch.max_bytes = 1 << 20;
     fetch.topics = vec![topic];
     for version in [4, 11, 12] {
         assert!(!keeps_frame(&mut server, version, &fetch), "Fetch {version}");
@@ -69,14 +71,15 @@ fn requests_that_wait_for_new_topics_release_their_frames() {
 #[test]
 fn members_that_wait_for_others_release_their_frames() {
     let mut server = Server::start();
-    server.ask(2, &find());
+    server.call(2, &find());
     server.set_disk(Disk::Hangs);
     let mut protocol = JoinGroupRequestProtocol::default();
     protocol.name = "range".into();
     protocol.metadata = Bytes::from(vec![7; 500]);
     let mut join = JoinGroupRequest::default();
     join.group_id = "g".into();
-    (join.session_timeout_ms, join.rebalance_timeout_ms) = (10_000, 30_000);
+    join.session_timeout_ms = 10_000;
+    join.rebalance_timeout_ms = 30_000;
     join.protocol_type = "consumer".into();
     join.protocols = vec![protocol];
     assert!(!keeps_frame(&mut server, 3, &join), "JoinGroup");

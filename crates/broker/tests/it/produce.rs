@@ -56,7 +56,7 @@ fn invalid_produce_requests_fail_with_kafkas_codes() {
         (9, "t", 7, -1, Bytes::new(), ErrorCode::UnknownTopicOrPartition),
     ];
     for (version, topic, partition, acks, records, error) in cases {
-        let response = server.ask(version, &produce_request(topic, partition, acks, records));
+        let response = server.call(version, &produce_request(topic, partition, acks, records));
         assert_eq!(produced(&response).1, error.code(), "{topic} {partition} acks={acks} v{version}");
     }
 }
@@ -73,7 +73,7 @@ fn a_truncated_batch_is_rejected_before_it_reaches_the_log() {
         (torn, ErrorCode::InvalidRecord, ""),
     ];
     for (records, error, message) in cases {
-        let response = server.ask(9, &produce_request("t", 0, -1, records));
+        let response = server.call(9, &produce_request("t", 0, -1, records));
         let refused = &response.responses[0].partition_responses[0];
         let text = refused.error_message.as_ref().map_or("", |text| text.as_str());
         assert_eq!((refused.error_code, text, refused.log_start_offset), (error.code(), message, -1));
@@ -88,7 +88,7 @@ fn a_malformed_batch_fails_the_whole_request() {
     unknown[16] = 9;
     let mut request = produce_request("t", 0, -1, batch(&["a"]));
     request.topic_data.extend(produce_request("t", 1, -1, unknown.into()).topic_data);
-    let response = server.ask(9, &request);
+    let response = server.call(9, &request);
     let refused: Vec<(i16, &str)> = response
         .responses
         .iter()
@@ -105,7 +105,7 @@ fn a_topic_without_partitions_is_left_out_of_the_response() {
     server.create_topic("t", 1, &[]);
     let mut request = produce_request("t", 0, -1, batch(&["a"]));
     request.topic_data[0].partition_data.clear();
-    assert!(server.ask(9, &request).responses.is_empty());
+    assert!(server.call(9, &request).responses.is_empty());
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn acks_0_gets_no_response_and_an_error_closes_the_connection() {
     server.create_topic("t", 1, &[]);
     let conn = server.connect();
     server.send(conn, 9, &produce_request("t", 0, 0, batch(&["a"])));
-    assert!(server.answer::<ProduceResponse>(conn, 9).is_none());
+    assert!(server.take_response::<ProduceResponse>(conn, 9).is_none());
     assert_eq!(fetch_values(&mut server, "t", 0, 0), ["a"]);
     server.send(conn, 9, &produce_request("nowhere", 0, 0, batch(&["a"])));
     assert!(server.closed.contains_key(&conn));
@@ -128,13 +128,13 @@ fn an_acknowledgement_waits_for_the_store_and_delays_later_responses_of_its_conn
     let conn = server.connect();
     server.send(conn, 9, &produce_request("t", 0, 1, batch(&["a"])));
     server.send(conn, 9, &MetadataRequest::default());
-    assert!(server.answer::<ProduceResponse>(conn, 9).is_none());
+    assert!(server.take_response::<ProduceResponse>(conn, 9).is_none());
     // Consumers do not see records that a kill could lose.
     assert!(fetch_values(&mut server, "t", 0, 0).is_empty());
     server.set_disk(Disk::Works);
-    let (_, response) = server.answer::<ProduceResponse>(conn, 9).expect("an answer");
+    let (_, response) = server.take_response::<ProduceResponse>(conn, 9).expect("a response");
     assert_eq!(produced(&response), (0, 0));
-    assert!(server.answer::<MetadataResponse>(conn, 9).is_some());
+    assert!(server.take_response::<MetadataResponse>(conn, 9).is_some());
     assert_eq!(fetch_values(&mut server, "t", 0, 0), ["a"]);
 }
 
@@ -150,27 +150,27 @@ fn writes_are_combined_while_a_store_call_is_in_flight() {
     }
     server.set_disk(Disk::Works);
     assert_eq!(server.writes - before, 2);
-    assert!(conns.iter().all(|&conn| server.answer::<ProduceResponse>(conn, 9).is_some()));
+    assert!(conns.iter().all(|&conn| server.take_response::<ProduceResponse>(conn, 9).is_some()));
 }
 
 #[test]
-fn pipelined_produce_requests_share_a_store_call_and_are_answered_in_order() {
+fn pipelined_produce_requests_share_a_store_call_and_complete_in_order() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     server.set_disk(Disk::Hangs);
     let before = server.writes;
     let conn = server.connect();
     let sent: Vec<i32> = (0..10).map(|_| server.send(conn, 9, &produce_request("t", 0, -1, batch(&["a"])))).collect();
-    // The node rejects this request at once and answers it in order.
+    // The node rejects this request at once, but its response keeps its position in the order.
     let refused = server.send(conn, 9, &produce_request("nowhere", 0, -1, batch(&["a"])));
-    assert!(server.answer::<ProduceResponse>(conn, 9).is_none());
+    assert!(server.take_response::<ProduceResponse>(conn, 9).is_none());
     server.set_disk(Disk::Works);
     assert_eq!(server.writes - before, 2);
     for (offset, id) in sent.into_iter().enumerate() {
-        let (answered, response) = server.answer::<ProduceResponse>(conn, 9).expect("an answer");
-        assert_eq!((answered, produced(&response)), (id, (offset as i64, 0)));
+        let (correlation_id, response) = server.take_response::<ProduceResponse>(conn, 9).expect("a response");
+        assert_eq!((correlation_id, produced(&response)), (id, (offset as i64, 0)));
     }
-    assert_eq!(server.answer::<ProduceResponse>(conn, 9).expect("an answer").0, refused);
+    assert_eq!(server.take_response::<ProduceResponse>(conn, 9).expect("a response").0, refused);
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_slow_store_times_out_the_request_but_keeps_the_batch() {
     request.timeout_ms = 100;
     server.send(conn, 9, &request);
     server.advance(Duration::from_millis(150));
-    let (_, response) = server.answer::<ProduceResponse>(conn, 9).expect("an answer");
+    let (_, response) = server.take_response::<ProduceResponse>(conn, 9).expect("a response");
     assert_eq!(produced(&response).1, ErrorCode::RequestTimedOut.code());
     server.set_disk(Disk::Works);
     assert_eq!(fetch_values(&mut server, "t", 0, 0), ["a"]);
@@ -210,13 +210,13 @@ fn a_disk_failure_is_a_storage_error_until_the_disk_works_again() {
     let conn = server.connect();
     server.send(conn, 9, &produce_request("t", 0, -1, batch(&["lost too"])));
     server.advance(Duration::from_secs(2));
-    let (_, response) = server.answer::<ProduceResponse>(conn, 9).expect("an answer");
+    let (_, response) = server.take_response::<ProduceResponse>(conn, 9).expect("a response");
     assert_eq!(produced(&response).1, ErrorCode::KafkaStorageError.code());
     let mut create = CreateTopicsRequest::default();
     create.topics = vec![new_topic("u")];
     server.send(conn, 7, &create);
     server.advance(Duration::from_secs(1));
-    let (_, refused) = server.answer::<CreateTopicsResponse>(conn, 7).expect("an answer");
+    let (_, refused) = server.take_response::<CreateTopicsResponse>(conn, 7).expect("a response");
     assert_eq!(refused.topics[0].error_code, ErrorCode::KafkaStorageError.code());
     assert_eq!(fetch_values(&mut server, "t", 0, 0), ["kept"]);
     server.set_disk(Disk::Works);
@@ -236,8 +236,8 @@ fn a_retry_of_an_idempotent_producer_gets_its_old_offset_and_a_gap_is_rejected()
     init.transactional_id = None;
     init.producer_id = -1;
     init.producer_epoch = -1;
-    let first = server.ask(4, &init);
-    let second = server.ask(4, &init);
+    let first = server.call(4, &init);
+    let second = server.call(4, &init);
     assert_eq!((first.error_code, first.producer_id, first.producer_epoch), (0, 0, 0));
     assert_eq!(second.producer_id, 1);
     let send = |server: &mut Server, base_sequence| {
@@ -247,7 +247,7 @@ fn a_retry_of_an_idempotent_producer_gets_its_old_offset_and_a_gap_is_rejected()
             base_sequence,
             ..BatchOptions::default()
         };
-        produced(&server.ask(9, &produce_request("t", 0, -1, batch_with(options, &["a", "b"]))))
+        produced(&server.call(9, &produce_request("t", 0, -1, batch_with(options, &["a", "b"]))))
     };
     assert_eq!(send(&mut server, 0), (0, 0));
     assert_eq!(send(&mut server, 2), (2, 0));
@@ -257,7 +257,7 @@ fn a_retry_of_an_idempotent_producer_gets_its_old_offset_and_a_gap_is_rejected()
     assert_eq!(send(&mut server, 2), (2, 0));
     assert_eq!(send(&mut server, 4), (4, 0));
     // A restart skips the rest of the block of producer ids.
-    assert!(server.ask(4, &init).producer_id >= 1000);
+    assert!(server.call(4, &init).producer_id >= 1000);
 }
 
 #[test]
@@ -274,7 +274,7 @@ fn a_request_for_hundreds_of_partitions_is_one_store_call() {
         })
         .collect();
     let before = server.writes;
-    let response = server.ask(9, &request);
+    let response = server.call(9, &request);
     assert_eq!(response.responses[0].partition_responses.len(), 500);
     assert!(response.responses[0].partition_responses.iter().all(|partition| partition.error_code == 0));
     assert_eq!(server.writes - before, 1);
@@ -289,6 +289,6 @@ fn a_disconnect_drops_the_response_but_keeps_the_batch() {
     server.send(conn, 9, &produce_request("t", 0, -1, batch(&["a"])));
     server.input(Input::Disconnected { conn });
     server.set_disk(Disk::Works);
-    assert!(server.answer::<ProduceResponse>(conn, 9).is_none());
+    assert!(server.take_response::<ProduceResponse>(conn, 9).is_none());
     assert_eq!(fetch_values(&mut server, "t", 0, 0), ["a"]);
 }

@@ -17,17 +17,20 @@ fn alter(server: &mut Server, version: i16, alterations: &[Alteration]) -> Vec<(
         let mut entry = EntryData::default();
         for &(kind, name) in *entity {
             let mut part = EntityData::default();
-            (part.entity_type, part.entity_name) = (kind.into(), name.map(Into::into));
+            part.entity_type = kind.into();
+            part.entity_name = name.map(Into::into);
             entry.entity.push(part);
         }
         for &(key, value) in *ops {
             let mut op = OpData::default();
-            (op.key, op.value, op.remove) = (key.into(), value.unwrap_or(0.0), value.is_none());
+            op.key = key.into();
+            op.value = value.unwrap_or(0.0);
+            op.remove = value.is_none();
             entry.ops.push(op);
         }
         request.entries.push(entry);
     }
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let result = response.entries.iter();
     result.map(|entry| (entry.error_code, entry.error_message.as_deref().unwrap_or_default().to_owned())).collect()
 }
@@ -37,11 +40,12 @@ fn describe(server: &mut Server, version: i16, strict: bool, filter: &[(&str, i8
     request.strict = strict;
     for &(kind, match_type, name) in filter {
         let mut component = ComponentData::default();
-        (component.entity_type, component.match_type, component.match_) =
-            (kind.into(), match_type, name.map(Into::into));
+        component.entity_type = kind.into();
+        component.match_type = match_type;
+        component.match_ = name.map(Into::into);
         request.components.push(component);
     }
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let Some(entries) = response.entries else {
         return vec![format!("{} {}", response.error_code, response.error_message.unwrap_or_default())];
     };
@@ -107,7 +111,7 @@ fn quotas_are_set_described_and_removed() {
 }
 
 #[test]
-fn invalid_quotas_are_rejected_in_kafkas_words() {
+fn invalid_quotas_are_rejected_with_kafkas_messages() {
     let mut server = Server::start();
     let rate: (&str, Option<f64>) = ("producer_byte_rate", Some(10.0));
     for (entity, ops, why) in [

@@ -1,4 +1,4 @@
-//! Conversations with Apache Kafka that tests/oracle has recorded, and our node in the place of one that took part.
+//! Apache Kafka traffic that tests/oracle has recorded, and a node of ours that replaces one of the recorded nodes.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +21,8 @@ pub struct Recording {
 /// A request from one node to another, and its response.
 #[derive(Debug)]
 pub struct Exchange {
-    pub asked: Instant,
-    pub answered: Instant,
+    pub requested_at: Instant,
+    pub responded_at: Instant,
     pub from: i32,
     pub to: i32,
     pub api: &'static str,
@@ -38,11 +38,11 @@ impl Recording {
         let mut exchanges = Vec::new();
         while let Some(head) = lines.next() {
             let words: Vec<&str> = head.split([' ', ':']).filter(|word| !word.is_empty()).collect();
-            let [asked, answered, from, "to", to, api, version] = words[..] else { panic!("{head}") };
+            let [requested_at, responded_at, from, "to", to, api, version] = words[..] else { panic!("{head}") };
             let at = |text: &str| Instant::from_millis(text.parse().unwrap());
             exchanges.push(Exchange {
-                asked: at(asked),
-                answered: at(answered),
+                requested_at: at(requested_at),
+                responded_at: at(responded_at),
                 from: from.parse().unwrap(),
                 to: to.parse().unwrap(),
                 api,
@@ -65,26 +65,26 @@ pub fn decode_request<M: KafkaRequest>(version: i16, request: &Bytes) -> M {
     frame::decode_request(body, version).unwrap()
 }
 
-/// Our node in the place of a recorded one.
-pub struct Substitute {
+/// A node of ours that replaces a recorded node.
+pub struct ReplayNode {
     pub node: Node,
     store: MemoryStore,
     pub now: Instant,
     /// The ports at the other ends of the node's connections.
     pub ports: BTreeMap<ConnId, u16>,
-    /// Requests that the recorded nodes have not got yet.
+    /// Requests that the recorded nodes have not received yet.
     pub sent: Vec<(ConnId, Bytes)>,
     pub responses: Vec<(ConnId, Bytes)>,
 }
 
-impl Substitute {
+impl ReplayNode {
     pub fn start(mut config: NodeConfig, voters: &str, directory: &str, now: Instant) -> Self {
         config.static_configs.insert("controller.quorum.voters".to_owned(), voters.to_owned());
         let (id, cluster) = (config.node_id, config.cluster_id);
         let text = format!("version=1\nnode.id={id}\ncluster.id={cluster}\ndirectory.id={directory}\n");
         let op = StoreOp::Replace { file: config.directory.join("meta.properties"), bytes: text.into() };
         let mut store = MemoryStore::default();
-        store.carry_out(StoreCall::Store { token: Token(0), ops: vec![op] });
+        store.execute(StoreCall::Store { token: Token(0), ops: vec![op] });
         let node = Node::new(config, now, Wall::from_millis(WALL)).unwrap();
         Self { node, store, now, ports: BTreeMap::new(), sent: Vec::new(), responses: Vec::new() }
     }
@@ -101,7 +101,7 @@ impl Substitute {
                 Output::Send { conn, frame } => self.sent.push((conn, frame)),
                 Output::HangUp { conn } => self.sent.retain(|(sent, _)| *sent != conn),
                 Output::Store(call) => {
-                    let reply = self.store.carry_out(call);
+                    let reply = self.store.execute(call);
                     self.node.handle(self.now, Input::Store(reply));
                 }
                 Output::Ready | Output::Event(_) | Output::Log(_) => {}

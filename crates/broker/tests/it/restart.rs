@@ -108,7 +108,7 @@ const FORMATTED_SNAPSHOT: &str = "n1/d0/__cluster_metadata-0/0000000000000000000
 
 fn replace_file(store: &mut MemoryStore, file: &str, bytes: Bytes) {
     let ops = vec![StoreOp::Replace { file: FileName::new(file), bytes }];
-    store.carry_out(StoreCall::Store { token: Token(0), ops });
+    store.execute(StoreCall::Store { token: Token(0), ops });
 }
 
 /// Boots a node that must refuse its files, and returns the reason.
@@ -166,9 +166,10 @@ fn a_node_refuses_partitions_of_another_log_directory() {
 /// Returns the level of `kraft.version` from ApiVersions.
 fn kraft_version(server: &mut Server) -> i16 {
     let mut request = ApiVersionsRequest::default();
-    (request.client_software_name, request.client_software_version) = ("it".into(), "1".into());
-    let answer = server.ask(4, &request);
-    let known = answer.finalized_features.iter().find(|feature| feature.name.as_str() == "kraft.version");
+    request.client_software_name = "it".into();
+    request.client_software_version = "1".into();
+    let response = server.call(4, &request);
+    let known = response.finalized_features.iter().find(|feature| feature.name.as_str() == "kraft.version");
     known.map_or(0, |feature| feature.max_version_level)
 }
 
@@ -179,17 +180,20 @@ fn kraft_version_can_be_raised_but_not_lowered() {
     use shore_wire::messages::update_features_request::FeatureUpdateKey;
 
     let mut server = Server::start();
-    let raise = |server: &mut Server, level: i16, way: i8, validate_only: bool| {
+    let raise = |server: &mut Server, level: i16, upgrade_type: i8, validate_only: bool| {
         let mut update = FeatureUpdateKey::default();
-        (update.feature, update.max_version_level, update.upgrade_type) = ("kraft.version".into(), level, way);
+        update.feature = "kraft.version".into();
+        update.max_version_level = level;
+        update.upgrade_type = upgrade_type;
         let mut request = UpdateFeaturesRequest::default();
-        (request.feature_updates, request.validate_only) = (vec![update], validate_only);
-        server.ask(1, &request).error_code
+        request.feature_updates = vec![update];
+        request.validate_only = validate_only;
+        server.call(1, &request).error_code
     };
     assert_eq!((raise(&mut server, 1, 1, true), kraft_version(&mut server)), (0, 0));
     assert_eq!((raise(&mut server, 1, 1, false), kraft_version(&mut server)), (0, 1));
-    for way in 1..=3 {
-        assert_eq!(raise(&mut server, 0, way, false), ErrorCode::InvalidUpdateVersion.code());
+    for upgrade_type in 1..=3 {
+        assert_eq!(raise(&mut server, 0, upgrade_type, false), ErrorCode::InvalidUpdateVersion.code());
     }
     let mut server = server.restart();
     assert_eq!((raise(&mut server, 1, 1, false), kraft_version(&mut server)), (0, 1));
@@ -241,12 +245,12 @@ fn events_are_emitted_only_while_observed() {
         .map(|event| match event {
             Event::RequestReceived { .. } => "received",
             Event::Appended { .. } => "appended",
-            Event::HighWatermarkMoved { .. } => "committed",
-            Event::RequestAnswered { .. } => "answered",
+            Event::HighWatermarkMoved { .. } => "high watermark",
+            Event::ResponseSent { .. } => "responded",
             _ => "other",
         })
         .collect();
-    assert_eq!(kinds, ["received", "appended", "committed", "answered"]);
+    assert_eq!(kinds, ["received", "appended", "high watermark", "responded"]);
 }
 
 #[test]
@@ -254,9 +258,9 @@ fn a_clone_of_a_node_is_independent() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     server.produce("t", 0, &["a"]);
-    let past = server.node.clone();
-    let before = past.view();
+    let clone = server.node.clone();
+    let before = clone.view();
     server.produce("t", 0, &["b"]);
-    assert_eq!(past.view(), before);
+    assert_eq!(clone.view(), before);
     assert_ne!(server.node.view().topics, before.topics);
 }

@@ -14,18 +14,19 @@ fn topics(response: &MetadataResponse) -> Vec<(i16, usize)> {
     response.topics.iter().map(|topic| (topic.error_code, topic.partitions.len())).collect()
 }
 
-fn metadata_answer(server: &mut Server, conn: ConnId) -> Option<Vec<(i16, usize)>> {
-    server.answer::<MetadataResponse>(conn, 9).map(|(_, response)| topics(&response))
+fn metadata_response(server: &mut Server, conn: ConnId) -> Option<Vec<(i16, usize)>> {
+    server.take_response::<MetadataResponse>(conn, 9).map(|(_, response)| topics(&response))
 }
 
 fn find_coordinator(key_type: i8) -> FindCoordinatorRequest {
     let mut request = FindCoordinatorRequest::default();
-    (request.key, request.key_type) = ("g".into(), key_type);
+    request.key = "g".into();
+    request.key_type = key_type;
     request
 }
 
 #[test]
-fn metadata_answers_with_the_topic_that_it_creates() {
+fn metadata_returns_the_topic_that_it_creates() {
     let mut server = Server::start();
     let response = server.metadata(9, Some(&["fresh", "bad name", "fresh"]));
     assert_eq!(topics(&response), [(0, 1), (ErrorCode::InvalidTopicException.code(), 0)]);
@@ -39,14 +40,14 @@ fn metadata_waits_one_second_for_a_disk_that_hangs() {
     let conn = server.connect();
     server.send(conn, 9, &metadata_request(&["fresh"]));
     server.advance(Duration::from_millis(999));
-    assert_eq!(metadata_answer(&mut server, conn), None);
+    assert_eq!(metadata_response(&mut server, conn), None);
     server.advance(Duration::from_millis(1));
-    assert_eq!(metadata_answer(&mut server, conn), Some(vec![(UNKNOWN_TOPIC, 0)]));
+    assert_eq!(metadata_response(&mut server, conn), Some(vec![(UNKNOWN_TOPIC, 0)]));
     // The next request waits for the same creation.
     server.send(conn, 9, &metadata_request(&["fresh"]));
-    assert_eq!(metadata_answer(&mut server, conn), None);
+    assert_eq!(metadata_response(&mut server, conn), None);
     server.set_disk(Disk::Works);
-    assert_eq!(metadata_answer(&mut server, conn), Some(vec![(0, 1)]));
+    assert_eq!(metadata_response(&mut server, conn), Some(vec![(0, 1)]));
 }
 
 #[test]
@@ -66,15 +67,16 @@ fn metadata_reports_a_topic_that_cannot_be_created_as_unknown() {
 }
 
 #[test]
-fn find_coordinator_answers_once_the_coordinator_serves_requests() {
+fn find_coordinator_responds_once_the_coordinator_serves_requests() {
     let mut server = Server::start();
     for key_type in [0, 1] {
-        let response = server.ask(2, &find_coordinator(key_type));
+        let response = server.call(2, &find_coordinator(key_type));
         assert_eq!((response.error_code, response.node_id), (0, 1));
     }
     let mut heartbeat = HeartbeatRequest::default();
-    (heartbeat.group_id, heartbeat.member_id) = ("g".into(), "m".into());
-    assert_eq!(server.ask(2, &heartbeat).error_code, ErrorCode::UnknownMemberId.code());
+    heartbeat.group_id = "g".into();
+    heartbeat.member_id = "m".into();
+    assert_eq!(server.call(2, &heartbeat).error_code, ErrorCode::UnknownMemberId.code());
 }
 
 #[test]
@@ -84,7 +86,7 @@ fn find_coordinator_waits_one_second_for_a_disk_that_hangs() {
     let conn = server.connect();
     server.send(conn, 2, &find_coordinator(0));
     server.advance(Duration::from_secs(1));
-    let (_, response) = server.answer::<FindCoordinatorResponse>(conn, 2).expect("the time is up");
+    let (_, response) = server.take_response::<FindCoordinatorResponse>(conn, 2).expect("the time is up");
     assert_eq!((response.error_code, response.node_id), (NO_COORDINATOR, -1));
 }
 
@@ -97,6 +99,6 @@ fn a_closed_connection_ends_the_wait_for_a_topic() {
     server.input(Input::Disconnected { conn });
     server.advance(Duration::from_secs(2));
     server.set_disk(Disk::Works);
-    assert_eq!(metadata_answer(&mut server, conn), None);
+    assert_eq!(metadata_response(&mut server, conn), None);
     assert_eq!(topics(&server.metadata(9, Some(&["fresh"]))), [(0, 1)]);
 }

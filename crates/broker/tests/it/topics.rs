@@ -16,7 +16,7 @@ use shore_wire::messages::{
 use crate::harness::{Disk, Server};
 
 #[test]
-fn a_topic_can_be_used_as_soon_as_create_topics_is_answered() {
+fn a_topic_can_be_used_as_soon_as_create_topics_responds() {
     let mut server = Server::start();
     let created = server.create_topic("orders", 3, &[("retention.ms", "1000")]);
     assert_eq!(created.topics[0].error_code, 0);
@@ -42,7 +42,7 @@ fn metadata_finds_topics_by_id_and_then_ignores_names() {
     named.name = Some("orders".into());
     let mut request = MetadataRequest::default();
     request.topics = Some(vec![by_id, unknown, named]);
-    let mut topics = server.ask(12, &request).topics;
+    let mut topics = server.call(12, &request).topics;
     topics.sort_by_key(|topic| topic.error_code);
     let found: Vec<(i16, Option<&str>)> =
         topics.iter().map(|topic| (topic.error_code, topic.name.as_ref().map(|name| name.as_str()))).collect();
@@ -82,7 +82,7 @@ fn also_configured(mut topic: CreatableTopic, config: &str, value: Option<&str>)
 
 /// The expected messages are those of an Apache Kafka 4.3.1 broker with id 1.
 #[test]
-fn invalid_topics_are_rejected_with_kafkas_codes_and_words() {
+fn invalid_topics_are_rejected_with_kafkas_codes_and_messages() {
     let mut server = Server::start();
     server.create_topic("here", 1, &[]);
     server.create_topic("a.b", 1, &[]);
@@ -122,7 +122,7 @@ fn invalid_topics_are_rejected_with_kafkas_codes_and_words() {
         let name = topic.name.clone();
         let mut request = CreateTopicsRequest::default();
         request.topics = vec![topic];
-        let response = server.ask(7, &request);
+        let response = server.call(7, &request);
         let refused = &response.topics[0];
         let text = refused.error_message.as_ref().map_or("", |text| text.as_str());
         assert_eq!((refused.error_code, text), (code, message), "{name}");
@@ -138,7 +138,7 @@ fn a_topic_without_name_and_id_fails_the_whole_request() {
     nameless.name = None;
     request.topics = Some(vec![nameless]);
     for (version, error) in [(10, ErrorCode::InvalidRequest), (12, ErrorCode::UnknownServerError)] {
-        let response = server.ask(version, &request);
+        let response = server.call(version, &request);
         assert_eq!((response.topics[0].error_code, response.brokers.len()), (error.code(), 0), "v{version}");
     }
 }
@@ -148,18 +148,20 @@ fn a_timeout_of_zero_or_too_many_partitions_fail_the_whole_request() {
     let mut server = Server::start();
     let codes = |server: &mut Server, topics: Vec<CreatableTopic>, timeout| {
         let mut request = CreateTopicsRequest::default();
-        (request.topics, request.timeout_ms) = (topics, timeout);
-        let response = server.ask(7, &request);
+        request.topics = topics;
+        request.timeout_ms = timeout;
+        let response = server.call(7, &request);
         response.topics.iter().map(|topic| topic.error_code).collect::<Vec<_>>()
     };
-    let late = ErrorCode::RequestTimedOut.code();
-    assert_eq!(codes(&mut server, vec![topic("t", 0, 1), topic("u", 1, 1)], 0), [late; 2]);
+    let timed_out = ErrorCode::RequestTimedOut.code();
+    assert_eq!(codes(&mut server, vec![topic("t", 0, 1), topic("u", 1, 1)], 0), [timed_out; 2]);
     let too_many = ErrorCode::PolicyViolation.code();
     assert_eq!(codes(&mut server, vec![topic("t", 6000, 1), topic("u", 6000, 1)], 9), [too_many; 2]);
     assert_eq!(codes(&mut server, vec![topic("t", i32::MAX, 1), topic("u", i32::MIN, 1)], 9), [too_many; 2]);
     let mut delete = DeleteTopicsRequest::default();
-    (delete.topic_names, delete.timeout_ms) = (vec!["t".into()], 0);
-    assert_eq!(server.ask(5, &delete).responses[0].error_code, late);
+    delete.topic_names = vec!["t".into()];
+    delete.timeout_ms = 0;
+    assert_eq!(server.call(5, &delete).responses[0].error_code, timed_out);
 }
 
 #[test]
@@ -168,11 +170,11 @@ fn validate_only_creates_no_topic() {
     let mut request = CreateTopicsRequest::default();
     request.topics = vec![assigned("t", &[&[1], &[1]])];
     request.validate_only = true;
-    let response = server.ask(5, &request);
+    let response = server.call(5, &request);
     assert_eq!((response.topics[0].error_code, response.topics[0].num_partitions), (0, 2));
     assert_eq!(server.metadata(9, None).topics.len(), 0);
     request.validate_only = false;
-    assert_eq!(server.ask(2, &request).topics[0].error_code, 0);
+    assert_eq!(server.call(2, &request).topics[0].error_code, 0);
     assert_eq!(server.metadata(9, Some(&["t"])).topics[0].partitions.len(), 2);
 }
 
@@ -181,7 +183,7 @@ fn repeated_names_in_one_request_are_rejected_but_colliding_names_are_not() {
     let mut server = Server::start();
     let mut request = CreateTopicsRequest::default();
     request.topics = vec![topic("x", 1, 1), topic("x", 2, 1), topic("c.d", 1, 1), topic("c_d", 1, 1)];
-    let response = server.ask(7, &request);
+    let response = server.call(7, &request);
     let results: Vec<(&str, i16)> =
         response.topics.iter().map(|topic| (topic.name.as_str(), topic.error_code)).collect();
     assert_eq!(results, [("c.d", 0), ("c_d", 0), ("x", ErrorCode::InvalidRequest.code())]);
@@ -200,13 +202,13 @@ fn topics_are_deleted_by_name_or_id_and_can_be_created_again() {
     let mut request = DeleteTopicsRequest::default();
     request.timeout_ms = 10_000;
     request.topics = vec![by_id, by_name];
-    let response = server.ask(6, &request);
+    let response = server.call(6, &request);
     assert!(response.responses.iter().all(|result| result.error_code == 0), "{response:?}");
     assert_eq!(server.metadata(9, None).topics.len(), 0);
     let mut old = DeleteTopicsRequest::default();
     old.timeout_ms = 10_000;
     old.topic_names = vec!["a".into()];
-    assert_eq!(server.ask(1, &old).responses[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
+    assert_eq!(server.call(1, &old).responses[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
     let second = server.create_topic("a", 1, &[]).topics[0].topic_id;
     assert_ne!(first, second);
     assert_eq!(server.produce("a", 0, &["new"]), (0, 0));
@@ -232,10 +234,11 @@ fn described(
     }
     request.cursor = from.map(|(topic, partition)| {
         let mut cursor = Cursor::default();
-        (cursor.topic_name, cursor.partition_index) = (topic.into(), partition);
+        cursor.topic_name = topic.into();
+        cursor.partition_index = partition;
         cursor
     });
-    let response = server.ask(0, &request);
+    let response = server.call(0, &request);
     let topics = response.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| partition.partition_index).collect();
         (topic.name.as_ref().map(ToString::to_string).unwrap_or_default(), topic.error_code, partitions)
@@ -276,11 +279,11 @@ fn log_directories_are_described_with_the_sizes_of_their_partitions() {
     for version in 1..=5 {
         let mut request = DescribeLogDirsRequest::default();
         request.topics = None;
-        let response = server.ask(version, &request);
+        let response = server.call(version, &request);
         let partitions = &response.results[0].topics[0].partitions;
         assert_eq!((partitions[0].partition_size, partitions[1].partition_size > 60), (0, true));
         request.topics = Some(Vec::new());
-        assert_eq!(server.ask(version, &request).results[0].topics, []);
+        assert_eq!(server.call(version, &request).results[0].topics, []);
     }
 }
 
@@ -302,12 +305,14 @@ fn the_end_offset_of_an_epoch_is_found() {
     ] {
         for version in 2..=4 {
             let mut partition = offset_for_leader_epoch_request::OffsetForLeaderPartition::default();
-            (partition.current_leader_epoch, partition.leader_epoch) = (known, requested);
+            partition.current_leader_epoch = known;
+            partition.leader_epoch = requested;
             let mut wanted = offset_for_leader_epoch_request::OffsetForLeaderTopic::default();
-            (wanted.topic, wanted.partitions) = (topic.into(), vec![partition]);
+            wanted.topic = topic.into();
+            wanted.partitions = vec![partition];
             let mut request = OffsetForLeaderEpochRequest::default();
             request.topics = vec![wanted];
-            let response = server.ask(version, &request);
+            let response = server.call(version, &request);
             let end = &response.topics[0].partitions[0];
             assert_eq!((end.error_code, end.leader_epoch, end.end_offset), expected, "{topic} {known} {requested}");
         }
@@ -317,12 +322,14 @@ fn the_end_offset_of_an_epoch_is_found() {
 /// Deletes the records before `offset`. Returns the new start offset and the error code.
 fn delete_records(server: &mut Server, version: i16, topic: &str, partition: i32, offset: i64) -> (i64, i16) {
     let mut requested = delete_records_request::DeleteRecordsPartition::default();
-    (requested.partition_index, requested.offset) = (partition, offset);
+    requested.partition_index = partition;
+    requested.offset = offset;
     let mut wanted = delete_records_request::DeleteRecordsTopic::default();
-    (wanted.name, wanted.partitions) = (topic.into(), vec![requested]);
+    wanted.name = topic.into();
+    wanted.partitions = vec![requested];
     let mut request = DeleteRecordsRequest::default();
     request.topics = vec![wanted];
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let partition = &response.topics[0].partitions[0];
     (partition.low_watermark, partition.error_code)
 }
@@ -346,13 +353,13 @@ fn records_are_deleted_up_to_an_offset() {
         ("__consumer_offsets", 0, 0, (-1, InvalidTopicException.code())),
     ] {
         for version in 0..=2 {
-            let answer = delete_records(&mut server, version, topic, partition, offset);
-            assert_eq!(answer, expected, "{topic}-{partition} before {offset}");
+            let result = delete_records(&mut server, version, topic, partition, offset);
+            assert_eq!(result, expected, "{topic}-{partition} before {offset}");
         }
     }
     let mut nothing = DeleteRecordsRequest::default();
     nothing.topics = vec![delete_records_request::DeleteRecordsTopic::default()];
-    assert_eq!(server.ask(2, &nothing).topics, []);
+    assert_eq!(server.call(2, &nothing).topics, []);
     let mut server = server.restart();
     assert_eq!(delete_records(&mut server, 2, "orders", 0, 0), (2, 0));
     assert_eq!(delete_records(&mut server, 2, "orders", 0, -1), (3, 0));
@@ -383,7 +390,7 @@ fn start_offsets_are_stored_before_the_response_and_removed_with_the_topic() {
     let mut request = DeleteTopicsRequest::default();
     request.topic_names = vec!["orders".into()];
     request.timeout_ms = 1_000;
-    server.ask(3, &request);
+    server.call(3, &request);
     assert_eq!(checkpoint(&server), "0\n0\n");
     server.create_topic("orders", 2, &[]);
     server.produce("orders", 0, &["e"]);

@@ -25,7 +25,7 @@ use shore_wire::records::transaction::{TransactionRecord, TransactionValue};
 use crate::fetch::{fetch_request, values};
 use crate::harness::{Disk, Server, WALL, batch_with, config, produce_request, produced};
 
-/// A producer's id, epoch and transactional id.
+/// A producer's id and epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Producer {
     id: i64,
@@ -36,7 +36,7 @@ fn find(server: &mut Server, key: &str, key_type: i8) -> i16 {
     let mut request = FindCoordinatorRequest::default();
     request.key = key.into();
     request.key_type = key_type;
-    server.ask(2, &request).error_code
+    server.call(2, &request).error_code
 }
 
 /// Starts a server with a topic of two partitions and both coordinators.
@@ -56,12 +56,13 @@ fn init_request(id: &str) -> InitProducerIdRequest {
     let mut request = InitProducerIdRequest::default();
     request.transactional_id = Some(id.into());
     request.transaction_timeout_ms = 60_000;
-    (request.producer_id, request.producer_epoch) = (-1, -1);
+    request.producer_id = -1;
+    request.producer_epoch = -1;
     request
 }
 
 fn init(server: &mut Server, id: &str) -> Result<Producer, i16> {
-    let response = server.ask(5, &init_request(id));
+    let response = server.call(5, &init_request(id));
     match response.error_code {
         0 => Ok(Producer { id: response.producer_id, epoch: response.producer_epoch }),
         error => Err(error),
@@ -87,7 +88,7 @@ fn produce_in(partition: i32, producer: Producer, sequence: i32, values: &[&str]
 
 /// Produces like a client with KIP-890, which does not add the partition first.
 fn produce(server: &mut Server, partition: i32, producer: Producer, sequence: i32, values: &[&str]) -> (i64, i16) {
-    produced(&server.ask(12, &produce_in(partition, producer, sequence, values)))
+    produced(&server.call(12, &produce_in(partition, producer, sequence, values)))
 }
 
 fn add(server: &mut Server, version: i16, producer: Producer, partition: i32) -> i16 {
@@ -99,7 +100,7 @@ fn add(server: &mut Server, version: i16, producer: Producer, partition: i32) ->
     request.v3_and_below_producer_id = producer.id;
     request.v3_and_below_producer_epoch = producer.epoch;
     request.v3_and_below_topics = vec![topic];
-    server.ask(version, &request).results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
+    server.call(version, &request).results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
 }
 
 fn end_request(producer: Producer, commit: bool) -> EndTxnRequest {
@@ -112,7 +113,7 @@ fn end_request(producer: Producer, commit: bool) -> EndTxnRequest {
 }
 
 fn end(server: &mut Server, producer: Producer, commit: bool) -> Result<Producer, i16> {
-    let response: EndTxnResponse = server.ask(5, &end_request(producer, commit));
+    let response: EndTxnResponse = server.call(5, &end_request(producer, commit));
     match response.error_code {
         0 => Ok(Producer { id: response.producer_id, epoch: response.producer_epoch }),
         error => Err(error),
@@ -126,7 +127,7 @@ fn read(server: &mut Server, partition: i32, offset: i64) -> Seen {
     let mut request = fetch_request("t", partition, offset);
     request.max_wait_ms = 0;
     request.isolation_level = 1;
-    seen(&server.ask(12, &request))
+    seen(&server.call(12, &request))
 }
 
 fn seen(response: &FetchResponse) -> Seen {
@@ -163,7 +164,7 @@ fn seen(response: &FetchResponse) -> Seen {
 fn state_of(server: &mut Server) -> String {
     let mut request = DescribeTransactionsRequest::default();
     request.transactional_ids = vec!["x".into()];
-    server.ask(0, &request).transaction_states[0].transaction_state.as_str().to_owned()
+    server.call(0, &request).transaction_states[0].transaction_state.as_str().to_owned()
 }
 
 #[test]
@@ -212,7 +213,7 @@ fn committed_records_are_visible_and_aborted_ones_are_not() {
     // A read_uncommitted fetch gets no list of aborted transactions.
     let mut request = fetch_request("t", 0, 0);
     request.max_wait_ms = 0;
-    let response = server.ask(12, &request);
+    let response = server.call(12, &request);
     assert!(response.responses[0].partitions[0].aborted_transactions.is_none());
 }
 
@@ -222,7 +223,7 @@ fn clients_of_the_old_protocol_add_their_partitions_first() {
     let producer = init(&mut server, "x").expect("a producer");
     // A partition that was not added is rejected. Old clients get INVALID_TXN_STATE.
     for (version, error) in [(9, ErrorCode::InvalidTxnState), (11, ErrorCode::TransactionAbortable)] {
-        let response = server.ask(version, &produce_in(0, producer, 0, &["a"]));
+        let response = server.call(version, &produce_in(0, producer, 0, &["a"]));
         assert_eq!(produced(&response).1, error.code(), "v{version}");
         let message = response.responses[0].partition_responses[0].error_message.clone();
         let expected = (version == 9).then_some("Partition was not added to the transaction");
@@ -237,21 +238,21 @@ fn clients_of_the_old_protocol_add_their_partitions_first() {
     let mut request = AddPartitionsToTxnRequest::default();
     request.v3_and_below_transactional_id = "x".into();
     request.v3_and_below_topics = vec![topic];
-    let result = server.ask(3, &request).results_by_topic_v3_and_below.remove(0);
+    let result = server.call(3, &request).results_by_topic_v3_and_below.remove(0);
     let error = result.results_by_partition[0].partition_error_code;
     assert_eq!(error, ErrorCode::TopicAuthorizationFailed.code());
-    assert_eq!(produced(&server.ask(9, &produce_in(0, producer, 0, &["a"]))), (0, 0));
+    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 0, &["a"]))), (0, 0));
     // The transaction is verified before acks is checked.
-    let mut strange = produce_in(1, producer, 0, &["a"]);
-    strange.acks = 2;
-    assert_eq!(produced(&server.ask(9, &strange)).1, ErrorCode::InvalidTxnState.code());
-    assert_eq!(server.ask(4, &end_request(producer, true)).error_code, 0);
+    let mut invalid_acks = produce_in(1, producer, 0, &["a"]);
+    invalid_acks.acks = 2;
+    assert_eq!(produced(&server.call(9, &invalid_acks)).1, ErrorCode::InvalidTxnState.code());
+    assert_eq!(server.call(4, &end_request(producer, true)).error_code, 0);
     assert_eq!(read(&mut server, 0, 0), (vec!["a".into()], vec![], 2));
     // The epoch does not change, and the next transaction begins without partitions.
-    assert_eq!(produced(&server.ask(9, &produce_in(0, producer, 1, &["b"]))).1, ErrorCode::InvalidTxnState.code());
+    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 1, &["b"]))).1, ErrorCode::InvalidTxnState.code());
     assert_eq!(add(&mut server, 0, producer, 0), 0);
-    assert_eq!(produced(&server.ask(9, &produce_in(0, producer, 1, &["b"]))), (2, 0));
-    assert_eq!(server.ask(0, &end_request(producer, false)).error_code, 0);
+    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 1, &["b"]))), (2, 0));
+    assert_eq!(server.call(0, &end_request(producer, false)).error_code, 0);
     assert_eq!(read(&mut server, 0, 0), (vec!["a".into()], vec![(producer.id, 2)], 4));
 }
 
@@ -267,7 +268,7 @@ fn a_fenced_producer_is_rejected_everywhere() {
     assert_eq!(produce(&mut server, 0, zombie, 1, &["b"]).1, ErrorCode::InvalidProducerEpoch.code());
     assert_eq!(produce(&mut server, 1, zombie, 0, &["b"]).1, ErrorCode::InvalidProducerEpoch.code());
     assert_eq!(end(&mut server, zombie, true), Err(ErrorCode::ProducerFenced.code()));
-    assert_eq!(server.ask(1, &end_request(zombie, true)).error_code, ErrorCode::InvalidProducerEpoch.code());
+    assert_eq!(server.call(1, &end_request(zombie, true)).error_code, ErrorCode::InvalidProducerEpoch.code());
     assert_eq!(add(&mut server, 3, zombie, 0), ErrorCode::ProducerFenced.code());
     assert_eq!(read(&mut server, 0, 0), (vec![], vec![(zombie.id, 0)], 2));
 }
@@ -276,8 +277,8 @@ fn a_fenced_producer_is_rejected_everywhere() {
 fn batches_outside_the_producers_transaction_are_rejected() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
-    let stranger = Producer { id: producer.id + 500, ..producer };
-    assert_eq!(produce(&mut server, 0, stranger, 0, &["a"]).1, ErrorCode::InvalidProducerIdMapping.code());
+    let unknown_producer = Producer { id: producer.id + 500, ..producer };
+    assert_eq!(produce(&mut server, 0, unknown_producer, 0, &["a"]).1, ErrorCode::InvalidProducerIdMapping.code());
     let future = Producer { epoch: producer.epoch + 1, ..producer };
     assert_eq!(produce(&mut server, 0, future, 0, &["a"]).1, ErrorCode::InvalidProducerEpoch.code());
     // An unknown producer must begin with sequence 0, because every transaction does.
@@ -290,15 +291,15 @@ fn batches_outside_the_producers_transaction_are_rejected() {
         base_sequence: 1,
         ..BatchOptions::default()
     };
-    let response = server.ask(12, &produce_request("t", 0, -1, batch_with(plain, &["b"])));
+    let response = server.call(12, &produce_request("t", 0, -1, batch_with(plain, &["b"])));
     assert_eq!(produced(&response).1, ErrorCode::InvalidTxnState.code());
     // A transactional batch needs a transactional id, and all batches of a request need the same producer.
-    let response = server.ask(12, &produce_request("t", 0, -1, transactional(producer, 1, &["b"])));
+    let response = server.call(12, &produce_request("t", 0, -1, transactional(producer, 1, &["b"])));
     assert_eq!(produced(&response).1, ErrorCode::TransactionalIdAuthorizationFailed.code());
     let mut both = produce_in(0, producer, 1, &["b"]);
-    let other = produce_in(1, stranger, 0, &["b"]).topic_data.remove(0).partition_data.remove(0);
+    let other = produce_in(1, unknown_producer, 0, &["b"]).topic_data.remove(0).partition_data.remove(0);
     both.topic_data[0].partition_data.push(other);
-    let response = server.ask(12, &both);
+    let response = server.call(12, &both);
     let errors: Vec<i16> =
         response.responses[0].partition_responses.iter().map(|partition| partition.error_code).collect();
     assert_eq!(errors, [ErrorCode::InvalidProducerIdMapping.code(); 2]);
@@ -315,10 +316,10 @@ fn a_request_does_not_overtake_one_that_is_being_verified() {
     for sequence in 0..4 {
         server.send(conn, 12, &produce_in(0, producer, sequence, &["a"]));
     }
-    assert!(server.answer::<ProduceResponse>(conn, 12).is_none());
+    assert!(server.take_response::<ProduceResponse>(conn, 12).is_none());
     server.set_disk(Disk::Works);
     for sequence in 0..4 {
-        let (_, response) = server.answer::<ProduceResponse>(conn, 12).expect("an answer");
+        let (_, response) = server.take_response::<ProduceResponse>(conn, 12).expect("a response");
         assert_eq!(produced(&response), (sequence, 0));
     }
 }
@@ -336,10 +337,10 @@ fn the_broker_waits_briefly_for_the_previous_transaction() {
     let producing = server.connect();
     server.send(producing, 12, &produce_in(0, next, 0, &["b"]));
     server.advance(Duration::from_millis(60));
-    assert!(server.answer::<ProduceResponse>(producing, 12).is_none());
+    assert!(server.take_response::<ProduceResponse>(producing, 12).is_none());
     server.set_disk(Disk::Works);
     server.advance(Duration::from_millis(20));
-    let (_, response) = server.answer::<ProduceResponse>(producing, 12).expect("an answer");
+    let (_, response) = server.take_response::<ProduceResponse>(producing, 12).expect("a response");
     assert_eq!(produced(&response), (2, 0));
     // After 100 ms the client has to retry.
     server.set_disk(Disk::Hangs);
@@ -347,12 +348,12 @@ fn the_broker_waits_briefly_for_the_previous_transaction() {
     let last = Producer { epoch: next.epoch + 1, ..next };
     server.send(producing, 12, &produce_in(0, last, 0, &["c"]));
     server.advance(Duration::from_millis(120));
-    let (_, response) = server.answer::<ProduceResponse>(producing, 12).expect("an answer");
+    let (_, response) = server.take_response::<ProduceResponse>(producing, 12).expect("a response");
     assert_eq!(produced(&response).1, ErrorCode::ConcurrentTransactions.code());
 }
 
 fn waiting(server: &mut Server, conn: ConnId) -> Option<Seen> {
-    server.answer::<FetchResponse>(conn, 12).map(|(_, response)| seen(&response))
+    server.take_response::<FetchResponse>(conn, 12).map(|(_, response)| seen(&response))
 }
 
 #[test]
@@ -387,7 +388,7 @@ fn a_read_committed_fetch_waits_for_the_marker() {
         request.replica_id = -1;
         request.isolation_level = isolation;
         request.topics = vec![topic];
-        assert_eq!(server.ask(7, &request).topics[0].partitions[0].offset, latest);
+        assert_eq!(server.call(7, &request).topics[0].partitions[0].offset, latest);
     }
 }
 
@@ -411,17 +412,17 @@ fn transactional_commit_results_are_grouped_by_topic() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
     let mut request = offsets(producer, 7);
-    let there = request.topics.remove(0);
+    let existing = request.topics.remove(0);
     let gone = |name: String| {
-        let mut topic = there.clone();
+        let mut topic = existing.clone();
         topic.name = name.into();
         topic
     };
     request.topics.push(gone("gone".to_owned()));
-    request.topics.push(there.clone());
+    request.topics.push(existing.clone());
     request.topics.extend((0..30_000).map(|n| gone(format!("gone-{n}"))));
     request.topics.push(gone("gone".to_owned()));
-    let response = server.ask(5, &request);
+    let response = server.call(5, &request);
     let results = |at: usize| {
         let topic: &TxnOffsetCommitResponseTopic = &response.topics[at];
         (topic.name.to_string(), topic.partitions.iter().map(|partition| partition.error_code).collect::<Vec<_>>())
@@ -438,34 +439,37 @@ fn topics_without_partitions_are_in_the_same_responses_as_in_kafka() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
     let mut request = offsets(producer, 7);
-    for (name, answered) in [("t", 0), ("nowhere", 1)] {
+    for (name, topic_count) in [("t", 0), ("nowhere", 1)] {
         request.topics[0].name = name.into();
         request.topics[0].partitions.clear();
-        assert_eq!(server.ask(3, &request).topics.len(), answered, "{name}");
+        assert_eq!(server.call(3, &request).topics.len(), topic_count, "{name}");
     }
     let topic = |name: &str, partitions: &[i32]| {
         let mut topic = AddPartitionsToTxnTopic::default();
-        (topic.name, topic.partitions) = (name.into(), partitions.to_vec());
+        topic.name = name.into();
+        topic.partitions = partitions.to_vec();
         topic
     };
     let mut requested = AddPartitionsToTxnTransaction::default();
     requested.transactional_id = "x".into();
-    (requested.producer_id, requested.producer_epoch) = (producer.id, producer.epoch);
-    for (topics, verify_only, answered) in [
+    requested.producer_id = producer.id;
+    requested.producer_epoch = producer.epoch;
+    for (topics, verify_only, topic_count) in [
         (vec![topic("t", &[])], false, 1),
         (vec![topic("t", &[])], true, 0),
         (vec![topic("t", &[]), topic("nowhere", &[0])], false, 1),
     ] {
-        (requested.topics, requested.verify_only) = (topics, verify_only);
+        requested.topics = topics;
+        requested.verify_only = verify_only;
         let mut request = AddPartitionsToTxnRequest::default();
         request.transactions = vec![requested.clone()];
-        let response = server.ask(4, &request);
-        assert_eq!(response.results_by_transaction[0].topic_results.len(), answered, "{:?}", requested.topics);
+        let response = server.call(4, &request);
+        assert_eq!(response.results_by_transaction[0].topic_results.len(), topic_count, "{:?}", requested.topics);
     }
 }
 
 fn commit_offsets(server: &mut Server, version: i16, producer: Producer, offset: i64) -> i16 {
-    server.ask(version, &offsets(producer, offset)).topics[0].partitions[0].error_code
+    server.call(version, &offsets(producer, offset)).topics[0].partitions[0].error_code
 }
 
 /// Returns the error code and the stable committed offset of the group.
@@ -479,7 +483,7 @@ fn committed(server: &mut Server) -> (i16, i64) {
     let mut request = OffsetFetchRequest::default();
     request.groups = vec![group];
     request.require_stable = true;
-    let response = server.ask(8, &request);
+    let response = server.call(8, &request);
     let partition = &response.groups[0].topics[0].partitions[0];
     (partition.error_code, partition.committed_offset)
 }
@@ -516,7 +520,7 @@ fn each_transactional_commit_begins_at_sequence_0() {
     topic.partition_indexes = (0..50).collect();
     let mut request = DescribeProducersRequest::default();
     request.topics = vec![topic];
-    let described = server.ask(0, &request);
+    let described = server.call(0, &request);
     let producers: Vec<_> =
         described.topics[0].partitions.iter().flat_map(|partition| &partition.active_producers).collect();
     let [state] = producers[..] else { panic!("{producers:?}") };
@@ -534,18 +538,18 @@ fn old_clients_add_the_group_first() {
     request.producer_id = producer.id;
     request.producer_epoch = producer.epoch;
     request.group_id = "g".into();
-    assert_eq!(server.ask(3, &request).error_code, 0);
+    assert_eq!(server.call(3, &request).error_code, 0);
     assert_eq!(commit_offsets(&mut server, 3, producer, 7), 0);
-    assert_eq!(server.ask(3, &end_request(producer, true)).error_code, 0);
+    assert_eq!(server.call(3, &end_request(producer, true)).error_code, 0);
     assert_eq!(committed(&mut server), (0, 7));
     // Without a group, there is no offsets topic.
     let mut nowhere = offsets(producer, 1);
     nowhere.topics[0].name = "nowhere".into();
-    let error = server.ask(3, &nowhere).topics[0].partitions[0].error_code;
+    let error = server.call(3, &nowhere).topics[0].partitions[0].error_code;
     assert_eq!(error, ErrorCode::UnknownTopicOrPartition.code());
     let mut without_group = offsets(producer, 1);
     without_group.group_id = Default::default();
-    assert_eq!(server.ask(3, &without_group).topics[0].partitions[0].error_code, ErrorCode::InvalidGroupId.code());
+    assert_eq!(server.call(3, &without_group).topics[0].partitions[0].error_code, ErrorCode::InvalidGroupId.code());
 }
 
 #[test]
@@ -561,10 +565,11 @@ fn after_a_kill_a_transaction_is_complete_or_absent() {
         server.send(conn, 12, &produce_in(1, producer, 0, &["b"]));
         server.send(conn, 5, &end_request(producer, true));
         server.advance(Duration::from_millis(200));
-        let is_produced = (0..2)
-            .all(|_| server.answer::<ProduceResponse>(conn, 12).is_some_and(|(_, answer)| produced(&answer).1 == 0));
-        let is_committed =
-            is_produced && server.answer::<EndTxnResponse>(conn, 5).is_some_and(|(_, answer)| answer.error_code == 0);
+        let is_produced = (0..2).all(|_| {
+            server.take_response::<ProduceResponse>(conn, 12).is_some_and(|(_, response)| produced(&response).1 == 0)
+        });
+        let is_committed = is_produced
+            && server.take_response::<EndTxnResponse>(conn, 5).is_some_and(|(_, response)| response.error_code == 0);
         let mut server = server.crash();
         server.advance(Duration::from_secs(1));
         let state = state_of(&mut server);
@@ -604,7 +609,7 @@ fn transactions_survive_a_disk_failure() {
     server.send(conn, 5, &end_request(producer, true));
     server.store_once();
     server.set_disk(Disk::Fails);
-    let (_, response) = server.answer::<EndTxnResponse>(conn, 5).expect("an answer");
+    let (_, response) = server.take_response::<EndTxnResponse>(conn, 5).expect("a response");
     assert_eq!(response.error_code, 0);
     server.advance(Duration::from_secs(5));
     assert_eq!(state_of(&mut server), "PrepareCommit");
@@ -619,7 +624,7 @@ fn a_transaction_that_times_out_is_aborted() {
     let mut server = server();
     let mut request = init_request("x");
     request.transaction_timeout_ms = 5_000;
-    let response = server.ask(5, &request);
+    let response = server.call(5, &request);
     let producer = Producer { id: response.producer_id, epoch: response.producer_epoch };
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
     server.advance(Duration::from_secs(4));
@@ -638,11 +643,11 @@ fn a_deleted_topic_does_not_block_a_transaction() {
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
     let mut request = produce_in(0, producer, 0, &["b"]);
     request.topic_data[0].name = "u".into();
-    assert_eq!(produced(&server.ask(12, &request)), (0, 0));
+    assert_eq!(produced(&server.call(12, &request)), (0, 0));
     let mut delete = shore_wire::messages::DeleteTopicsRequest::default();
     delete.topic_names = vec!["u".into()];
     delete.timeout_ms = 1_000;
-    assert_eq!(server.ask(5, &delete).responses[0].error_code, 0);
+    assert_eq!(server.call(5, &delete).responses[0].error_code, 0);
     end(&mut server, producer, true).expect("a commit");
     assert_eq!(state_of(&mut server), "CompleteCommit");
     assert_eq!(read(&mut server, 0, 0).0, ["a"]);
@@ -665,7 +670,7 @@ fn marker(producer: Producer, commit: bool, topics: &[(&str, &[i32])]) -> Writab
 fn write_markers(server: &mut Server, version: i16, markers: Vec<WritableTxnMarker>) -> Vec<(i64, String, i32, i16)> {
     let mut request = WriteTxnMarkersRequest::default();
     request.markers = markers;
-    let response = server.ask(version, &request);
+    let response = server.call(version, &request);
     let mut results = Vec::new();
     for marker in &response.markers {
         for topic in &marker.topics {
@@ -734,7 +739,7 @@ fn producers_and_transactions_can_be_described() {
     }
     let mut request = DescribeProducersRequest::default();
     request.topics = topics;
-    let response = server.ask(0, &request);
+    let response = server.call(0, &request);
     let errors: Vec<(i16, bool)> = response
         .topics
         .iter()
@@ -747,7 +752,7 @@ fn producers_and_transactions_can_be_described() {
     assert_eq!((state.producer_id, state.producer_epoch, state.last_sequence), (producer.id, 0, 1));
     assert_eq!((state.coordinator_epoch, state.current_txn_start_offset), (-1, 0));
 
-    let listed = server.ask(1, &ListTransactionsRequest::default());
+    let listed = server.call(1, &ListTransactionsRequest::default());
     let [transaction] = &listed.transaction_states[..] else { panic!("{listed:?}") };
     assert_eq!((transaction.transactional_id.as_str(), transaction.transaction_state.as_str()), ("x", "Ongoing"));
     let view = server.node.view();
@@ -769,7 +774,7 @@ fn a_transaction_survives_a_clean_restart() {
     assert_eq!(read(&mut server, 0, 0).0, ["a", "b"]);
     let mut request = fetch_request("t", 0, 0);
     request.max_wait_ms = 0;
-    assert_eq!(values(&server.ask(12, &request)).len(), 3, "two records and a marker");
+    assert_eq!(values(&server.call(12, &request)).len(), 3, "two records and a marker");
 }
 
 /// Writes another epoch for `x` into the coordinator's log and restarts the server.
@@ -795,7 +800,7 @@ fn forge(mut server: Server, producer: Producer) -> Server {
     let frame = encode_request(1, Some("__admin_client"), 9, &request).expect("a request");
     let conn = server.connect();
     server.input(Input::Request { conn, frame: frame.body() });
-    assert_eq!(produced(&server.answer::<ProduceResponse>(conn, 9).expect("an answer").1).1, 0);
+    assert_eq!(produced(&server.take_response::<ProduceResponse>(conn, 9).expect("a response").1).1, 0);
     server.crash()
 }
 
@@ -808,8 +813,10 @@ fn a_producer_with_the_largest_epoch_gets_a_new_id() {
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
     // All ids of the block are used: the client has to retry until the next block arrives.
     let mut plain = InitProducerIdRequest::default();
-    (plain.transactional_id, plain.producer_id, plain.producer_epoch) = (None, -1, -1);
-    let given = (0..1_000).map(|_| server.ask(5, &plain).producer_id).find(|id| id % 1_000 == 999);
+    plain.transactional_id = None;
+    plain.producer_id = -1;
+    plain.producer_epoch = -1;
+    let given = (0..1_000).map(|_| server.call(5, &plain).producer_id).find(|id| id % 1_000 == 999);
     assert!(given.is_some(), "the last id of a block");
     assert_eq!(end(&mut server, producer, true), Err(ErrorCode::CoordinatorLoadInProgress.code()));
     let next = end(&mut server, producer, true).expect("a commit");

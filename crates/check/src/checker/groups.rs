@@ -3,7 +3,7 @@
 use core::time::Duration;
 use shore_base::{Instant, Wall};
 use shore_broker::NodeView;
-use shore_broker::group::{Departure, GroupEvent, GroupView, MemberView, StateName};
+use shore_broker::group::{GroupEvent, GroupView, MemberView, RemovalReason, StateName};
 use shore_client::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -86,7 +86,8 @@ impl Default for GroupChecker {
 
 impl GroupChecker {
     pub fn set_retention(&mut self, retention: Duration, check_interval: Duration) {
-        (self.retention, self.check_interval) = (retention, check_interval);
+        self.retention = retention;
+        self.check_interval = check_interval;
     }
 
     pub fn note_request(&mut self, at: Instant, group: &str, member: &str) {
@@ -186,7 +187,7 @@ impl GroupChecker {
             GroupEvent::StateChanged { group, .. } => {
                 self.state_since.insert(group.to_string(), at);
             }
-            GroupEvent::MemberGone { group, member, why } => return self.check_removal(at, group, member, *why),
+            GroupEvent::MemberRemoved { group, member, why } => return self.check_removal(at, group, member, *why),
             // If the store fails, the coordinator brings the old member back, and its session starts again.
             GroupEvent::MemberReplaced { group, new, .. } => {
                 self.note_request(at, group, new);
@@ -203,23 +204,23 @@ impl GroupChecker {
     }
 
     /// Rule 34: the coordinator removes a member only after its timeout, or if it asked to leave.
-    fn check_removal(&mut self, at: Instant, group: &str, member: &str, why: Departure) -> Option<BrokenRule> {
+    fn check_removal(&mut self, at: Instant, group: &str, member: &str, why: RemovalReason) -> Option<BrokenRule> {
         const RULE: &str = "34: members are not removed before their timeout";
         let key = (group.to_owned(), member.to_owned());
         let session = self.members.remove(&key);
         let (elapsed, timeout) = match why {
-            Departure::SessionTimeout => {
+            RemovalReason::SessionTimeout => {
                 let session = session?;
                 (at.since(session.last_heartbeat?), session.session_timeout)
             }
-            Departure::RebalanceTimeout | Departure::SyncTimeout => {
+            RemovalReason::RebalanceTimeout | RemovalReason::SyncTimeout => {
                 (at.since(*self.state_since.get(group)?), session?.rebalance_timeout)
             }
-            Departure::Left => {
+            RemovalReason::Left => {
                 let has_asked = self.leaving.contains(&key) || self.leaving.contains(&(key.0, String::new()));
                 return (!has_asked).then(|| (RULE, format!("{member} of {group} left without a request")));
             }
-            Departure::GroupTooLarge => return None,
+            RemovalReason::GroupTooLarge => return None,
         };
         (elapsed < timeout).then(|| {
             let what = format!("{member} of {group} was removed ({why:?}) after {elapsed:?} instead of {timeout:?}");

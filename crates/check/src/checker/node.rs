@@ -6,11 +6,11 @@ use shore_broker::view::{LogView, PartitionView};
 use std::collections::BTreeMap;
 
 use super::BrokenRule;
-use super::topics::Place;
+use super::topics::TopicAndPartition;
 
 #[derive(Default)]
 pub(crate) struct NodeChecker {
-    high_watermarks: BTreeMap<Place, i64>,
+    high_watermarks: BTreeMap<TopicAndPartition, i64>,
     /// How often a node was started.
     starts: u64,
     /// The last registration of each broker: the value of `starts` and the broker epoch.
@@ -86,12 +86,13 @@ fn check_offsets(topic: &str, partition: i32, log: &LogView, leads: bool) -> Opt
     })
 }
 
-/// Rule 43: the last stable offset is where the first transaction starts that has no committed marker. Without one it is the
-/// high watermark.
+/// Rule 43: the last stable offset is where the first transaction starts that has no committed marker. Without one it
+/// is the high watermark.
 fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Option<BrokenRule> {
     let (expected, is_exact) = match first_open_transaction(log) {
         Some(start) => (start.map_or(log.high_watermark, |start| start.min(log.high_watermark)), true),
-        // Without all batches, only the log's own list tells. A transaction whose marker is not committed yet is missing there.
+        // Without all batches, the check relies on the log's producer state. A transaction whose marker is not
+        // committed yet is missing there.
         None => {
             let starts = log.producers.iter().filter_map(|producer| producer.transaction_start);
             let expected = starts.chain([log.high_watermark]).min().unwrap_or_default();
@@ -108,8 +109,8 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
     })
 }
 
-/// Finds the first transaction without a committed marker in the batches themselves. The outer `None` means that the view does
-/// not have all batches of the log.
+/// Finds the first transaction without a committed marker in the batches themselves. The outer `None` means that the
+/// view does not have all batches of the log.
 fn first_open_transaction(log: &LogView) -> Option<Option<i64>> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
     if first > 0 || log.start_offset > 0 || log.cleaning.is_some() {
@@ -131,11 +132,12 @@ fn first_open_transaction(log: &LogView) -> Option<Option<i64>> {
 fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) -> Option<BrokenRule> {
     const RULE: &str = "17: each batch has the leader epoch of its offset";
     let epochs = &log.epochs;
-    let place = format!("{topic}-{}", partition.partition);
+    let partition_name = format!("{topic}-{}", partition.partition);
     let rise = epochs.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 < pair[1].1);
     let newest = epochs.last().map_or(-1, |(epoch, _)| *epoch);
     if !rise || newest > partition.leader_epoch {
-        let what = format!("{place} is in leader epoch {}, and its log has {epochs:?}", partition.leader_epoch);
+        let what =
+            format!("{partition_name} is in leader epoch {}, and its log has {epochs:?}", partition.leader_epoch);
         return Some((RULE, what));
     }
     // DeleteRecords removes the epochs before the new log start. A crash may move the log start back, but not the
@@ -146,5 +148,8 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
         after.checked_sub(1).map(|index| epochs[index].0) != Some(batch.leader_epoch)
     })?;
     let (offset, epoch) = (wrong.last_offset, wrong.leader_epoch);
-    Some((RULE, format!("{place} has a batch of leader epoch {epoch} at {offset}, and its log has {epochs:?}")))
+    Some((
+        RULE,
+        format!("{partition_name} has a batch of leader epoch {epoch} at {offset}, and its log has {epochs:?}"),
+    ))
 }

@@ -6,7 +6,7 @@ use shore_sim::{ActorEvent, ActorId, ClientSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenRule;
-use super::topics::{Place, Topics};
+use super::topics::{TopicAndPartition, Topics};
 use super::transactions::TransactionChecker;
 use super::wire::WireChecker;
 use crate::idle::GroupTopics;
@@ -22,7 +22,7 @@ pub(crate) struct RecordChecker {
     /// Groups that read committed records only.
     committed_only: BTreeSet<String>,
     /// Groups that begin with the newest records.
-    latecomers: BTreeSet<String>,
+    reading_from_latest: BTreeSet<String>,
     /// Topics that processors write to.
     processed_topics: BTreeSet<String>,
     idempotent_producers: BTreeSet<String>,
@@ -31,23 +31,23 @@ pub(crate) struct RecordChecker {
     /// The keys of all produced records, by value.
     keys: BTreeMap<Bytes, Bytes>,
     /// Every record that was acknowledged or read. Deleted topics are left out.
-    logs: BTreeMap<Place, BTreeMap<i64, Bytes>>,
+    logs: BTreeMap<TopicAndPartition, BTreeMap<i64, Bytes>>,
     /// Records that were acknowledged without an offset, and their topics. The first response to their batch was lost.
     without_offset: BTreeMap<Bytes, String>,
     partition_of_key: BTreeMap<(String, Bytes), i32>,
     /// Partitions that rejected a producer's sequence number after a crash.
-    lost_sequences: BTreeSet<Place>,
+    lost_sequences: BTreeSet<TopicAndPartition>,
     members: BTreeMap<ActorId, Member>,
     /// The owner of each partition, by group and generation.
-    owners: BTreeMap<(String, i32), BTreeMap<Place, ActorId>>,
+    owners: BTreeMap<(String, i32), BTreeMap<TopicAndPartition, ActorId>>,
     /// The offsets that each group consumed.
-    consumed: BTreeMap<(String, Place), BTreeSet<i64>>,
+    consumed: BTreeMap<(String, TopicAndPartition), BTreeSet<i64>>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Member {
-    next_offsets: BTreeMap<Place, i64>,
-    assigned: BTreeSet<Place>,
+    next_offsets: BTreeMap<TopicAndPartition, i64>,
+    assigned: BTreeSet<TopicAndPartition>,
 }
 
 impl RecordChecker {
@@ -64,7 +64,7 @@ impl RecordChecker {
                     self.committed_only.insert(spec.group.clone());
                 }
                 if spec.reset == OffsetReset::Latest {
-                    self.latecomers.insert(spec.group.clone());
+                    self.reading_from_latest.insert(spec.group.clone());
                 }
             }
             ClientSpec::Processor(spec) => {
@@ -136,7 +136,7 @@ impl RecordChecker {
         }
     }
 
-    /// Producers repeat their requests until they succeed, unless that is impossible.
+    /// Producers retry their requests until they succeed, unless that is impossible.
     fn check_failure(&self, topics: &Topics, actor: ActorId, topic: &str, error: &str) -> Option<BrokenRule> {
         const FINAL: [&str; 9] = [
             "UNSUPPORTED_COMPRESSION_TYPE",
@@ -161,8 +161,8 @@ impl RecordChecker {
     /// The partition rejected a sequence number after a crash. As in Apache Kafka, a snapshot has only the last batch
     /// of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends the batch
     /// again with a new epoch, and the partition may get it twice.
-    pub fn note_lost_sequence(&mut self, place: Place) {
-        self.lost_sequences.insert(place);
+    pub fn note_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
+        self.lost_sequences.insert(topic_partition);
     }
 
     pub fn unfinished(&self) -> usize {
@@ -173,7 +173,7 @@ impl RecordChecker {
         &mut self,
         topics: &Topics,
         actor: ActorId,
-        place: &Place,
+        topic_partition: &TopicAndPartition,
         base_offset: i64,
         numbers: &[u64],
     ) -> Vec<BrokenRule> {
@@ -184,37 +184,47 @@ impl RecordChecker {
                 broken.push(("records are acknowledged once", what));
                 continue;
             };
-            broken.extend(self.check_key(topics, place, &value));
+            broken.extend(self.check_key(topics, topic_partition, &value));
             match base_offset {
                 -1 => {
-                    self.without_offset.insert(value, place.0.clone());
+                    self.without_offset.insert(value, topic_partition.0.clone());
                 }
-                _ => broken.extend(self.check_value(topics, place, base_offset + index as i64, &value)),
+                _ => broken.extend(self.check_value(topics, topic_partition, base_offset + index as i64, &value)),
             }
         }
         broken
     }
 
     /// Rule 26 holds while the topic's number of partitions stays the same.
-    fn check_key(&mut self, topics: &Topics, place: &Place, value: &Bytes) -> Option<BrokenRule> {
-        let changes = topics.changes(&place.0);
+    fn check_key(&mut self, topics: &Topics, topic_partition: &TopicAndPartition, value: &Bytes) -> Option<BrokenRule> {
+        let changes = topics.changes(&topic_partition.0);
         let key = self.keys.get(value).filter(|_| !changes.grown && !changes.deleted)?;
-        let before = self.partition_of_key.insert((place.0.clone(), key.clone()), place.1);
-        let before = before.filter(|before| *before != place.1)?;
-        let what = format!("key {key:?} of {} went to partitions {before} and {}", place.0, place.1);
+        let before = self.partition_of_key.insert((topic_partition.0.clone(), key.clone()), topic_partition.1);
+        let before = before.filter(|before| *before != topic_partition.1)?;
+        let what =
+            format!("key {key:?} of {} went to partitions {before} and {}", topic_partition.0, topic_partition.1);
         Some(("26: records with the same key are in the same partition", what))
     }
 
-    fn check_value(&mut self, topics: &Topics, place: &Place, offset: i64, value: &Bytes) -> Option<BrokenRule> {
+    fn check_value(
+        &mut self,
+        topics: &Topics,
+        topic_partition: &TopicAndPartition,
+        offset: i64,
+        value: &Bytes,
+    ) -> Option<BrokenRule> {
         // Clients do not report topic ids, so records of a deleted topic and its successor cannot be told apart here.
         // The rules about responses compare them.
-        if topics.changes(&place.0).deleted {
+        if topics.changes(&topic_partition.0).deleted {
             return None;
         }
-        let log = self.logs.entry(place.clone()).or_default();
+        let log = self.logs.entry(topic_partition.clone()).or_default();
         let before = log.entry(offset).or_insert_with(|| value.clone());
         (before != value).then(|| {
-            let what = format!("offset {offset} of {}-{} changed from {before:?} to {value:?}", place.0, place.1);
+            let what = format!(
+                "offset {offset} of {}-{} changed from {before:?} to {value:?}",
+                topic_partition.0, topic_partition.1
+            );
             ("8: records that were read never change", what)
         })
     }
@@ -223,51 +233,57 @@ impl RecordChecker {
         &mut self,
         topics: &Topics,
         actor: ActorId,
-        place: &Place,
+        topic_partition: &TopicAndPartition,
         records: &[(i64, Option<Bytes>)],
     ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let name = self.name(actor).to_owned();
         let member = self.members.entry(actor).or_default();
-        if !member.assigned.contains(place) {
-            let what = format!("{name} got records of {}-{}, which is not assigned to it", place.0, place.1);
+        if !member.assigned.contains(topic_partition) {
+            let what = format!(
+                "{name} got records of {}-{}, which is not assigned to it",
+                topic_partition.0, topic_partition.1
+            );
             broken.push(("30: a partition has one owner", what));
         }
-        let changes = topics.changes(&place.0);
+        let changes = topics.changes(&topic_partition.0);
         let may_skip = changes.deleted || changes.trimmed || changes.compacted || changes.has_markers;
         for (offset, _) in records {
-            let expected = member.next_offsets.insert(place.clone(), offset + 1);
+            let expected = member.next_offsets.insert(topic_partition.clone(), offset + 1);
             if expected.is_none_or(|expected| *offset < expected || (!may_skip && *offset > expected)) {
-                let what = format!("{name} got offset {offset} of {}-{} instead of {expected:?}", place.0, place.1);
+                let what = format!(
+                    "{name} got offset {offset} of {}-{} instead of {expected:?}",
+                    topic_partition.0, topic_partition.1
+                );
                 broken.push(("38: consumers get records in order, without gaps", what));
             }
         }
         for (offset, value) in records {
-            broken.extend(self.check_value(topics, place, *offset, &value.clone().unwrap_or_default()));
+            broken.extend(self.check_value(topics, topic_partition, *offset, &value.clone().unwrap_or_default()));
         }
-        let consumed = self.consumed.entry((self.group(actor).to_owned(), place.clone())).or_default();
+        let consumed = self.consumed.entry((self.group(actor).to_owned(), topic_partition.clone())).or_default();
         consumed.extend(records.iter().map(|(offset, _)| *offset));
         broken
     }
 
-    fn set_position(&mut self, actor: ActorId, place: Place, offset: i64) {
-        self.members.entry(actor).or_default().next_offsets.insert(place, offset);
+    fn set_position(&mut self, actor: ActorId, topic_partition: TopicAndPartition, offset: i64) {
+        self.members.entry(actor).or_default().next_offsets.insert(topic_partition, offset);
     }
 
-    fn check_assigned(&mut self, actor: ActorId, generation: i32, partitions: &[Place]) -> Vec<BrokenRule> {
+    fn check_assigned(&mut self, actor: ActorId, generation: i32, partitions: &[TopicAndPartition]) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let group = self.group(actor).to_owned();
         let member = self.members.entry(actor).or_default();
         member.assigned = partitions.iter().cloned().collect();
         // A cooperative member continues to read the partitions that it keeps.
-        member.next_offsets.retain(|place, _| partitions.contains(place));
-        for place in partitions {
+        member.next_offsets.retain(|topic_partition, _| partitions.contains(topic_partition));
+        for topic_partition in partitions {
             let owners = self.owners.entry((group.clone(), generation)).or_default();
-            if let Some(other) = owners.insert(place.clone(), actor).filter(|other| *other != actor) {
+            if let Some(other) = owners.insert(topic_partition.clone(), actor).filter(|other| *other != actor) {
                 let (name, other) = (self.name(actor), self.name(other));
                 let what = format!(
                     "{}-{} belongs to {other} and {name} in generation {generation} of {group}",
-                    place.0, place.1
+                    topic_partition.0, topic_partition.1
                 );
                 broken.push(("30: a partition has one owner", what));
             }
@@ -275,11 +291,11 @@ impl RecordChecker {
         broken
     }
 
-    fn note_revoked(&mut self, actor: ActorId, partitions: &[Place]) {
+    fn note_revoked(&mut self, actor: ActorId, partitions: &[TopicAndPartition]) {
         let member = self.members.entry(actor).or_default();
-        for place in partitions {
-            member.assigned.remove(place);
-            member.next_offsets.remove(place);
+        for topic_partition in partitions {
+            member.assigned.remove(topic_partition);
+            member.next_offsets.remove(topic_partition);
         }
     }
 
@@ -302,13 +318,13 @@ impl RecordChecker {
         transactions: &TransactionChecker,
     ) -> Vec<BrokenRule> {
         let mut broken = self.find_lost_records(wire, all, committed, transactions);
-        broken.extend(self.find_disorder(wire, all));
+        broken.extend(self.find_order_violations(wire, all));
         broken.extend(self.find_unconsumed_records(wire, committed, finished));
         broken
     }
 
-    /// Rules 6 and 48: all acknowledged records are in the logs, except those that the topic's settings delete. Compaction
-    /// also removes the records of aborted transactions.
+    /// Rules 6 and 48: all acknowledged records are in the logs, except those that the topic's settings delete.
+    /// Compaction also removes the records of aborted transactions.
     fn find_lost_records(
         &self,
         wire: &WireChecker,
@@ -319,25 +335,27 @@ impl RecordChecker {
         const KEPT: &str = "6: acknowledged records are kept";
         let mut broken = Vec::new();
         let empty = BTreeMap::new();
-        for (place, acknowledged) in wire.acknowledged() {
-            let found = all.get(&place).unwrap_or(&empty);
-            let is_compacted = wire.topics.changes(&place.0).compacted;
+        for (topic_partition, acknowledged) in wire.acknowledged() {
+            let found = all.get(&topic_partition).unwrap_or(&empty);
+            let is_compacted = wire.topics.changes(&topic_partition.0).compacted;
             // The offset of each key's last committed record.
             let mut last: BTreeMap<&Bytes, i64> = BTreeMap::new();
-            for (offset, value) in committed.get(&place).into_iter().flatten().filter(|_| is_compacted) {
+            for (offset, value) in committed.get(&topic_partition).into_iter().flatten().filter(|_| is_compacted) {
                 last.extend(self.keys.get(value).map(|key| (key, *offset)));
             }
-            let start = wire.log_start(&place.0, place.1);
+            let start = wire.log_start(&topic_partition.0, topic_partition.1);
             for (offset, value) in acknowledged.range(start..) {
                 let is_kept = match found.get(offset) {
                     Some(other) => other == value,
-                    None if is_compacted && !transactions.is_committed(&place.0, value) => true,
+                    None if is_compacted && !transactions.is_committed(&topic_partition.0, value) => true,
                     None => self.keys.get(value).and_then(|key| last.get(key)).is_some_and(|last| last > offset),
                 };
                 if !is_kept {
                     let rule = if is_compacted { "48: compaction keeps the last record of each key" } else { KEPT };
-                    let what =
-                        format!("{value:?} was acknowledged at {offset} of {}-{}, but is missing", place.0, place.1);
+                    let what = format!(
+                        "{value:?} was acknowledged at {offset} of {}-{}, but is missing",
+                        topic_partition.0, topic_partition.1
+                    );
                     broken.push((rule, what));
                 }
             }
@@ -353,11 +371,11 @@ impl RecordChecker {
     }
 
     /// Rules 2, 27 and 28: logs have no gaps, no record twice, and each producer's records in order.
-    fn find_disorder(&self, wire: &WireChecker, all: &ReadRecords) -> Vec<BrokenRule> {
+    fn find_order_violations(&self, wire: &WireChecker, all: &ReadRecords) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
-        let mut seen: BTreeMap<&Bytes, (&Place, i64)> = BTreeMap::new();
-        for (place, log) in all {
-            let (topic, partition) = place;
+        let mut seen: BTreeMap<&Bytes, (&TopicAndPartition, i64)> = BTreeMap::new();
+        for (topic_partition, log) in all {
+            let (topic, partition) = topic_partition;
             let changes = wire.topics.changes(topic);
             // The log's start may have moved since the records were read.
             let first = log.first_key_value().filter(|_| changes.trimmed).map(|(offset, _)| *offset);
@@ -375,11 +393,11 @@ impl RecordChecker {
                 // After an abort a processor writes the same records again. TransactionChecker checks its topics.
                 if self.processed_topics.contains(topic)
                     || !self.idempotent_producers.contains(producer)
-                    || self.lost_sequences.contains(place)
+                    || self.lost_sequences.contains(topic_partition)
                 {
                     continue;
                 }
-                if let Some((other, at)) = seen.insert(value, (place, *offset)) {
+                if let Some((other, at)) = seen.insert(value, (topic_partition, *offset)) {
                     let what = format!(
                         "{value:?} is at {at} of {}-{} and at {offset} of {topic}-{partition}",
                         other.0, other.1
@@ -405,20 +423,25 @@ impl RecordChecker {
         finished: &[GroupTopics],
     ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
-        for (group, topics) in finished.iter().filter(|(group, _)| !self.latecomers.contains(group)) {
-            let logs: Vec<(Place, &BTreeMap<i64, Bytes>)> = match self.committed_only.contains(group) {
-                true => committed.iter().map(|(place, log)| (place.clone(), log)).collect(),
+        for (group, topics) in finished.iter().filter(|(group, _)| !self.reading_from_latest.contains(group)) {
+            let logs: Vec<(TopicAndPartition, &BTreeMap<i64, Bytes>)> = match self.committed_only.contains(group) {
+                true => committed.iter().map(|(topic_partition, log)| (topic_partition.clone(), log)).collect(),
                 false => wire.acknowledged().collect(),
             };
-            for (place, log) in logs.into_iter().filter(|(place, _)| topics.contains(&place.0)) {
-                let changes = wire.topics.changes(&place.0);
+            for (topic_partition, log) in
+                logs.into_iter().filter(|(topic_partition, _)| topics.contains(&topic_partition.0))
+            {
+                let changes = wire.topics.changes(&topic_partition.0);
                 if changes.deleted || changes.trimmed || changes.compacted {
                     continue;
                 }
-                let consumed = self.consumed.get(&(group.clone(), place.clone()));
+                let consumed = self.consumed.get(&(group.clone(), topic_partition.clone()));
                 let is_consumed = |offset: &i64| consumed.is_some_and(|consumed| consumed.contains(offset));
                 for (offset, value) in log.iter().filter(|(offset, _)| !is_consumed(offset)) {
-                    let what = format!("{group} did not get {value:?} at {offset} of {}-{}", place.0, place.1);
+                    let what = format!(
+                        "{group} did not get {value:?} at {offset} of {}-{}",
+                        topic_partition.0, topic_partition.1
+                    );
                     broken.push(("39: consumers get every acknowledged record", what));
                 }
             }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::BrokenRule;
 
 /// A topic's name and a partition.
-pub(crate) type Place = (String, i32);
+pub(crate) type TopicAndPartition = (String, i32);
 
 /// A group, a topic's name and a partition: what a committed offset belongs to.
 pub(crate) type OffsetKey = (String, String, i32);
@@ -32,8 +32,8 @@ pub(crate) struct Changes {
     /// Retention or DeleteRecords may delete the oldest records.
     pub trimmed: bool,
     pub compacted: bool,
-    /// The topic may have refused a batch because of its size, and then accepted a later one. As with Apache Kafka, the first
-    /// one can no longer be written.
+    /// The topic may have refused a batch because of its size, and then accepted a later one. As with Apache Kafka, the
+    /// first one can no longer be written.
     pub limited: bool,
     /// Transactions wrote markers, so some offsets have no record.
     pub has_markers: bool,

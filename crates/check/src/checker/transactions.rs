@@ -154,8 +154,8 @@ impl TransactionChecker {
         transactions.is_none_or(|transactions| transactions.iter().any(is_committed))
     }
 
-    /// Called at the end of a run, when all processors have read their topics to the end. `committed` has all records that
-    /// a consumer with `read_committed` gets.
+    /// Called at the end of a run, when all processors have read their topics to the end. `committed` has all records
+    /// that a consumer with `read_committed` gets.
     pub fn finish(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken: Vec<BrokenRule> = Vec::new();
         // How often each record was read, by topic and value.
@@ -166,13 +166,13 @@ impl TransactionChecker {
                 broken.extend(self.check_is_committed(topic, *partition, *offset, value));
             }
         }
-        broken.extend(self.find_torn_transactions(&counts, topics));
+        broken.extend(self.find_partial_transactions(&counts, topics));
         broken.extend(self.compare_processed_topics(&counts));
-        broken.extend(self.find_disorder(committed));
+        broken.extend(self.find_order_violations(committed));
         broken
     }
 
-    fn find_torn_transactions(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
+    fn find_partial_transactions(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let keeps_all_records = |transaction: &&Transaction| {
             !transaction.records.is_empty()
@@ -221,7 +221,7 @@ impl TransactionChecker {
         broken
     }
 
-    fn find_disorder(&self, committed: &ReadRecords) -> Vec<BrokenRule> {
+    fn find_order_violations(&self, committed: &ReadRecords) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let written: BTreeSet<&String> = self.processed.iter().map(|(_, to)| to).collect();
         for ((topic, partition), log) in committed.iter().filter(|((topic, _), _)| written.contains(topic)) {

@@ -1,8 +1,8 @@
-//! Runs one seed with several brokers: 25 seconds of producers, transactions and groups while nodes, disks and links fail and
-//! clocks drift.
+//! Runs one seed with several brokers: 25 seconds of producers, transactions and groups while nodes, disks and links
+//! fail and clocks drift.
 //!
-//! Then all faults are repaired, and the cluster must become available. All replicas must be equal, and every record must
-//! be where it belongs. The `rules` are checked during the whole run.
+//! Then all faults are repaired, and the cluster must become available. All replicas must be equal, and every record
+//! must be where it belongs. The `rules` are checked during the whole run.
 
 mod rules;
 
@@ -15,8 +15,9 @@ use core::time::Duration;
 use shore_base::{Instant, NodeId, Random};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
-use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig};
+use shore_broker::{CONTROLLERS, Durability};
 use shore_sim::snapshot::{ActorState, NodeState};
+use shore_sim::testing::cluster_config;
 use shore_sim::{
     Action, ActorEvent, ConsumerSpec, Disk, DiskModel, Event, EventKind, Generator, LinkAction, LinkEnd, NodeAction,
     ProcessorSpec, ProducerSpec, Rate, Speed, World, WorldOutput,
@@ -26,7 +27,6 @@ use shore_wire::records::metadata::MetadataRecord;
 
 use crate::auditor::Auditor;
 use crate::checker::BrokenRule;
-use crate::run::node_config;
 use crate::shrink::shrink;
 use crate::supervisor::Supervisor;
 use rules::Rules;
@@ -116,7 +116,8 @@ struct Run {
     controllers: &'static [NodeId],
     random: Random,
     crash: NodeAction,
-    /// Replaces the processor after a fatal error, such as one from a coordinator that has not learned of its successor.
+    /// Replaces the processor after a fatal error, such as one from a coordinator that has not learned of its
+    /// successor.
     supervisor: Supervisor,
     auditors: [Auditor; 2],
     rules: Rules,
@@ -148,7 +149,8 @@ impl Run {
         };
         let mut world = World::new(seed);
         world.subscribe();
-        // With small responses, a follower needs many fetches to catch up. With a short timeout, more brokers are replaced.
+        // With small responses, a follower needs many fetches to catch up. With a short timeout, more brokers are
+        // replaced.
         let (response_bytes, session_timeout) = (["1024", "10485760"], ["4000", "9000"]);
         let configs = [
             ("replica.fetch.response.max.bytes", response_bytes[random.below(2) as usize]),
@@ -373,7 +375,7 @@ impl Run {
                 self.has_stopped_node = true;
             }
             EventKind::NodeStopped { .. } => self.has_stopped_node = true,
-            // The leader knows the new in-sync replicas a moment later.
+            // The leader knows the new in-sync replicas shortly afterwards.
             EventKind::Node {
                 event: NodeEvent::MetadataRecord { record: MetadataRecord::PartitionChange(_) }, ..
             } => {
@@ -382,8 +384,12 @@ impl Run {
             EventKind::Node {
                 event: NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, .. },
                 ..
-            } if self.has_stopped_node && &**topic == SOURCE => drop(self.lost_sequences.insert(*partition)),
-            EventKind::ActorAdded { actor, name } => drop(self.names.insert(*actor, name.clone())),
+            } if self.has_stopped_node && &**topic == SOURCE => {
+                self.lost_sequences.insert(*partition);
+            }
+            EventKind::ActorAdded { actor, name } => {
+                self.names.insert(*actor, name.clone());
+            }
             EventKind::Actor { actor, event: ActorEvent::Acknowledged { topic, numbers, .. } } if topic == SOURCE => {
                 self.counts.acknowledged += numbers.len() as u64;
                 self.acknowledged.entry(self.names[actor].clone()).or_default().extend(numbers);
@@ -427,22 +433,22 @@ impl Run {
         }
         let views = self.views(&self.brokers);
         for (topic, partition) in partitions_of(&views[0]) {
-            let place = format!("{}-{}", topic.name, partition.partition);
+            let partition_name = format!("{}-{}", topic.name, partition.partition);
             if partition.isr.len() < partition.replicas.len() || partition.leader < 0 {
                 let PartitionView { leader, isr, replicas, .. } = partition;
                 let logs = replicas_of(&views, &topic.name, partition.partition);
                 let ends: Vec<i64> = logs.iter().map(|log| log.end_offset).collect();
                 return Some(format!(
-                    "{place} has leader {leader} and in-sync replicas {isr:?} of {replicas:?}; the logs end at {ends:?}"
+                    "{partition_name} has leader {leader} and ISR {isr:?} of {replicas:?}; the logs end at {ends:?}"
                 ));
             }
             let replicas = replicas_of(&views, &topic.name, partition.partition);
             let ends: Vec<(i64, i64)> = replicas.iter().map(|log| (log.high_watermark, log.end_offset)).collect();
             if ends.iter().any(|&end| end != (ends[0].1, ends[0].1)) {
-                return Some(format!("the replicas of {place} have these high watermarks and ends: {ends:?}"));
+                return Some(format!("the replicas of {partition_name} have these high watermarks and ends: {ends:?}"));
             }
             if replicas.iter().any(|log| log.last_stable_offset < log.end_offset) {
-                return Some(format!("{place} has an open transaction"));
+                return Some(format!("{partition_name} has an open transaction"));
             }
         }
         None
@@ -473,7 +479,7 @@ impl Run {
     fn compare_replicas(&self) -> Option<String> {
         let views = self.views(&self.brokers);
         for (topic, partition) in partitions_of(&views[0]) {
-            let place = format!("{}-{}", topic.name, partition.partition);
+            let partition_name = format!("{}-{}", topic.name, partition.partition);
             let replicas = replicas_of(&views, &topic.name, partition.partition);
             let Some((first, others)) = replicas.split_first() else { continue };
             for other in others {
@@ -481,7 +487,7 @@ impl Run {
                     // Batches that are not in memory are missing.
                     let same = first.batches.iter().find(|same| same.base_offset == batch.base_offset);
                     if same.is_some_and(|same| same != batch) {
-                        return Some(format!("two replicas of {place} differ: {same:?} and {batch:?}"));
+                        return Some(format!("two replicas of {partition_name} differ: {same:?} and {batch:?}"));
                     }
                 }
             }
@@ -537,21 +543,4 @@ fn partitions_of(view: &NodeView) -> impl Iterator<Item = (&TopicView, &Partitio
 fn replicas_of<'a>(views: &'a [NodeView], topic: &str, partition: i32) -> Vec<&'a LogView> {
     let topics = views.iter().flat_map(|view| &view.topics).filter(|found| &*found.name == topic);
     topics.filter_map(|topic| topic.partitions.get(partition as usize)?.log.as_ref()).collect()
-}
-
-/// The nodes of a cluster: controllers, and `brokers` brokers whose partitions have up to three replicas.
-pub fn cluster_config(seed: u64, durability: Durability, brokers: i32, controllers: &[NodeId]) -> Vec<NodeConfig> {
-    let mut base = node_config(seed, durability);
-    let replicas = &*brokers.min(3).to_string();
-    for (name, value) in [
-        ("default.replication.factor", replicas),
-        ("min.insync.replicas", "2"),
-        ("offsets.topic.replication.factor", replicas),
-        ("transaction.state.log.replication.factor", replicas),
-        ("transaction.state.log.min.isr", "2"),
-    ] {
-        base.static_configs.insert(name.to_owned(), value.to_owned());
-    }
-    let address = |id| NodeAddress { id: NodeId(id), host: format!("n{id}"), port: 9092 };
-    base.cluster(&(1..=brokers).map(address).collect::<Vec<_>>(), &NodeAddress::of_controllers(controllers))
 }

@@ -107,13 +107,13 @@ impl Rules {
             *epoch = view.controller.epoch.max(*epoch);
             for topic in &view.topics {
                 for partition in &topic.partitions {
-                    let place = format!("{}-{}", topic.name, partition.partition);
+                    let partition_name = format!("{}-{}", topic.name, partition.partition);
                     let at = (topic.id, partition.partition);
-                    broken.extend(self.check_leader(&place, at, partition));
+                    broken.extend(self.check_leader(&partition_name, at, partition));
                     if let Some(log) = &partition.log {
-                        broken.extend(self.check_committed(view.node_id, &place, at, log));
+                        broken.extend(self.check_committed(view.node_id, &partition_name, at, log));
                         if view.is_ready && partition.leader == view.node_id.0 {
-                            broken.extend(check_in_sync_replicas(views, &place, at, (partition, log)));
+                            broken.extend(check_in_sync_replicas(views, &partition_name, at, (partition, log)));
                         }
                     }
                 }
@@ -124,24 +124,30 @@ impl Rules {
     }
 
     /// Rules 3 and 12.
-    fn check_leader(&mut self, place: &str, at: Partition, partition: &PartitionView) -> Option<BrokenRule> {
+    fn check_leader(&mut self, partition_name: &str, at: Partition, partition: &PartitionView) -> Option<BrokenRule> {
         let PartitionView { leader, leader_epoch: epoch, isr, replicas, .. } = partition;
         if *leader < 0 {
             return None;
         }
         if !isr.contains(leader) || !isr.iter().all(|replica| replicas.contains(replica)) {
-            let what = format!("{place} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
+            let what = format!("{partition_name} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
             return Some(("12: the leader is in the ISR, and the ISR consists of replicas", what));
         }
         let other = *self.leaders.entry((at, *epoch)).or_insert(*leader);
         (other != *leader).then(|| {
-            let what = format!("brokers {other} and {leader} lead epoch {epoch} of {place}");
+            let what = format!("brokers {other} and {leader} lead epoch {epoch} of {partition_name}");
             ("3: a leader epoch has one leader", what)
         })
     }
 
     /// Rule 6: all replicas have the same committed records, and they never change. Compaction rewrites batches.
-    fn check_committed(&mut self, node: NodeId, place: &str, at: Partition, log: &LogView) -> Option<BrokenRule> {
+    fn check_committed(
+        &mut self,
+        node: NodeId,
+        partition_name: &str,
+        at: Partition,
+        log: &LogView,
+    ) -> Option<BrokenRule> {
         if log.cleaning.is_some() {
             return None;
         }
@@ -149,7 +155,7 @@ impl Rules {
         for batch in log.batches.iter().filter(|batch| batch.last_offset < log.high_watermark) {
             let known = committed.entry(batch.base_offset).or_insert(*batch);
             if known != batch {
-                let what = format!("{place} had {known:?}, and has {batch:?} on broker {node}");
+                let what = format!("{partition_name} had {known:?}, and has {batch:?} on broker {node}");
                 return Some(("6: committed records never change", what));
             }
         }
@@ -158,10 +164,10 @@ impl Rules {
 }
 
 /// Rule 7: a leader commits only what all in-sync replicas have. A leader that was cut off may not know that it has a
-/// successor, whom its followers follow.
+/// successor, which its followers already fetch from.
 fn check_in_sync_replicas<'a>(
     views: &'a [NodeView],
-    place: &str,
+    partition_name: &str,
     at: Partition,
     (partition, log): (&PartitionView, &LogView),
 ) -> Option<BrokenRule> {
@@ -179,7 +185,7 @@ fn check_in_sync_replicas<'a>(
         return None;
     }
     let what = format!(
-        "{place} is committed up to {} in epoch {}, and the log of the in-sync replica {follower} ends before that",
+        "{partition_name} is committed up to {} in epoch {}, but the log of in-sync replica {follower} ends earlier",
         log.high_watermark, partition.leader_epoch
     );
     Some(("7: records are committed once all in-sync replicas have them", what))

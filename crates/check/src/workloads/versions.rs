@@ -75,8 +75,8 @@ impl Kind {
             // Older versions use message sets instead of batches.
             ApiKey::Produce => 3,
             ApiKey::Fetch => 4,
-            // With an older version, a processor would not notice that a transaction with offsets is still open, and would
-            // process its records again.
+            // With an older version, a processor would not notice that a transaction with offsets is still open, and
+            // would process its records again.
             ApiKey::OffsetFetch if self == Self::Processor => 7,
             ApiKey::ListOffsets | ApiKey::OffsetFetch => 1,
             ApiKey::FindCoordinator if self.is_transactional() => 1,

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use shore_broker::Durability;
-use shore_check::{Checker, run::node_config};
+use shore_check::Checker;
+use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, Event, World};
 
 pub struct Cluster {

@@ -6,7 +6,8 @@ use shore_base::{Instant, NodeId};
 use shore_broker::Durability;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
-use shore_check::{Checker, run::node_config};
+use shore_check::Checker;
+use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, EventKind, World, parse_script};
 
 const NODE: NodeId = NodeId(1);

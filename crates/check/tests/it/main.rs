@@ -1,4 +1,4 @@
-//! Tests of the simulator and its rules. In one program, so that the optimized build is fast.
+//! Tests of the checker, and scenarios that run under its rules. They share one binary, because each costs link time.
 
 #![cfg(not(target_arch = "wasm32"))]
 
@@ -10,9 +10,7 @@ mod expiry;
 #[path = "../hashes/mod.rs"]
 mod hashes;
 mod replay;
-mod replication;
 mod rules;
 mod seeds;
-mod timeline;
 mod transaction_seeds;
 mod transactions;

@@ -6,14 +6,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Uuid, Wall};
 use shore_broker::event::Event as NodeEvent;
-use shore_broker::group::{Departure, GroupEvent, GroupView, MemberView, OffsetView, StateName};
+use shore_broker::group::{GroupEvent, GroupView, MemberView, OffsetView, RemovalReason, StateName};
 use shore_broker::txn::{TransactionState, TxnEvent};
 use shore_broker::view::{BrokerView, LogView, PartitionView, ProducerView, TopicView};
 use shore_broker::{Node, NodeView};
-use shore_check::{Checker, ReadRecords, run::node_config};
+use shore_check::{Checker, ReadRecords};
 use shore_client::TopicPartition;
 use shore_client::consumer::protocol::{Subscription, encode_assignment};
 use shore_log::BatchHeader;
+use shore_sim::testing::node_config;
 use shore_sim::{ActorEvent, ActorId, Event, EventId, EventKind};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind, end_transaction_marker};
@@ -123,8 +124,8 @@ fn produce(scenario: &mut Scenario, appends: bool, error: ErrorCode) {
     produce_at(scenario, &["value"], appends.then_some(0), -1, error);
 }
 
-/// A client sends records to `t-0`. The node appends them at `appended_at` and responds with the offset `answer`.
-fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>, answer: i64, error: ErrorCode) {
+/// A client sends records to `t-0`. The node appends them at `appended_at` and responds with the offset `base_offset`.
+fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>, base_offset: i64, error: ErrorCode) {
     let mut batch = BatchBuilder::new(BatchOptions::default());
     for value in values {
         batch.append(1, None, Some(value.as_bytes()), []);
@@ -155,16 +156,16 @@ fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>
         scenario.observe_node(appended(offset + values.len() as i64 - 1));
     }
     if error == ErrorCode::None {
-        let to = answer + values.len() as i64;
+        let to = base_offset + values.len() as i64;
         scenario.observe_node(NodeEvent::HighWatermarkMoved { topic: "t".into(), partition: 0, from: 0, to });
     }
-    let answer = with(|partition: &mut PartitionProduceResponse| {
+    let partition_response = with(|partition: &mut PartitionProduceResponse| {
         partition.error_code = error.code();
-        partition.base_offset = answer;
+        partition.base_offset = base_offset;
     });
     let topic = with(|topic: &mut TopicProduceResponse| {
         topic.name = "t".into();
-        topic.partition_responses = vec![answer];
+        topic.partition_responses = vec![partition_response];
     });
     scenario.send_response(9, &with(|response: &mut ProduceResponse| response.responses = vec![topic]));
 }
@@ -364,13 +365,13 @@ fn rule_18_clients_with_a_stale_leader_epoch_get_no_records() {
                 vec![with(|partition: &mut FetchPartition| partition.current_leader_epoch = request_epoch)];
         });
         scenario.send_request(12, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
-        let answer = with(|answer: &mut PartitionData| {
-            answer.records = Some(if has_records { batch() } else { Bytes::new() });
-            answer.diverging_epoch.epoch = diverging_epoch;
+        let partition_response = with(|partition_response: &mut PartitionData| {
+            partition_response.records = Some(if has_records { batch() } else { Bytes::new() });
+            partition_response.diverging_epoch.epoch = diverging_epoch;
         });
         let topic = with(|topic: &mut FetchableTopicResponse| {
             topic.topic = "t".into();
-            topic.partitions = vec![answer];
+            topic.partitions = vec![partition_response];
         });
         scenario.send_response(12, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
         assert_eq!(
@@ -408,7 +409,8 @@ fn rule_49_deleted_records_stay_deleted() {
         scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
         scenario.send_request(2, &DeleteRecordsRequest::default());
         let partition = with(|partition: &mut DeleteRecordsPartitionResult| {
-            (partition.low_watermark, partition.error_code) = (7, error.code());
+            partition.low_watermark = 7;
+            partition.error_code = error.code();
         });
         let topic = with(|topic: &mut DeleteRecordsTopicResult| {
             topic.name = "t".into();
@@ -467,7 +469,9 @@ fn rule_12_the_leader_is_in_the_isr_and_the_isr_consists_of_replicas() {
         let mut scenario = Scenario::default();
         scenario.send_request(9, &MetadataRequest::default());
         let partition = with(|partition: &mut MetadataResponsePartition| {
-            (partition.leader_id, partition.isr_nodes, partition.replica_nodes) = (leader, isr, vec![1, 2]);
+            partition.leader_id = leader;
+            partition.isr_nodes = isr;
+            partition.replica_nodes = vec![1, 2];
         });
         let topic = with(|topic: &mut MetadataResponseTopic| {
             topic.name = Some("t".into());
@@ -498,13 +502,13 @@ fn rule_49_no_fetch_returns_records_from_before_the_logs_start() {
             topic.partitions = vec![with(|partition: &mut FetchPartition| partition.fetch_offset = offset)];
         });
         scenario.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
-        let answer = with(|answer: &mut PartitionData| {
-            answer.error_code = error.code();
-            answer.records = Some(if has_records { batch() } else { Bytes::new() });
+        let partition_response = with(|partition_response: &mut PartitionData| {
+            partition_response.error_code = error.code();
+            partition_response.records = Some(if has_records { batch() } else { Bytes::new() });
         });
         let topic = with(|topic: &mut FetchableTopicResponse| {
             topic.topic = "t".into();
-            topic.partitions = vec![answer];
+            topic.partitions = vec![partition_response];
         });
         scenario.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
         assert_eq!(scenario.broken_rules(), expected, "a fetch from {offset}, {}", error.name());
@@ -619,7 +623,8 @@ fn join(scenario: &mut Scenario) {
         &with(|request: &mut JoinGroupRequest| {
             request.group_id = "g".into();
             request.member_id = "m".into();
-            (request.session_timeout_ms, request.rebalance_timeout_ms) = (10_000, 30_000);
+            request.session_timeout_ms = 10_000;
+            request.rebalance_timeout_ms = 30_000;
         }),
     );
     scenario.send_response(
@@ -642,8 +647,8 @@ fn send_heartbeat(scenario: &mut Scenario) {
     scenario.send_response(3, &HeartbeatResponse::default());
 }
 
-fn remove_member(scenario: &mut Scenario, why: Departure) {
-    scenario.observe_node(NodeEvent::Group(GroupEvent::MemberGone { group: "g".into(), member: "m".into(), why }));
+fn remove_member(scenario: &mut Scenario, why: RemovalReason) {
+    scenario.observe_node(NodeEvent::Group(GroupEvent::MemberRemoved { group: "g".into(), member: "m".into(), why }));
 }
 
 #[test]
@@ -654,13 +659,13 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
         scenario.advance(5);
         send_heartbeat(&mut scenario);
         scenario.advance(seconds);
-        remove_member(&mut scenario, Departure::SessionTimeout);
+        remove_member(&mut scenario, RemovalReason::SessionTimeout);
         assert_eq!(scenario.broken_rules(), expected, "{seconds} s after a heartbeat");
     }
     for (seconds, why, expected) in [
-        (30, Departure::RebalanceTimeout, &[][..]),
-        (29, Departure::RebalanceTimeout, &["34"]),
-        (29, Departure::SyncTimeout, &["34"]),
+        (30, RemovalReason::RebalanceTimeout, &[][..]),
+        (29, RemovalReason::RebalanceTimeout, &["34"]),
+        (29, RemovalReason::SyncTimeout, &["34"]),
     ] {
         let mut scenario = Scenario::default();
         join(&mut scenario);
@@ -683,7 +688,7 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
                 }),
             );
         }
-        remove_member(&mut scenario, Departure::Left);
+        remove_member(&mut scenario, RemovalReason::Left);
         assert_eq!(scenario.broken_rules(), expected);
     }
 }
@@ -817,7 +822,8 @@ fn join_with(scenario: &mut Scenario, member: &'static str, generation: i32, own
     scenario.send_response(
         9,
         &with(|response: &mut JoinGroupResponse| {
-            (response.generation_id, response.member_id) = (3, member.into());
+            response.generation_id = 3;
+            response.member_id = member.into();
         }),
     );
 }
@@ -843,12 +849,15 @@ fn rule_33_a_partition_is_given_up_before_another_member_gets_it() {
         let partitions: Vec<TopicPartition> =
             assigned_to_b.iter().map(|index| TopicPartition::new("t", *index)).collect();
         let share = with(|share: &mut SyncGroupRequestAssignment| {
-            (share.member_id, share.assignment) = ("b".into(), encode_assignment(&partitions));
+            share.member_id = "b".into();
+            share.assignment = encode_assignment(&partitions);
         });
         scenario.send_request(
             5,
             &with(|request: &mut SyncGroupRequest| {
-                (request.group_id, request.generation_id, request.assignments) = ("g".into(), 3, vec![share]);
+                request.group_id = "g".into();
+                request.generation_id = 3;
+                request.assignments = vec![share];
             }),
         );
         scenario.send_response(5, &with(|response: &mut SyncGroupResponse| response.error_code = error.code()));
@@ -918,7 +927,8 @@ fn rule_43_the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
         let mut node = leader(1, &[(1, 0)], (5, 1));
         let log = node.topics[0].partitions[0].log.as_mut().expect("the node leads");
         log.producers = open.iter().map(|start| producer(*start)).collect();
-        (log.last_stable_offset, log.end_offset) = (stable, end);
+        log.last_stable_offset = stable;
+        log.end_offset = end;
         scenario.check_node(&node);
         assert_eq!(scenario.broken_rules(), expected, "{open:?}, {stable}");
     }
@@ -950,7 +960,8 @@ fn rule_43_the_batches_tell_which_transactions_are_open() {
         let mut node = leader(1, &[(1, 0)], (0, 1));
         let log = node.topics[0].partitions[0].log.as_mut().expect("the node leads");
         log.batches = [vec![data(0, 7), data(1, 8)], rest].concat();
-        (log.high_watermark, log.last_stable_offset) = (high_watermark, stable);
+        log.high_watermark = high_watermark;
+        log.last_stable_offset = stable;
         scenario.check_node(&node);
         assert_eq!(scenario.broken_rules(), expected, "{:?}, {high_watermark}, {stable}", log_ends(&node));
     }
@@ -994,13 +1005,13 @@ fn fetch(scenario: &mut Scenario, batches: &[Bytes], aborted: Option<&[i64]>) {
     let transaction = |first: &i64| {
         with(|aborted: &mut AbortedTransaction| (aborted.producer_id, aborted.first_offset) = (7, *first))
     };
-    let answer = with(|answer: &mut PartitionData| {
-        answer.records = Some(batches.concat().into());
-        answer.aborted_transactions = aborted.map(|aborted| aborted.iter().map(transaction).collect());
+    let partition_response = with(|partition_response: &mut PartitionData| {
+        partition_response.records = Some(batches.concat().into());
+        partition_response.aborted_transactions = aborted.map(|aborted| aborted.iter().map(transaction).collect());
     });
     let topic = with(|topic: &mut FetchableTopicResponse| {
         topic.topic = "t".into();
-        topic.partitions = vec![answer];
+        topic.partitions = vec![partition_response];
     });
     scenario.send_response(11, &with(|response: &mut FetchResponse| response.responses = vec![topic]));
 }

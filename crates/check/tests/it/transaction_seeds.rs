@@ -41,14 +41,14 @@ fn the_checker_notices_aborted_records() {
 fn the_checker_notices_lost_duplicate_and_reordered_records() {
     assert_eq!(rules_broken_by(&REPORT, |_| {}), [""; 0]);
     let first_record = |topic: &str, read: &ReadRecords| {
-        let place = read.keys().find(|(name, _)| name == topic).expect("the topic was read").clone();
-        let first = *read[&place].keys().next().expect("the partition has records");
-        (place, first)
+        let topic_partition = read.keys().find(|(name, _)| name == topic).expect("the topic was read").clone();
+        let first = *read[&topic_partition].keys().next().expect("the partition has records");
+        (topic_partition, first)
     };
     let lose = |topic: &'static str| {
         move |read: &mut ReadRecords| {
-            let (place, first) = first_record(topic, read);
-            read.get_mut(&place).expect("the partition was read").remove(&first);
+            let (topic_partition, first) = first_record(topic, read);
+            read.get_mut(&topic_partition).expect("the partition was read").remove(&first);
         }
     };
     assert_eq!(rules_broken_by(&REPORT, lose("copy")), ["39", "41"], "the transaction and the copy are incomplete");
@@ -57,15 +57,15 @@ fn the_checker_notices_lost_duplicate_and_reordered_records() {
         "the copy has a record that its source lacks"
     );
     let duplicate = |read: &mut ReadRecords| {
-        let (place, first) = first_record("copy", read);
-        let log = read.get_mut(&place).expect("the partition was read");
+        let (topic_partition, first) = first_record("copy", read);
+        let log = read.get_mut(&topic_partition).expect("the partition was read");
         let value = log[&first].clone();
         log.insert(i64::MAX, value);
     };
     assert_eq!(rules_broken_by(&REPORT, duplicate), ["28", "39"]);
     let reverse = |read: &mut ReadRecords| {
-        let (place, _) = first_record("copy", read);
-        let log = read.get_mut(&place).expect("the partition was read");
+        let (topic_partition, _) = first_record("copy", read);
+        let log = read.get_mut(&topic_partition).expect("the partition was read");
         let offsets: Vec<i64> = log.keys().copied().collect();
         let mut values: Vec<Bytes> = log.values().cloned().collect();
         values.reverse();

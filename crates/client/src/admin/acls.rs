@@ -1,4 +1,4 @@
-//! The requests about access control lists.
+//! The ACL requests.
 
 use shore_wire::messages::create_acls_request::AclCreation;
 use shore_wire::messages::delete_acls_request::DeleteAclsFilter;

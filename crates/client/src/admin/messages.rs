@@ -46,7 +46,8 @@ pub(super) fn create_topics(topics: &[NewTopic], validate_only: bool, timeout_ms
         topic.replication_factor = new.replication;
         for (partition, brokers) in &new.replicas {
             let mut assignment = CreatableReplicaAssignment::default();
-            (assignment.partition_index, assignment.broker_ids) = (*partition, brokers.clone());
+            assignment.partition_index = *partition;
+            assignment.broker_ids = brokers.clone();
             topic.assignments.push(assignment);
         }
         for (name, value) in &new.configs {
@@ -119,12 +120,14 @@ pub(super) fn reassign(
     request.timeout_ms = timeout_ms;
     for (at, replicas) in partitions {
         let mut partition = ReassignablePartition::default();
-        (partition.partition_index, partition.replicas) = (at.partition, Some(replicas.clone()));
+        partition.partition_index = at.partition;
+        partition.replicas = Some(replicas.clone());
         match request.topics.last_mut().filter(|topic| *topic.name == *at.topic) {
             Some(topic) => topic.partitions.push(partition),
             None => {
                 let mut topic = ReassignableTopic::default();
-                (topic.name, topic.partitions) = (StrBytes::from(at.topic.as_str()), vec![partition]);
+                topic.name = StrBytes::from(at.topic.as_str());
+                topic.partitions = vec![partition];
                 request.topics.push(topic);
             }
         }
@@ -162,23 +165,28 @@ pub(super) fn replace_configs(
     validate_only: bool,
 ) -> AlterConfigsRequest {
     let mut resource = ReplacedResource::default();
-    (resource.resource_type, resource.resource_name) = (*kind, StrBytes::from(name.as_str()));
+    resource.resource_type = *kind;
+    resource.resource_name = StrBytes::from(name.as_str());
     for (name, value) in configs {
         let mut config = ReplacedConfig::default();
-        (config.name, config.value) = (StrBytes::from(name.as_str()), Some(StrBytes::from(value.as_str())));
+        config.name = StrBytes::from(name.as_str());
+        config.value = Some(StrBytes::from(value.as_str()));
         resource.configs.push(config);
     }
     let mut request = AlterConfigsRequest::default();
-    (request.resources, request.validate_only) = (vec![resource], validate_only);
+    request.resources = vec![resource];
+    request.validate_only = validate_only;
     request
 }
 
 pub(super) fn describe_configs(ConfigResource { kind, name }: &ConfigResource) -> DescribeConfigsRequest {
     let mut resource = DescribeConfigsResource::default();
-    (resource.resource_type, resource.resource_name) = (*kind, StrBytes::from(name.as_str()));
+    resource.resource_type = *kind;
+    resource.resource_name = StrBytes::from(name.as_str());
     resource.configuration_keys = None;
     let mut request = DescribeConfigsRequest::default();
-    (request.resources, request.include_synonyms) = (vec![resource], true);
+    request.resources = vec![resource];
+    request.include_synonyms = true;
     request
 }
 
@@ -231,10 +239,10 @@ pub(super) fn list_offsets(
     request
 }
 
-/// From the next version of OffsetCommit on, topics have ids instead of names.
+/// The last version of OffsetCommit that identifies topics by name.
 pub(super) const OFFSETS_BY_NAME: i16 = 9;
 
-/// From the next version of OffsetFetch on, requests are about several groups.
+/// The last version of OffsetFetch that covers a single group.
 pub(super) const OFFSETS_OF_ONE_GROUP: i16 = 7;
 
 pub(super) fn fetch_offsets(group: &str, partitions: Option<&[TopicPartition]>) -> OffsetFetchRequest {
@@ -260,13 +268,15 @@ pub(super) fn alter_offsets(group: &str, offsets: &BTreeMap<TopicPartition, i64>
     request.generation_id_or_member_epoch = -1;
     for (at, offset) in offsets {
         let mut partition = OffsetCommitRequestPartition::default();
-        (partition.partition_index, partition.committed_offset) = (at.partition, *offset);
+        partition.partition_index = at.partition;
+        partition.committed_offset = *offset;
         partition.committed_metadata = Some(StrBytes::from(""));
         match request.topics.last_mut().filter(|topic| *topic.name == *at.topic) {
             Some(topic) => topic.partitions.push(partition),
             None => {
                 let mut topic = OffsetCommitRequestTopic::default();
-                (topic.name, topic.partitions) = (StrBytes::from(at.topic.as_str()), vec![partition]);
+                topic.name = StrBytes::from(at.topic.as_str());
+                topic.partitions = vec![partition];
                 request.topics.push(topic);
             }
         }
@@ -314,14 +324,14 @@ pub(super) fn decode_result(call: &AdminCall, version: i16, frame: Bytes) -> Res
     })
 }
 
-/// The error code of a result that is worth a retry, if there is one.
+/// The retriable error code in a result, if there is one.
 pub(super) fn retriable_code(call: &AdminCall, result: &AdminResult) -> Option<i16> {
     // CreatePartitions and AlterConfigs only retry this error. Their other errors are about the request itself.
     let is_not_controller = |code: &i16| *code == ErrorCode::NotController.code();
     let codes: Vec<i16> = match result {
         AdminResult::CreateTopics(response) => response.topics.iter().map(|topic| topic.error_code).collect(),
         AdminResult::DescribeGroup(response) => response.groups.iter().map(|group| group.error_code).collect(),
-        // A topic that is missing is a result, unless this call creates it.
+        // Do not retry for a missing topic, unless this call creates it.
         AdminResult::DescribeTopics(response) => {
             let is_created = matches!(call, AdminCall::DescribeTopics { creates: true, .. });
             let codes = response.topics.iter().map(|topic| topic.error_code);
@@ -348,7 +358,7 @@ pub(super) fn retriable_code(call: &AdminCall, result: &AdminResult) -> Option<i
             response.responses.iter().map(|response| response.error_code).filter(is_not_controller).collect()
         }
         AdminResult::ListReassignments(response) => vec![response.error_code],
-        // For these, every error is a result: a retry might only report that the topic has been deleted.
+        // Never retry these calls: a retry might only report that the topic has been deleted.
         AdminResult::ReplaceConfigs(_)
         | AdminResult::CreateAcls(_)
         | AdminResult::DeleteAcls(_)

@@ -31,7 +31,7 @@ use crate::consumer::Isolation;
 use crate::coordinator::{CoordinatorType, decode_coordinator, find_coordinator};
 use crate::error::{ClientError, is_retriable, is_stale_metadata};
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network, Reports, Target};
+use crate::network::{Network, NetworkEvent, Reports, Target};
 
 /// Identifies a call and its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,7 +94,8 @@ pub enum AdminCall {
     DeleteAcls(Vec<Acl>),
     ListReassignments,
     DescribeCluster,
-    /// Describes these topics, or all of them. `creates`: as a producer does, this call creates topics that are missing.
+    /// Describes these topics, or all of them. `creates`: as a producer does, this call creates topics that are
+    /// missing.
     DescribeTopics {
         names: Option<Vec<String>>,
         creates: bool,
@@ -138,7 +139,7 @@ pub enum AdminCall {
 pub struct CallOptions {
     /// How long the cluster may take to create, change or delete something.
     pub timeout: Duration,
-    /// After this time, a response with a temporary error is the result.
+    /// After this time, the call stops retrying and returns the last response.
     pub retry_for: Duration,
 }
 
@@ -198,7 +199,7 @@ pub struct Admin {
 /// `default.api.timeout.ms`.
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A call without a result.
+/// A call that has not finished.
 #[derive(Clone, Debug)]
 struct PendingCall {
     call: AdminCall,
@@ -281,17 +282,17 @@ impl Admin {
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
-        while let Some(arrival) = self.network.next_arrival() {
-            match arrival {
-                Arrival::Disconnected(target) => self.forget_coordinator(target),
-                Arrival::ClusterChanged => {}
-                Arrival::Response { purpose: Purpose::Coordinator(id), version, frame } => {
+        while let Some(event) = self.network.next_event() {
+            match event {
+                NetworkEvent::Disconnected(target) => self.forget_coordinator(target),
+                NetworkEvent::ClusterChanged => {}
+                NetworkEvent::Response { purpose: Purpose::Coordinator(id), version, frame } => {
                     self.handle_coordinator(id, version, frame);
                 }
-                Arrival::Response { purpose: Purpose::Call(id), version, frame } => {
+                NetworkEvent::Response { purpose: Purpose::Call(id), version, frame } => {
                     self.handle_response(id, version, frame);
                 }
-                Arrival::Failed { purpose: Purpose::Coordinator(id) | Purpose::Call(id) } => {
+                NetworkEvent::Failed { purpose: Purpose::Coordinator(id) | Purpose::Call(id) } => {
                     if let Some(pending) = self.calls.get_mut(&id) {
                         pending.in_flight = pending.in_flight.saturating_sub(1);
                     }
@@ -425,7 +426,7 @@ impl Admin {
         }
     }
 
-    /// Sends a request about configs. Each broker knows its own.
+    /// Sends a config request. A request for a broker's configs must go to that broker.
     fn send_about<M: KafkaRequest>(
         &mut self,
         id: CallId,
@@ -555,7 +556,7 @@ impl Admin {
         }
     }
 
-    /// A coordinator that has closed its connection may be down for good, and have a successor.
+    /// After a disconnect, the coordinator may have moved to another broker.
     fn forget_coordinator(&mut self, target: Target) {
         for pending in self.calls.values_mut() {
             pending.coordinator.take_if(|node| target == Target::Broker(*node));

@@ -20,7 +20,7 @@ use crate::network::decode;
 pub struct Commit {
     pub at: TopicPartition,
     pub offset: i64,
-    /// A text that the coordinator keeps with the offset.
+    /// A string that the coordinator stores with the offset.
     pub metadata: String,
 }
 
@@ -29,7 +29,7 @@ pub struct Commit {
 pub(super) struct Commits {
     /// A commit has to be sent, or sent again.
     pub needed: bool,
-    /// The owner's commits without a result, oldest first. Without any, the positions are committed.
+    /// The owner's unfinished commits, oldest first. If there are none, the consumer commits its current positions.
     pub given: VecDeque<Vec<Commit>>,
     pub in_flight: bool,
     /// When the next automatic commit is due.
@@ -41,7 +41,8 @@ pub(super) struct Commits {
 impl Commits {
     pub fn begin(&mut self, now: Instant, every: Option<Duration>) {
         self.next_auto = every.map(|every| now + every);
-        (self.attempts, self.not_before) = (0, now);
+        self.attempts = 0;
+        self.not_before = now;
     }
 }
 
@@ -133,7 +134,10 @@ impl Consumer {
         let offsets = offsets.into_iter().map(|commit| (commit.at, commit.offset)).collect();
         let purpose = Purpose::Commit { generation: self.generation, offsets };
         match self.network.send(self.now, target, version, &request, purpose) {
-            Ok(()) => (self.commits.in_flight, self.commits.needed) = (true, false),
+            Ok(()) => {
+                self.commits.in_flight = true;
+                self.commits.needed = false;
+            }
             Err(error) => self.fail_commit(error),
         }
     }

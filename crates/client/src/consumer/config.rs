@@ -15,7 +15,7 @@ pub struct ConsumerConfig {
     pub group_id: Option<String>,
     pub group_instance_id: Option<String>,
     pub auto_offset_reset: OffsetReset,
-    /// Other values of `auto_offset_reset` for single topics.
+    /// Per-topic overrides of `auto_offset_reset`.
     pub topic_offset_resets: BTreeMap<String, OffsetReset>,
     pub isolation: Isolation,
     /// `enable.auto.commit` and `auto.commit.interval.ms`.
@@ -26,7 +26,7 @@ pub struct ConsumerConfig {
     /// How long a rebalance waits for this member, if that is not `max_poll_interval`.
     pub rebalance_timeout: Option<Duration>,
     pub max_poll_records: u32,
-    /// Whether to fetch more while the owner processes records. A seek has to wait for such a fetch.
+    /// Whether to prefetch while the owner processes records. A seek has to wait for such a fetch.
     pub fetches_ahead: bool,
     pub fetch_min_bytes: i32,
     pub fetch_max_wait: Duration,
@@ -37,7 +37,8 @@ pub struct ConsumerConfig {
     pub assignors: Vec<Assignor>,
     /// `client.rack`.
     pub rack: String,
-    /// Limits the heartbeats, commits and other requests in flight to the coordinator. Each broker gets one fetch at a time.
+    /// Limits the heartbeats, commits and other requests in flight to the coordinator. Each broker gets one fetch at a
+    /// time.
     pub max_in_flight: u32,
 }
 

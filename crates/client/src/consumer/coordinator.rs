@@ -24,7 +24,7 @@ impl Consumer {
         self.coordinator_ready_below(self.config.max_in_flight)
     }
 
-    /// The same for a request that cannot wait for others in flight.
+    /// The coordinator if it is connected, regardless of the in-flight limit. For requests that cannot wait.
     pub(super) fn coordinator_connected(&mut self) -> Option<Target> {
         self.coordinator_ready_below(u32::MAX)
     }
@@ -64,7 +64,7 @@ impl Consumer {
         }
     }
 
-    /// A coordinator that has closed its connection may be down for good, and have a successor.
+    /// After a disconnect, the coordinator may have moved to another broker.
     pub(super) fn handle_disconnect(&mut self, target: Target) {
         if matches!(self.coordinator, Coordinator::Known(id) if target == Target::Coordinator(id)) {
             self.forget_coordinator();

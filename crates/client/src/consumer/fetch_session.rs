@@ -1,4 +1,4 @@
-//! Fetch sessions (KIP-227). A broker remembers the partitions of a session, so that requests contain only changes.
+//! Fetch sessions (KIP-227). A broker caches the partitions of a session, so that requests contain only changes.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub(super) struct Session {
     pub id: i32,
     /// 0 starts a new session.
     pub epoch: i32,
-    /// The partitions of the session, as the broker remembers them.
+    /// The partitions that the broker has cached for this session.
     partitions: BTreeMap<TopicPartition, FetchPosition>,
     pub in_flight: bool,
     pub not_before: Instant,

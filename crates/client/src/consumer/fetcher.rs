@@ -143,8 +143,8 @@ impl Consumer {
             }
         }
         if is_outdated {
-            // The session contains a topic whose id is no longer in the metadata. Without a backoff, the broker would
-            // respond at once, again and again.
+            // The session contains a topic whose id is no longer in the metadata. Without a backoff, the consumer would
+            // retry in a busy loop.
             let session = self.sessions.by_node.entry(node).or_default();
             session.restart();
             session.not_before = self.now + self.network.backoff(1);

@@ -39,7 +39,7 @@ pub(super) enum Membership {
     /// The member left because the owner exceeded `max.poll.interval.ms`. It joins again with the next poll.
     Dormant,
     Leaving,
-    /// The group rejected the member for good.
+    /// The coordinator rejected the member with a fatal error.
     Fatal,
 }
 

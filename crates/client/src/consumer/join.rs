@@ -205,7 +205,8 @@ impl Consumer {
         }
         for (member, encoded) in assignments {
             let mut assignment = SyncGroupRequestAssignment::default();
-            (assignment.member_id, assignment.assignment) = (StrBytes::from(member), encoded);
+            assignment.member_id = StrBytes::from(member);
+            assignment.assignment = encoded;
             request.assignments.push(assignment);
         }
         let timeout = self.rebalance_request_timeout();

@@ -4,8 +4,8 @@
 //! the consumer take part in rebalances and commit automatically, because asking for more records means that the owner
 //! has processed the previous ones. Heartbeats continue while the owner works.
 //!
-//! - `coordinator`, `group`, `join`, `leave`: membership in the group; `assignor`, `owner_assignor`, `protocol`: how its
-//!   leader assigns partitions
+//! - `coordinator`, `group`, `join`, `leave`: membership in the group; `assignor`, `owner_assignor`, `protocol`: how
+//!   its leader assigns partitions
 //! - `start_offsets`, `position`, `commits`: where the consumer reads, and the offsets that it commits
 //! - `fetcher`, `fetch_session`, `records`: fetching records
 
@@ -38,7 +38,7 @@ pub use records::read_partition;
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network, Reports};
+use crate::network::{Network, NetworkEvent, Reports};
 use commits::Commits;
 use coordinator::Coordinator;
 use fetch_session::Sessions;
@@ -85,9 +85,10 @@ pub enum ConsumerEvent {
         protocol: String,
         partitions: Vec<TopicPartition>,
     },
-    /// A member without assignors has to join, once the owner is in poll. The owner answers with [`Consumer::offer_protocols`].
+    /// A member without assignors has to join, once the owner is in poll. The owner replies with
+    /// [`Consumer::offer_protocols`].
     NeedsProtocols,
-    /// A member without assignors leads the group. The owner answers with [`Consumer::assign_members`].
+    /// A member without assignors leads the group. The owner replies with [`Consumer::assign_members`].
     NeedsAssignment {
         generation: i32,
         protocol: String,
@@ -165,7 +166,7 @@ pub struct Consumer {
 /// How long the final commit and LeaveGroup may take.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The request that a response belongs to.
+/// Identifies the request that a response belongs to.
 #[derive(Clone, Debug)]
 enum Purpose {
     FindCoordinator,
@@ -260,7 +261,7 @@ impl Consumer {
     }
 
     /// Whether the owner is processing records.
-    pub fn is_away(&self) -> bool {
+    pub fn is_processing(&self) -> bool {
         !self.in_poll
     }
 
@@ -282,7 +283,7 @@ impl Consumer {
         }
     }
 
-    /// Continues to read a partition at `offset`. Returns false if the consumer does not have the partition.
+    /// Sets the position of a partition to `offset`. Returns false if the consumer does not have the partition.
     pub fn seek(&mut self, now: Instant, at: &TopicPartition, offset: i64) -> bool {
         self.now = now;
         self.needs_pump = true;
@@ -291,14 +292,14 @@ impl Consumer {
         true
     }
 
-    /// Continues to read a partition where `auto.offset.reset` says.
+    /// Resets the position of a partition according to `auto.offset.reset`.
     pub fn seek_to_reset(&mut self, now: Instant, at: &TopicPartition) {
         self.now = now;
         self.needs_pump = true;
         self.reset(at);
     }
 
-    /// Goes back to the committed offsets of all partitions.
+    /// Seeks to the committed offsets of all partitions.
     pub fn rewind(&mut self, now: Instant) {
         self.now = now;
         self.needs_pump = true;
@@ -314,8 +315,8 @@ impl Consumer {
         self.needs_pump = true;
     }
 
-    /// Commits these offsets, which must not be empty. Each call ends with one event, in the order of the calls. An owner that
-    /// uses this method commits in no other way.
+    /// Commits these offsets, which must not be empty. Each call results in one event, in call order. An owner that
+    /// uses this method must not commit in any other way.
     pub fn commit_offsets(&mut self, now: Instant, commits: Vec<Commit>) {
         self.commits.given.push_back(commits);
         self.commit(now);
@@ -387,12 +388,12 @@ impl Consumer {
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
-        while let Some(arrival) = self.network.next_arrival() {
-            match arrival {
-                Arrival::Disconnected(target) => self.handle_disconnect(target),
-                Arrival::ClusterChanged => self.rejoin_for_new_partitions(),
-                Arrival::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
-                Arrival::Failed { purpose } => self.handle_lost_request(purpose),
+        while let Some(event) = self.network.next_event() {
+            match event {
+                NetworkEvent::Disconnected(target) => self.handle_disconnect(target),
+                NetworkEvent::ClusterChanged => self.rejoin_for_new_partitions(),
+                NetworkEvent::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
+                NetworkEvent::Failed { purpose } => self.handle_lost_request(purpose),
             }
         }
         self.needs_pump = true;

@@ -1,4 +1,4 @@
-//! Assignors that the owner implements. The consumer asks with an event, and waits for the answer.
+//! Assignors that the owner implements. The consumer emits an event, and waits for the owner to reply.
 
 use bytes::Bytes;
 use shore_base::Instant;
@@ -16,15 +16,15 @@ pub(super) enum OwnerProtocols {
 }
 
 impl Consumer {
-    /// Answers [`ConsumerEvent::NeedsProtocols`] with the name and the encoded subscription of each assignor.
+    /// Replies to [`ConsumerEvent::NeedsProtocols`] with the name and the encoded subscription of each assignor.
     pub fn offer_protocols(&mut self, now: Instant, protocols: Vec<(String, Bytes)>) {
         self.now = now;
         self.needs_pump = true;
         self.owner_protocols = OwnerProtocols::Known(protocols);
     }
 
-    /// Answers [`ConsumerEvent::NeedsAssignment`] with the id and the encoded assignment of members. An answer for an earlier
-    /// generation is ignored.
+    /// Replies to [`ConsumerEvent::NeedsAssignment`] with the id and the encoded assignment of members. A reply for an
+    /// earlier generation is ignored.
     pub fn assign_members(&mut self, now: Instant, generation: i32, assignments: Vec<(String, Bytes)>) {
         self.now = now;
         self.needs_pump = true;

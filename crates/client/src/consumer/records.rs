@@ -31,7 +31,7 @@ pub fn read_partition(
 #[derive(Default)]
 struct Aborted {
     /// Aborted transactions that begin after the current batch, in reverse order.
-    to_come: Vec<AbortedTransaction>,
+    upcoming: Vec<AbortedTransaction>,
     /// Producers whose current transaction is aborted.
     producers: BTreeSet<i64>,
 }
@@ -40,7 +40,7 @@ impl Aborted {
     /// With `read_uncommitted`, `transactions` is empty.
     fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| Reverse(transaction.first_offset));
-        Self { to_come: transactions, producers: BTreeSet::new() }
+        Self { upcoming: transactions, producers: BTreeSet::new() }
     }
 
     /// Whether a batch belongs to an aborted transaction. Call this for all batches, in order.
@@ -49,7 +49,7 @@ impl Aborted {
         if producer < 0 {
             return false;
         }
-        while let Some(begun) = self.to_come.pop_if(|next| next.first_offset <= batch.last_offset()) {
+        while let Some(begun) = self.upcoming.pop_if(|next| next.first_offset <= batch.last_offset()) {
             self.producers.insert(begun.producer_id);
         }
         if is_abort_marker(batch) {
@@ -87,7 +87,8 @@ fn read_records(bytes: &[u8], from: i64, mut aborted: Aborted) -> Result<(Vec<Co
             continue;
         }
         let of_batch = batch.records(MAX_BATCH_BYTES).map_err(|error| bad(&error))?;
-        // The records share one copy of their batch, so that none of them needs an allocation or keeps the whole response.
+        // The records share one copy of their batch, so that none of them needs an allocation or keeps the whole
+        // response.
         let copy = Bytes::from([&batch.bytes()[..BATCH_HEADER], of_batch.payload()].concat());
         let share = |part: &[u8]| {
             let start = BATCH_HEADER + (part.as_ptr().addr() - of_batch.payload().as_ptr().addr());
@@ -157,7 +158,8 @@ mod tests {
     fn offsets(entries: &[Entry], from: i64, aborted: &[(i64, i64)]) -> (Vec<i64>, i64) {
         let transaction = |&(producer_id, first_offset): &(i64, i64)| {
             let mut transaction = AbortedTransaction::default();
-            (transaction.producer_id, transaction.first_offset) = (producer_id, first_offset);
+            transaction.producer_id = producer_id;
+            transaction.first_offset = first_offset;
             transaction
         };
         let aborted = Aborted::new(aborted.iter().map(transaction).collect());

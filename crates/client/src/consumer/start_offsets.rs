@@ -128,8 +128,8 @@ impl Consumer {
             }
             match self.network.cluster.leader(&at.topic, at.partition) {
                 Some(partition) => {
-                    let place = (partition.leader, self.config.reset_of(&at.topic));
-                    by_leader.entry(place).or_default().push(at.clone());
+                    let key = (partition.leader, self.config.reset_of(&at.topic));
+                    by_leader.entry(key).or_default().push(at.clone());
                 }
                 None => self.network.refresh_metadata(),
             }

@@ -7,7 +7,7 @@ use shore_base::{ConnId, Instant};
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{MetadataRequest, MetadataResponse, StrBytes};
 
-use super::{Arrival, Network, Sent, decode};
+use super::{Network, NetworkEvent, Sent, decode};
 
 /// The topics whose metadata the client needs, and when to fetch it next.
 #[derive(Clone, Debug, Default)]
@@ -73,7 +73,7 @@ impl<T> Network<T> {
                 } else {
                     self.retry_metadata(now);
                 }
-                self.arrivals.push_back(Arrival::ClusterChanged);
+                self.events.push_back(NetworkEvent::ClusterChanged);
             }
             Err(_) => {
                 self.close_connection(now, conn);

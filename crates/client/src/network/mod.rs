@@ -20,7 +20,8 @@ use metadata::Metadata;
 pub use reports::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
 pub(crate) use versions::Features;
 
-/// Where a connection leads. The coordinator has its own connection, so that a long fetch does not delay heartbeats.
+/// The endpoint of a connection. The coordinator has its own connection, so that a long fetch does not delay
+/// heartbeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Target {
     Bootstrap(u32),
@@ -30,7 +31,7 @@ pub(crate) enum Target {
 
 /// What the network reports to its client.
 #[derive(Clone, Debug)]
-pub(crate) enum Arrival<T> {
+pub(crate) enum NetworkEvent<T> {
     /// The response to a request. `purpose` is what the client passed to `send`.
     Response { purpose: T, version: i16, frame: Bytes },
     /// The request gets no response, because its connection closed or timed out.
@@ -51,7 +52,7 @@ pub(crate) struct Network<T> {
     next_correlation: i32,
     next_bootstrap: u32,
     outputs: VecDeque<ConnOutput>,
-    arrivals: VecDeque<Arrival<T>>,
+    events: VecDeque<NetworkEvent<T>>,
     metadata: Metadata,
     /// The newest features that a broker has reported.
     pub features: Features,
@@ -119,7 +120,7 @@ impl<T> Network<T> {
             next_correlation: 0,
             next_bootstrap: 0,
             outputs: VecDeque::new(),
-            arrivals: VecDeque::new(),
+            events: VecDeque::new(),
             metadata: Metadata::default(),
             features: Features::default(),
             reports: Reports::default(),
@@ -225,8 +226,8 @@ impl<T> Network<T> {
         self.fetch_metadata_if_needed(now);
     }
 
-    pub fn next_arrival(&mut self) -> Option<Arrival<T>> {
-        self.arrivals.pop_front()
+    pub fn next_event(&mut self) -> Option<NetworkEvent<T>> {
+        self.events.pop_front()
     }
 
     /// Returns the next output: events first, then connections and requests.
@@ -311,7 +312,7 @@ impl<T> Network<T> {
         self.outputs.push_back(ConnOutput::Send(conn, frame));
     }
 
-    /// Uses up the correlation id with which a request was encoded.
+    /// Consumes the correlation id with which a request was encoded.
     fn begin_request(&mut self, now: Instant, target: Target, api_key: i16, version: i16) -> RequestInfo {
         let request = RequestInfo { api_key, version, correlation_id: self.next_correlation, sent_at: now };
         self.next_correlation = self.next_correlation.wrapping_add(1) & i32::MAX;
@@ -341,7 +342,7 @@ impl<T> Network<T> {
         self.outputs.push_back(ConnOutput::Dial(conn, host, port));
     }
 
-    /// The next target to connect to: a known broker, or else the bootstrap addresses in turn.
+    /// The next target to connect to: a known broker, or else the next bootstrap address, round-robin.
     fn next_target(&mut self, now: Instant) -> Option<Target> {
         let brokers: Vec<Target> = self.cluster.brokers.keys().map(|id| Target::Broker(*id)).collect();
         let free = |target: &Target| {
@@ -351,8 +352,8 @@ impl<T> Network<T> {
             return Some(target);
         }
         let count = self.config.bootstrap.len() as u32;
-        let turn = (0..count).map(|step| Target::Bootstrap((self.next_bootstrap + step) % count));
-        let target = turn.into_iter().find(free)?;
+        let candidates = (0..count).map(|step| Target::Bootstrap((self.next_bootstrap + step) % count));
+        let target = candidates.into_iter().find(free)?;
         self.next_bootstrap = (self.next_bootstrap + 1) % count;
         Some(target)
     }
@@ -380,7 +381,7 @@ impl<T> Network<T> {
         self.report(target, ReportKind::Completed { request: sent.request, size: frame.len() as u32 });
         match sent.purpose {
             Sent::Client(purpose) => {
-                self.arrivals.push_back(Arrival::Response { purpose, version: sent.request.version, frame });
+                self.events.push_back(NetworkEvent::Response { purpose, version: sent.request.version, frame });
             }
             Sent::ApiVersions => self.handle_versions(now, conn, target, sent.request.version, frame),
             Sent::Metadata => self.handle_metadata(now, conn, sent.request.version, frame),
@@ -425,7 +426,7 @@ impl<T> Network<T> {
                 self.report(connection.target, ReportKind::TimedOut(sent.request));
             }
             match sent.purpose {
-                Sent::Client(purpose) => self.arrivals.push_back(Arrival::Failed { purpose }),
+                Sent::Client(purpose) => self.events.push_back(NetworkEvent::Failed { purpose }),
                 Sent::Metadata => {
                     self.metadata.in_flight = false;
                     self.retry_metadata(now);
@@ -435,10 +436,10 @@ impl<T> Network<T> {
         }
         // The broker may have left the cluster.
         self.metadata.stale = true;
-        self.arrivals.extend([Arrival::Disconnected(connection.target), Arrival::ClusterChanged]);
+        self.events.extend([NetworkEvent::Disconnected(connection.target), NetworkEvent::ClusterChanged]);
     }
 
-    /// Whether no other broker can replace a target that has refused a connection.
+    /// Whether the client cannot continue without this target, which has refused a connection.
     fn is_blocked_by(&self, target: Target) -> bool {
         // With an open connection, the client dials only brokers that it needs.
         let is_needed = !matches!(target, Target::Bootstrap(_)) && self.conns.values().any(Connection::is_ready);
@@ -474,7 +475,7 @@ mod tests {
         (network, conn)
     }
 
-    /// Otherwise the owner would wake the client again and again, in a simulation forever at the same instant.
+    /// In a simulation, a busy loop would stop virtual time from advancing.
     #[test]
     fn an_unknown_broker_does_not_cause_a_busy_loop() {
         let now = Instant::from_millis(1_000);

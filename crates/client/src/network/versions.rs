@@ -7,7 +7,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::api_versions_response::ApiVersion;
 use shore_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, KafkaRequest, MetadataRequest, StrBytes};
 
-use super::{Arrival, ConnState, Network, Sent, Target, decode};
+use super::{ConnState, Network, NetworkEvent, Sent, Target, decode};
 
 /// The newest version of ApiVersions that this client sends.
 const NEWEST_API_VERSIONS: i16 = 4;
@@ -88,12 +88,12 @@ impl<T> Network<T> {
         if let Some(connection) = self.conns.get_mut(&conn) {
             connection.state = ConnState::Ready { versions };
         }
-        // Every broker serves Metadata. Without this check, the client would wake up again and again to send it.
+        // Every broker serves Metadata. Without this check, the client would busy-loop trying to send it.
         if self.version::<MetadataRequest>(target, i16::MAX).is_none() {
             self.close_connection(now, conn);
             return;
         }
         // Requests may be waiting for this connection.
-        self.arrivals.push_back(Arrival::ClusterChanged);
+        self.events.push_back(NetworkEvent::ClusterChanged);
     }
 }

@@ -13,7 +13,7 @@ pub(super) const OVERHEAD: u64 = 61;
 /// The largest size in bytes of a record without key, value and headers.
 const RECORD_OVERHEAD: u64 = 21;
 
-/// A record in a batch. `size` is the most bytes that it can take.
+/// A record in a batch. `size` is an upper bound for its encoded size in bytes.
 #[derive(Clone, Debug)]
 pub(super) struct Queued {
     pub id: SendId,
@@ -40,12 +40,12 @@ pub(super) struct Batch {
     pub records: Vec<Queued>,
     pub size: u64,
     pub created: Instant,
-    /// Set if the owner has put the batch together. Such a batch is never split.
+    /// Set if the owner built the batch. Such a batch is never split.
     pub options: Option<SendOptions>,
     /// No more records can be added.
     pub full: bool,
     /// The batch was split off a batch that the broker found too large.
-    pub is_piece: bool,
+    pub is_split: bool,
     pub in_flight: bool,
     /// How many batches were sent to the partition before this one. `None` until it is sent.
     pub number: Option<u64>,
@@ -54,26 +54,26 @@ pub(super) struct Batch {
     /// Backoff: do not send the batch again before this time.
     pub not_before: Instant,
     /// Set when an idempotent producer first sends the batch.
-    pub stamp: Option<Stamp>,
+    pub producer_state: Option<ProducerState>,
     /// The batch got a new sequence number while it was in flight.
-    pub restamped: bool,
+    pub was_sequence_reset: bool,
     /// The encoded batch, so that retries send the same bytes.
     encoded: Option<Bytes>,
 }
 
-/// The producer id, epoch and position of a batch, by which brokers detect duplicates and gaps.
+/// The producer id, epoch and sequence number of a batch, which brokers use to detect duplicates and gaps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(super) struct ProducerState {
     pub producer_id: i64,
     pub epoch: i16,
-    /// How many records went to the partition before, with the same producer id and epoch.
-    pub order: u64,
+    /// The sequence number of the first record. Unlike Kafka's, it never wraps.
+    pub base_sequence: u64,
 }
 
-impl Stamp {
+impl ProducerState {
     /// Kafka's sequence number, which wraps after 2^31 - 1.
-    pub fn sequence(self) -> i32 {
-        (self.order & 0x7fff_ffff) as i32
+    pub fn wrapped_sequence(self) -> i32 {
+        (self.base_sequence & 0x7fff_ffff) as i32
     }
 }
 
@@ -86,19 +86,19 @@ impl Batch {
             created: now,
             options: None,
             full: false,
-            is_piece: false,
+            is_split: false,
             in_flight: false,
             number: None,
             attempts: 0,
             not_before: Instant::ZERO,
-            stamp: None,
-            restamped: false,
+            producer_state: None,
+            was_sequence_reset: false,
             encoded: None,
         }
     }
 
     pub fn has_room_for(&self, queued: &Queued, batch_size: u64) -> bool {
-        !self.full && self.stamp.is_none() && self.attempts == 0 && self.size + queued.size <= batch_size
+        !self.full && self.producer_state.is_none() && self.attempts == 0 && self.size + queued.size <= batch_size
     }
 
     pub fn may_split(&self) -> bool {
@@ -110,15 +110,15 @@ impl Batch {
         self.records.push(queued);
     }
 
-    pub fn restamp(&mut self, stamp: Option<Stamp>) {
-        self.stamp = stamp;
-        self.restamped = self.in_flight;
+    pub fn set_producer_state(&mut self, state: Option<ProducerState>) {
+        self.producer_state = state;
+        self.was_sequence_reset = self.in_flight;
         self.encoded = None;
     }
 
-    /// The `order` of the batch that follows.
+    /// The `base_sequence` of the next batch.
     pub fn end(&self) -> Option<u64> {
-        self.stamp.map(|stamp| stamp.order + self.records.len() as u64)
+        self.producer_state.map(|state| state.base_sequence + self.records.len() as u64)
     }
 
     /// Encodes the batch in Kafka's format.
@@ -127,10 +127,10 @@ impl Batch {
             return bytes.clone();
         }
         let mut options = BatchOptions { codec, transactional, ..BatchOptions::default() };
-        if let Some(stamp) = self.stamp {
-            options.producer_id = stamp.producer_id;
-            options.producer_epoch = stamp.epoch;
-            options.base_sequence = stamp.sequence();
+        if let Some(state) = self.producer_state {
+            options.producer_id = state.producer_id;
+            options.producer_epoch = state.epoch;
+            options.base_sequence = state.wrapped_sequence();
         }
         let mut builder = BatchBuilder::new(options);
         for Queued { record, .. } in &self.records {
@@ -146,22 +146,25 @@ impl Batch {
     /// Splits a batch that the broker found too large into pieces of `batch.size`, and a piece that is still too large
     /// into halves. Each piece has at least one record and counts as never sent.
     pub fn split(self, batch_size: u64, mut next_id: impl FnMut() -> BatchId) -> Vec<Self> {
-        let limit = match self.is_piece {
+        let limit = match self.is_split {
             true => self.records.iter().map(|record| OVERHEAD + record.size).max().unwrap_or(0).max(self.size / 2),
             false => batch_size,
         };
         let mut pieces: Vec<Self> = Vec::new();
-        let mut order = self.stamp.map(|stamp| stamp.order);
+        let mut base_sequence = self.producer_state.map(|state| state.base_sequence);
         for queued in self.records {
             match pieces.last_mut() {
                 Some(piece) if piece.size + queued.size <= limit => piece.push(queued),
                 _ => {
-                    let stamp = self.stamp.zip(order).map(|(stamp, order)| Stamp { order, ..stamp });
+                    let state = self
+                        .producer_state
+                        .zip(base_sequence)
+                        .map(|(state, base_sequence)| ProducerState { base_sequence, ..state });
                     let piece = Self::new(next_id(), self.created, queued);
-                    pieces.push(Self { full: true, is_piece: true, stamp, ..piece });
+                    pieces.push(Self { full: true, is_split: true, producer_state: state, ..piece });
                 }
             }
-            order = order.map(|order| order + 1);
+            base_sequence = base_sequence.map(|sequence| sequence + 1);
         }
         pieces
     }
@@ -171,31 +174,34 @@ impl Batch {
 mod tests {
     use super::*;
 
-    fn batch(records: u64, stamp: Option<Stamp>) -> Batch {
+    fn batch(records: u64, state: Option<ProducerState>) -> Batch {
         let queued =
             |id| Queued::new(SendId(id), Record { value: Some(Bytes::from_static(&[7; 79])), ..Record::default() });
         let mut batch = Batch::new(BatchId(0), Instant::ZERO, queued(0));
         (1..records).for_each(|id| batch.push(queued(id)));
-        batch.stamp = stamp;
+        batch.producer_state = state;
         batch
     }
 
     fn shape(pieces: &[Batch]) -> Vec<(usize, Option<i32>)> {
-        pieces.iter().map(|piece| (piece.records.len(), piece.stamp.map(Stamp::sequence))).collect()
+        pieces
+            .iter()
+            .map(|piece| (piece.records.len(), piece.producer_state.map(ProducerState::wrapped_sequence)))
+            .collect()
     }
 
     #[test]
     fn batches_split_to_batch_size_and_pieces_into_halves() {
-        let stamp = Stamp { producer_id: 9, epoch: 2, order: 40 };
+        let state = ProducerState { producer_id: 9, epoch: 2, base_sequence: 40 };
         let mut ids = (1..).map(BatchId);
         let mut next_id = || ids.next().expect("there are more");
         // A record takes up to 100 bytes, and the batch header 61.
-        let pieces = batch(8, Some(stamp)).split(400, &mut next_id);
+        let pieces = batch(8, Some(state)).split(400, &mut next_id);
         assert_eq!(shape(&pieces), [(3, Some(40)), (3, Some(43)), (2, Some(46))]);
         let halves = pieces.into_iter().next().expect("three pieces").split(400, &mut next_id);
         assert_eq!(shape(&halves), [(1, Some(40)), (1, Some(41)), (1, Some(42))]);
         let whole = batch(3, None).split(400, &mut next_id);
         assert_eq!(shape(&whole), [(3, None)], "a small batch stays whole, but counts as a piece");
-        assert!(whole[0].is_piece);
+        assert!(whole[0].is_split);
     }
 }

@@ -23,7 +23,7 @@ pub struct ProducerConfig {
     pub compression: Codec,
     pub delivery_timeout: Duration,
     pub retries: u32,
-    /// The backoff of batches, if it is not that of all other requests.
+    /// Overrides the client's retry backoff for batches.
     pub batch_backoff: Option<Backoff>,
     /// `max.block.ms`: how long a record may wait for its topic's metadata.
     pub max_block: Duration,

@@ -68,7 +68,7 @@ impl Producer {
         let Some(target) = self.network.any_ready_target(self.now) else { return };
         let Some(version) = self.network.version::<InitProducerIdRequest>(target, 5) else { return };
         let mut request = InitProducerIdRequest::default();
-        // The schema's default is an empty id, which brokers reject.
+        // The schema's default is an empty transactional id, which brokers reject.
         request.transactional_id = None;
         request.transaction_timeout_ms = i32::MAX;
         if version >= 3 {

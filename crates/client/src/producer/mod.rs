@@ -30,7 +30,7 @@ pub use transactions::{TransactionCall, TransactionError, TransactionState};
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
-use crate::network::{Arrival, Network, Reports};
+use crate::network::{Network, NetworkEvent, Reports};
 use batch::{Batch, BatchId, Queued};
 use identity::Identity;
 use partitioner::Sticky;
@@ -136,7 +136,7 @@ pub struct Producer {
     wake: Option<(Instant, &'static str)>,
 }
 
-/// The request that a response belongs to.
+/// Identifies the request that a response belongs to.
 #[derive(Clone, Debug)]
 enum Purpose {
     InitProducerId,
@@ -144,15 +144,15 @@ enum Purpose {
     Transaction(Step),
 }
 
-/// The answer of a broker that has appended a batch.
+/// What a Produce response reports about an appended batch.
 #[derive(Clone, Copy, Debug)]
-struct Receipt {
+struct AppendInfo {
     base_offset: i64,
     log_append_time: i64,
     log_start_offset: i64,
 }
 
-impl Receipt {
+impl AppendInfo {
     /// The batch is appended, and nothing else is known.
     const NONE: Self = Self { base_offset: -1, log_append_time: -1, log_start_offset: -1 };
 }
@@ -223,7 +223,7 @@ impl Producer {
             self.topics.insert(topic.to_owned(), TopicQueue::default());
             self.network.track_topic(topic);
         }
-        if let Some(queued) = self.place(topic, queued) {
+        if let Some(queued) = self.add_record(topic, queued) {
             let queue = self.topics.get_mut(topic).expect("just added");
             queue.waiting.push_back((now + self.config.max_block, queued));
         }
@@ -231,8 +231,9 @@ impl Producer {
         Ok(id)
     }
 
-    /// Sends one batch to each of these partitions, whatever its size. So a partition gets all its records or none. Returns
-    /// the id of the first record of each batch that has one. One event reports the result of each.
+    /// Sends exactly one batch to each of these partitions, regardless of its size, so that a partition gets all its
+    /// records or none. Returns the id of the first record of each non-empty batch. One event per batch reports its
+    /// result.
     pub fn send_batches(
         &mut self,
         now: Instant,
@@ -257,7 +258,8 @@ impl Producer {
         let mut batch = Batch::new(BatchId(self.next_batch), self.now, queued.next()?);
         batch.records.reserve(count - 1);
         queued.for_each(|queued| batch.push(queued));
-        (batch.full, batch.options) = (true, Some(options));
+        batch.full = true;
+        batch.options = Some(options);
         self.next_id += count as u64;
         self.unfinished += count as u64;
         self.buffered += batch.size - batch::OVERHEAD;
@@ -316,22 +318,22 @@ impl Producer {
     pub fn handle(&mut self, now: Instant, input: Input) {
         self.now = now;
         self.network.handle(now, input);
-        while let Some(arrival) = self.network.next_arrival() {
-            match arrival {
-                Arrival::Disconnected(_) => {}
-                Arrival::ClusterChanged => self.place_waiting(),
-                Arrival::Response { purpose: Purpose::InitProducerId, version, frame } => {
+        while let Some(event) = self.network.next_event() {
+            match event {
+                NetworkEvent::Disconnected(_) => {}
+                NetworkEvent::ClusterChanged => self.add_waiting_records(),
+                NetworkEvent::Response { purpose: Purpose::InitProducerId, version, frame } => {
                     self.handle_producer_id(version, frame);
                 }
-                Arrival::Failed { purpose: Purpose::InitProducerId } => self.retry_producer_id(),
-                Arrival::Response { purpose: Purpose::Produce(sent), version, frame } => {
+                NetworkEvent::Failed { purpose: Purpose::InitProducerId } => self.retry_producer_id(),
+                NetworkEvent::Response { purpose: Purpose::Produce(sent), version, frame } => {
                     self.handle_produce(sent, version, frame);
                 }
-                Arrival::Failed { purpose: Purpose::Produce(sent) } => self.handle_lost_produce(sent),
-                Arrival::Response { purpose: Purpose::Transaction(step), version, frame } => {
+                NetworkEvent::Failed { purpose: Purpose::Produce(sent) } => self.handle_lost_produce(sent),
+                NetworkEvent::Response { purpose: Purpose::Transaction(step), version, frame } => {
                     self.handle_step_response(step, version, frame);
                 }
-                Arrival::Failed { purpose: Purpose::Transaction(step) } => self.handle_lost_step(step),
+                NetworkEvent::Failed { purpose: Purpose::Transaction(step) } => self.handle_lost_step(step),
             }
         }
         self.needs_pump = true;
@@ -372,14 +374,14 @@ impl Producer {
     }
 
     /// Moves waiting records to their partitions, once the topic's metadata is known.
-    fn place_waiting(&mut self) {
+    fn add_waiting_records(&mut self) {
         let topics: Vec<String> =
             self.topics.iter().filter(|(_, queue)| !queue.waiting.is_empty()).map(|(topic, _)| topic.clone()).collect();
         for topic in topics {
             let queue = self.topics.get_mut(&topic).expect("the topic exists");
             let mut waiting = core::mem::take(&mut queue.waiting);
             while let Some((deadline, queued)) = waiting.pop_front() {
-                if let Some(queued) = self.place(&topic, queued) {
+                if let Some(queued) = self.add_record(&topic, queued) {
                     waiting.push_front((deadline, queued));
                     break;
                 }
@@ -389,7 +391,7 @@ impl Producer {
     }
 
     /// Adds a record to a batch of its partition. Returns the record if the partitions are not known yet.
-    fn place(&mut self, topic: &str, queued: Queued) -> Option<Queued> {
+    fn add_record(&mut self, topic: &str, queued: Queued) -> Option<Queued> {
         let Self { topics, network, random, config, now, next_batch, .. } = self;
         let queue = topics.get_mut(topic)?;
         let next_id = || {
@@ -407,13 +409,13 @@ impl Producer {
         }
     }
 
-    fn finish(&mut self, at: &TopicPartition, batch: Batch, result: Result<Receipt, ClientError>) {
+    fn finish(&mut self, at: &TopicPartition, batch: Batch, result: Result<AppendInfo, ClientError>) {
         self.buffered -= batch.records.iter().map(|record| record.size).sum::<u64>();
         self.unfinished -= batch.records.len() as u64;
         let records = batch.records.iter().map(|record| record.id).collect();
         let (topic, partition) = (at.topic.clone(), at.partition);
         self.events.push_back(match result {
-            Ok(Receipt { base_offset, log_append_time, log_start_offset }) => {
+            Ok(AppendInfo { base_offset, log_append_time, log_start_offset }) => {
                 ProducerEvent::Delivered { topic, partition, base_offset, log_append_time, log_start_offset, records }
             }
             Err(error) => ProducerEvent::Failed { topic, partition, error, records },

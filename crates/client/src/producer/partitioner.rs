@@ -41,7 +41,8 @@ impl Sticky {
             Some(partition) => partition,
             None => {
                 let partition = available.get(random.below(available.len() as u64) as usize).copied().unwrap_or(0);
-                (self.partition, self.bytes) = (Some(partition), 0);
+                self.partition = Some(partition);
+                self.bytes = 0;
                 partition
             }
         }
@@ -51,7 +52,8 @@ impl Sticky {
     pub fn add_bytes(&mut self, bytes: u64, batch_size: u64) {
         self.bytes += bytes;
         if self.bytes >= batch_size {
-            (self.partition, self.bytes) = (None, 0);
+            self.partition = None;
+            self.bytes = 0;
         }
     }
 }

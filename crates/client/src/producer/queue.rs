@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use super::batch::{Batch, BatchId, Stamp};
+use super::batch::{Batch, BatchId, ProducerState};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartitionQueue {
@@ -16,14 +16,14 @@ pub(super) struct PartitionQueue {
     identity: Option<(i64, i16)>,
     /// The [`Batch::number`] of the next new batch.
     next_number: u64,
-    /// The [`Stamp::order`] of the next new batch.
-    next_order: u64,
-    /// The order after the last acknowledged record.
+    /// The [`ProducerState::base_sequence`] of the next new batch.
+    next_sequence: u64,
+    /// The sequence number after the last acknowledged record.
     acknowledged: u64,
     /// The largest acknowledged offset.
     last_offset: Option<i64>,
-    /// The order after the last batch that timed out without a response. New batches wait until it is known whether
-    /// that batch is in the log, because it determines the next sequence number.
+    /// The sequence number after the last batch that timed out without a response. New batches wait until it is known
+    /// whether that batch is in the log, because it determines the next sequence number.
     unresolved: Option<u64>,
 }
 
@@ -33,9 +33,10 @@ impl PartitionQueue {
         self.batches.iter().position(|batch| !batch.in_flight)
     }
 
-    /// Whether the batch is one of `limit` batches from the oldest without a result on. Brokers recognize only the last five
-    /// batches of a producer as retries, and a new leader may acknowledge others while the old one does not answer.
-    pub fn is_in_turn(&self, index: usize, limit: u32) -> bool {
+    /// Whether the batch is within a window of `limit` batches that starts at the oldest batch without a result.
+    /// Brokers recognize only the last five batches of a producer as retries, and a new leader may acknowledge others
+    /// while the old one does not respond.
+    pub fn is_within_window(&self, index: usize, limit: u32) -> bool {
         let oldest = self.batches.front().and_then(|batch| batch.number);
         let number = self.batches[index].number.unwrap_or(self.next_number);
         oldest.is_none_or(|oldest| number.saturating_sub(oldest) < u64::from(limit))
@@ -43,7 +44,7 @@ impl PartitionQueue {
 
     /// Whether an idempotent producer may send this batch now.
     pub fn may_send(&self, index: usize, identity: Option<(i64, i16)>) -> bool {
-        match self.batches[index].stamp {
+        match self.batches[index].producer_state {
             Some(_) => index == 0,
             // A new producer id or epoch starts only after all batches of the old one have a result.
             None => self.unresolved.is_none() && !(self.has_sequenced() && self.identity != identity),
@@ -52,25 +53,26 @@ impl PartitionQueue {
 
     /// Whether a batch with a sequence number has no result yet.
     fn has_sequenced(&self) -> bool {
-        self.batches.front().is_some_and(|batch| batch.stamp.is_some())
+        self.batches.front().is_some_and(|batch| batch.producer_state.is_some())
     }
 
     /// Marks a batch as sent, and gives it a sequence number if it has none.
     pub fn mark_sent(&mut self, index: usize, identity: Option<(i64, i16)>) -> &mut Batch {
-        if let (None, Some((producer_id, epoch))) = (self.batches[index].stamp, identity) {
+        if let (None, Some((producer_id, epoch))) = (self.batches[index].producer_state, identity) {
             if self.identity != identity {
                 self.reset_sequences(identity);
             }
             let batch = &mut self.batches[index];
-            batch.restamp(Some(Stamp { producer_id, epoch, order: self.next_order }));
-            self.next_order += batch.records.len() as u64;
+            batch.set_producer_state(Some(ProducerState { producer_id, epoch, base_sequence: self.next_sequence }));
+            self.next_sequence += batch.records.len() as u64;
         }
         let batch = &mut self.batches[index];
         if batch.number.is_none() {
             batch.number = Some(self.next_number);
             self.next_number += 1;
         }
-        (batch.in_flight, batch.restamped) = (true, false);
+        batch.in_flight = true;
+        batch.was_sequence_reset = false;
         batch.attempts += 1;
         batch
     }
@@ -89,7 +91,7 @@ impl PartitionQueue {
         Some(batch)
     }
 
-    /// Inserts the pieces of a split batch in its place.
+    /// Replaces a batch by the batches that it was split into.
     pub fn replace(&mut self, index: usize, pieces: Vec<Batch>) {
         for (offset, piece) in pieces.into_iter().enumerate() {
             self.batches.insert(index + offset, piece);
@@ -97,8 +99,8 @@ impl PartitionQueue {
     }
 
     /// Whether a batch directly follows the acknowledged ones.
-    pub fn is_next(&self, stamp: Stamp) -> bool {
-        stamp.order == self.acknowledged
+    pub fn is_next(&self, state: ProducerState) -> bool {
+        state.base_sequence == self.acknowledged
     }
 
     /// Whether all acknowledged records have been deleted from the log, so that the broker has forgotten the producer.
@@ -111,8 +113,8 @@ impl PartitionQueue {
     }
 
     /// Whether a batch directly follows those that timed out without a response.
-    pub fn follows_unresolved(&self, stamp: Stamp) -> bool {
-        self.unresolved == Some(stamp.order)
+    pub fn follows_unresolved(&self, state: ProducerState) -> bool {
+        self.unresolved == Some(state.base_sequence)
     }
 
     /// Notes that a sent batch timed out without a response.
@@ -127,33 +129,44 @@ impl PartitionQueue {
             return false;
         }
         self.unresolved = None;
-        self.next_order != self.acknowledged
+        self.next_sequence != self.acknowledged
     }
 
     /// Restarts the sequence numbers with a new producer id and epoch, also for batches that already have one. Without
     /// an `identity`, these batches lose their numbers.
     pub fn reset_sequences(&mut self, identity: Option<(i64, i16)>) {
-        (self.identity, self.next_order, self.acknowledged, self.unresolved) = (identity, 0, 0, None);
-        for batch in self.batches.iter_mut().filter(|batch| batch.stamp.is_some()) {
-            let stamp = identity.map(|(producer_id, epoch)| Stamp { producer_id, epoch, order: self.next_order });
-            batch.restamp(stamp);
-            self.next_order += if stamp.is_some() { batch.records.len() as u64 } else { 0 };
+        self.identity = identity;
+        self.next_sequence = 0;
+        self.acknowledged = 0;
+        self.unresolved = None;
+        for batch in self.batches.iter_mut().filter(|batch| batch.producer_state.is_some()) {
+            let state = identity.map(|(producer_id, epoch)| ProducerState {
+                producer_id,
+                epoch,
+                base_sequence: self.next_sequence,
+            });
+            batch.set_producer_state(state);
+            self.next_sequence += if state.is_some() { batch.records.len() as u64 } else { 0 };
         }
     }
 
     /// Restarts the sequence numbers with the next new batch.
     pub fn forget_sequences(&mut self) {
-        (self.identity, self.next_order, self.acknowledged, self.unresolved) = (None, 0, 0, None);
+        self.identity = None;
+        self.next_sequence = 0;
+        self.acknowledged = 0;
+        self.unresolved = None;
     }
 
-    /// Moves later batches up after the broker has rejected one for good, so that no sequence number is missing.
+    /// Lowers the sequence numbers of later batches after a batch has failed permanently, so that there is no gap.
     pub fn close_gap(&mut self, rejected: &Batch) {
-        let Some(rejected_stamp) = rejected.stamp else { return };
+        let Some(rejected_state) = rejected.producer_state else { return };
         let count = rejected.records.len() as u64;
-        self.next_order = self.next_order.saturating_sub(count);
+        self.next_sequence = self.next_sequence.saturating_sub(count);
         for batch in &mut self.batches {
-            if let Some(stamp) = batch.stamp.filter(|stamp| stamp.order > rejected_stamp.order) {
-                batch.restamp(Some(Stamp { order: stamp.order - count, ..stamp }));
+            if let Some(state) = batch.producer_state.filter(|state| state.base_sequence > rejected_state.base_sequence)
+            {
+                batch.set_producer_state(Some(ProducerState { base_sequence: state.base_sequence - count, ..state }));
             }
         }
     }
@@ -184,18 +197,18 @@ mod tests {
     }
 
     fn sequences(queue: &PartitionQueue) -> Vec<(i16, i32)> {
-        let stamps = queue.batches.iter().filter_map(|batch| batch.stamp);
-        stamps.map(|stamp| (stamp.epoch, stamp.sequence())).collect()
+        let states = queue.batches.iter().filter_map(|batch| batch.producer_state);
+        states.map(|state| (state.epoch, state.wrapped_sequence())).collect()
     }
 
     #[test]
-    fn later_batches_move_up_after_a_rejected_one() {
+    fn later_batches_are_renumbered_after_a_rejected_one() {
         let mut queue = sent(&[2, 3, 4]);
         assert_eq!(sequences(&queue), [(0, 0), (0, 2), (0, 5)]);
         let rejected = queue.batches.remove(1).expect("three batches");
         queue.close_gap(&rejected);
         assert_eq!(sequences(&queue), [(0, 0), (0, 2)]);
-        assert!(queue.batches[1].restamped && !queue.batches[0].restamped);
+        assert!(queue.batches[1].was_sequence_reset && !queue.batches[0].was_sequence_reset);
         queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
         queue.mark_sent(2, ID);
         assert_eq!(sequences(&queue), [(0, 0), (0, 2), (0, 6)]);
@@ -221,13 +234,15 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_without_an_answer_holds_up_those_after_the_next_four() {
+    fn a_batch_without_a_response_blocks_those_after_the_next_four() {
         let mut queue = sent(&[1, 1, 1, 1, 1]);
-        (1..5).for_each(|_| drop(queue.acknowledge(1, 0)));
+        for _ in 1..5 {
+            queue.acknowledge(1, 0);
+        }
         queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
-        assert!(queue.is_in_turn(0, 5) && !queue.is_in_turn(1, 5));
+        assert!(queue.is_within_window(0, 5) && !queue.is_within_window(1, 5));
         queue.acknowledge(0, 0);
-        assert!(queue.is_in_turn(0, 5));
+        assert!(queue.is_within_window(0, 5));
     }
 
     #[test]

@@ -7,9 +7,9 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::produce_response::PartitionProduceResponse;
 use shore_wire::messages::{ProduceResponse, StrBytes, Uuid};
 
-use super::batch::{Batch, BatchId, Stamp};
+use super::batch::{Batch, BatchId, ProducerState};
 use super::sender::Sent;
-use super::{Producer, Receipt};
+use super::{AppendInfo, Producer};
 use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_retriable, is_stale_metadata};
 use crate::network::decode;
@@ -41,10 +41,11 @@ impl Producer {
         }
     }
 
-    /// Handles a batch without a result like one with this error.
+    /// Handles a batch that got no result as if the broker had returned this error.
     fn handle_missing_result(&mut self, sent: &Sent, error: ErrorCode) {
         let mut result = PartitionProduceResponse::default();
-        (result.error_code, result.log_start_offset) = (error.code(), -1);
+        result.error_code = error.code();
+        result.log_start_offset = -1;
         self.handle_result(sent, &result);
     }
 
@@ -58,12 +59,12 @@ impl Producer {
         }
         match ErrorCode::from_code(code) {
             Some(ErrorCode::None) => {
-                let receipt = Receipt {
+                let info = AppendInfo {
                     base_offset: result.base_offset,
                     log_append_time: result.log_append_time_ms,
                     log_start_offset: result.log_start_offset,
                 };
-                self.acknowledge(at, index, receipt);
+                self.acknowledge(at, index, info);
             }
             Some(ErrorCode::MessageTooLarge) if self.queue(at).batches[index].may_split() => {
                 self.split(at, index);
@@ -75,7 +76,7 @@ impl Producer {
                 self.queue(at).batches[index].not_before = not_before;
             }
             // A previous request, whose response was lost, has appended the batch.
-            Some(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(at, index, Receipt::NONE),
+            Some(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(at, index, AppendInfo::NONE),
             _ => {
                 // After the last retry it is unknown whether the sequence number was used.
                 let is_rejected = self.queue(at).batches[index].attempts <= self.config.retries;
@@ -86,9 +87,9 @@ impl Producer {
         }
     }
 
-    fn acknowledge(&mut self, at: &TopicPartition, index: usize, receipt: Receipt) {
-        if let Some(batch) = self.queue(at).acknowledge(index, receipt.base_offset) {
-            self.finish(at, batch, Ok(receipt));
+    fn acknowledge(&mut self, at: &TopicPartition, index: usize, info: AppendInfo) {
+        if let Some(batch) = self.queue(at).acknowledge(index, info.base_offset) {
+            self.finish(at, batch, Ok(info));
         }
     }
 
@@ -105,22 +106,23 @@ impl Producer {
     /// Whether to send a rejected batch again. Requests a new epoch if the sequence numbers need one.
     fn may_retry(&mut self, at: &TopicPartition, index: usize, result: &PartitionProduceResponse) -> bool {
         let batch = &self.queue(at).batches[index];
-        let (attempts, created, restamped, stamp) = (batch.attempts, batch.created, batch.restamped, batch.stamp);
+        let (attempts, created, was_sequence_reset, state) =
+            (batch.attempts, batch.created, batch.was_sequence_reset, batch.producer_state);
         if attempts > self.config.retries || created + self.config.delivery_timeout <= self.now {
             return false;
         }
-        match (ErrorCode::from_code(result.error_code), stamp) {
+        match (ErrorCode::from_code(result.error_code), state) {
             (Some(ErrorCode::UnknownProducerId), Some(_)) => {
-                restamped || self.may_retry_unknown_producer(at, result.log_start_offset)
+                was_sequence_reset || self.may_retry_unknown_producer(at, result.log_start_offset)
             }
-            (Some(ErrorCode::OutOfOrderSequenceNumber), Some(stamp)) => {
-                self.may_retry_out_of_order(at, stamp, restamped)
+            (Some(ErrorCode::OutOfOrderSequenceNumber), Some(state)) => {
+                self.may_retry_out_of_order(at, state, was_sequence_reset)
             }
             _ => is_retriable(result.error_code),
         }
     }
 
-    /// Decides about UNKNOWN_PRODUCER_ID: the broker has forgotten the producer.
+    /// Whether to retry after UNKNOWN_PRODUCER_ID, which means that the broker has no state for the producer.
     fn may_retry_unknown_producer(&mut self, at: &TopicPartition, log_start_offset: i64) -> bool {
         if log_start_offset < 0 {
             // Without a log start offset, the reason is unknown.
@@ -139,11 +141,11 @@ impl Producer {
         is_forgotten
     }
 
-    /// Decides about OUT_OF_ORDER_SEQUENCE_NUMBER: the broker has not received the batches before this one.
-    fn may_retry_out_of_order(&mut self, at: &TopicPartition, stamp: Stamp, restamped: bool) -> bool {
+    /// Whether to retry after OUT_OF_ORDER_SEQUENCE_NUMBER, which means that the broker is missing earlier batches.
+    fn may_retry_out_of_order(&mut self, at: &TopicPartition, state: ProducerState, was_sequence_reset: bool) -> bool {
         let queue = self.queue(at);
-        let (is_unresolved, follows_unresolved) = (queue.is_unresolved(), queue.follows_unresolved(stamp));
-        if !is_unresolved && (restamped || !queue.is_next(stamp)) {
+        let (is_unresolved, follows_unresolved) = (queue.is_unresolved(), queue.follows_unresolved(state));
+        if !is_unresolved && (was_sequence_reset || !queue.is_next(state)) {
             // Earlier batches are sent again first.
             return true;
         }
@@ -175,7 +177,7 @@ impl Producer {
     /// Reports a failed batch, which is no longer in its queue. `is_rejected` means that the batch is not in the log.
     pub(super) fn fail(&mut self, at: &TopicPartition, batch: Batch, error: ClientError, is_rejected: bool) {
         self.handle_failed_send(&error);
-        if batch.stamp.is_some() {
+        if batch.producer_state.is_some() {
             let transactional = self.transactions.is_some();
             match error.code() {
                 Some(ErrorCode::OutOfOrderSequenceNumber) if !transactional => {
@@ -199,7 +201,7 @@ impl Producer {
 
     /// Fails all records that were never sent.
     pub(super) fn fail_unsent(&mut self, error: &ClientError) {
-        self.fail_matching(error, |batch| batch.stamp.is_none());
+        self.fail_matching(error, |batch| batch.producer_state.is_none());
     }
 
     /// Fails the matching batches, and all records that wait for metadata.

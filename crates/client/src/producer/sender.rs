@@ -9,7 +9,7 @@ use shore_wire::messages::{KafkaMessage, ProduceRequest, StrBytes, Uuid};
 use super::batch::BatchId;
 use super::identity::Identity;
 use super::queue::PartitionQueue;
-use super::{Acks, Producer, Purpose, Receipt};
+use super::{Acks, AppendInfo, Producer, Purpose};
 use crate::cluster::TopicPartition;
 use crate::error::ClientError;
 use crate::network::{ReportLevel, Target};
@@ -77,7 +77,7 @@ impl Producer {
     fn ready_batch(&self, topic: &str, partition: i32, queue: &PartitionQueue) -> Option<usize> {
         let index = queue.next_unsent()?;
         let batch = &queue.batches[index];
-        if batch.not_before > self.now || !queue.is_in_turn(index, self.config.max_in_flight) {
+        if batch.not_before > self.now || !queue.is_within_window(index, self.config.max_in_flight) {
             return None;
         }
         if self.config.idempotence && !queue.may_send(index, self.identity.known()) {
@@ -88,7 +88,7 @@ impl Producer {
         }
         let ready = batch.full
             || batch.attempts > 0
-            || batch.stamp.is_some()
+            || batch.producer_state.is_some()
             || queue.batches.len() > index + 1
             || self.flushing
             || self.transactions.as_ref().is_some_and(|transactions| transactions.is_completing())
@@ -140,7 +140,7 @@ impl Producer {
             let result = self.network.send_without_response(self.now, target, version, &request);
             for sent in sent {
                 if let Some(batch) = self.take(&sent) {
-                    self.finish(&sent.at, batch, result.clone().map(|()| Receipt::NONE));
+                    self.finish(&sent.at, batch, result.clone().map(|()| AppendInfo::NONE));
                 }
             }
         } else if let Err(error) =

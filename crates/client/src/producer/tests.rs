@@ -126,14 +126,17 @@ impl Fixture {
             ApiKey::FindCoordinator => {
                 let mut response = FindCoordinatorResponse::default();
                 let mut coordinator = Coordinator::default();
-                (coordinator.node_id, coordinator.error_code) = (1, code);
+                coordinator.node_id = 1;
+                coordinator.error_code = code;
                 response.coordinators.push(coordinator);
                 encode_response(id, version, &response)
             }
             ApiKey::InitProducerId => {
                 self.epoch += i16::from(code == 0);
                 let mut response = InitProducerIdResponse::default();
-                (response.error_code, response.producer_id, response.producer_epoch) = (code, 7, self.epoch);
+                response.error_code = code;
+                response.producer_id = 7;
+                response.producer_epoch = self.epoch;
                 encode_response(id, version, &response)
             }
             ApiKey::AddPartitionsToTxn => encode_response(id, version, &partitions_added(body, version, code)),
@@ -157,7 +160,8 @@ impl Fixture {
                 response.error_code = code;
                 if version >= 5 && code == 0 {
                     self.epoch += 1;
-                    (response.producer_id, response.producer_epoch) = (7, self.epoch);
+                    response.producer_id = 7;
+                    response.producer_epoch = self.epoch;
                 }
                 encode_response(id, version, &response)
             }
@@ -172,7 +176,8 @@ impl Fixture {
         let mut response = ApiVersionsResponse::default();
         for api in ApiKey::ALL {
             let mut version = ApiVersion::default();
-            (version.api_key, version.max_version) = (api.key(), 30);
+            version.api_key = api.key();
+            version.max_version = 30;
             response.api_keys.push(version);
         }
         let mut feature = FinalizedFeatureKey::default();
@@ -188,13 +193,15 @@ impl Fixture {
         let mut response = ProduceResponse::default();
         for data in request.topic_data {
             let mut topic = TopicProduceResponse::default();
-            (topic.name, topic.topic_id) = (data.name, data.topic_id);
+            topic.name = data.name;
+            topic.topic_id = data.topic_id;
             for partition in data.partition_data {
                 let records = partition.records.unwrap_or_default();
                 let batch = BatchView::parse(&records).expect("a batch");
                 self.sequences.push((partition.index, batch.producer_epoch(), batch.base_sequence()));
                 let mut result = PartitionProduceResponse::default();
-                (result.index, result.error_code) = (partition.index, code);
+                result.index = partition.index;
+                result.error_code = code;
                 result.base_offset = if code == 0 { self.sequences.len() as i64 } else { -1 };
                 topic.partition_responses.push(result);
             }
@@ -207,13 +214,18 @@ impl Fixture {
 fn metadata() -> MetadataResponse {
     let mut response = MetadataResponse::default();
     let mut broker = MetadataResponseBroker::default();
-    (broker.node_id, broker.host, broker.port) = (1, StrBytes::from("b"), 1);
+    broker.node_id = 1;
+    broker.host = StrBytes::from("b");
+    broker.port = 1;
     response.brokers.push(broker);
     let mut topic = MetadataResponseTopic::default();
-    (topic.name, topic.topic_id) = (Some(StrBytes::from("t")), Uuid::from_bytes([7; 16]));
+    topic.name = Some(StrBytes::from("t"));
+    topic.topic_id = Uuid::from_bytes([7; 16]);
     for index in 0..2 {
         let mut partition = MetadataResponsePartition::default();
-        (partition.partition_index, partition.leader_id, partition.leader_epoch) = (index, 1, 0);
+        partition.partition_index = index;
+        partition.leader_id = 1;
+        partition.leader_epoch = 0;
         topic.partitions.push(partition);
     }
     response.topics.push(topic);
@@ -228,7 +240,8 @@ fn partitions_added(body: Bytes, version: i16, code: i16) -> AddPartitionsToTxnR
         result.name = topic.name;
         for index in topic.partitions {
             let mut partition = AddPartitionsToTxnPartitionResult::default();
-            (partition.partition_index, partition.partition_error_code) = (index, code);
+            partition.partition_index = index;
+            partition.partition_error_code = code;
             result.results_by_partition.push(partition);
         }
         response.results_by_topic_v3_and_below.push(result);
@@ -473,7 +486,8 @@ fn a_batch_with_a_lost_response_keeps_its_sequence_number_when_another_partition
     let mut fixture = Fixture::new(2, ProducerConfig::default());
     fixture.send(1);
     fixture.settle();
-    // The response to the next batch of partition 1 is lost. The batch of partition 0 is rejected for good.
+    // The response to the next batch of partition 1 is lost. The batch of partition 0 is rejected with a non-retriable
+    // error.
     fixture.fail_next(ApiKey::Produce, ErrorCode::NetworkException);
     fixture.fail_next(ApiKey::Produce, ErrorCode::InvalidRecord);
     fixture.send(1);

@@ -1,4 +1,4 @@
-//! The calls of admin clients, and their results in the form that kafkajs gives them.
+//! Admin client calls, and their results in the shapes that kafkajs returns.
 
 use std::collections::BTreeMap;
 
@@ -14,145 +14,27 @@ use shore_wire::messages::describe_configs_response::{
 };
 use shore_wire::messages::describe_groups_response::DescribedGroupMember;
 use shore_wire::messages::list_groups_response::ListedGroup as ListedGroupMessage;
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
-use super::consumer::GivenOffset;
+use super::consumer::OffsetEntry;
 use super::events::Failure;
-use super::{CLOSED, Place, duration};
+use super::{CLOSED, ClientOptions, JsTopicPartition, duration};
 use crate::cluster::Cluster;
 use crate::values::from_js;
-
-#[wasm_bindgen(typescript_custom_section)]
-const ADMIN_CALLS: &str = "
-export type AdminCall =
-    | { readonly type: 'createTopics'; readonly topics: readonly NewTopic[]; readonly validateOnly: boolean }
-    | { readonly type: 'deleteTopics'; readonly names: readonly string[] }
-    | { readonly type: 'createPartitions'; readonly topic: string; readonly total: number; readonly replicas: number[][]; readonly validateOnly: boolean }
-    /** Without names, all topics. */
-    | { readonly type: 'describeTopics'; readonly names: readonly string[] | null; readonly creates: boolean }
-    | { readonly type: 'describeCluster' }
-    | { readonly type: 'describeConfigs'; readonly kind: number; readonly name: string }
-    /** Removes all overrides but these. */
-    | { readonly type: 'replaceConfigs'; readonly kind: number; readonly name: string; readonly configs: Readonly<Record<string, string>>; readonly validateOnly: boolean }
-    | { readonly type: 'createAcls' | 'deleteAcls'; readonly acls: readonly object[] }
-    | { readonly type: 'describeAcls'; readonly filter: object }
-    | { readonly type: 'removeMembers'; readonly group: string; readonly members: readonly string[] }
-    | { readonly type: 'listReassignments' }
-    /** Moves a partition to these brokers. */
-    | { readonly type: 'reassign'; readonly partitions: readonly (readonly [Place, readonly number[]])[] }
-    | { readonly type: 'listGroups'; readonly broker: number }
-    | { readonly type: 'describeGroup' | 'deleteGroup'; readonly group: string }
-    /** Without partitions, all that the group has committed. */
-    | { readonly type: 'fetchGroupOffsets'; readonly group: string; readonly partitions: readonly Place[] | null }
-    | { readonly type: 'alterGroupOffsets'; readonly group: string; readonly offsets: readonly GivenOffset[] }
-    /** Deletes the records before an offset. -1 stands for the end. */
-    | { readonly type: 'deleteRecords'; readonly partition: Place; readonly offset: number }
-    /** The time -1 stands for the end, -2 for the beginning. */
-    | { readonly type: 'listOffsets'; readonly partitions: readonly Place[]; readonly timestamp: number };
-
-/** -1 stands for the default of the brokers. */
-export interface NewTopic {
-    readonly name: string;
-    readonly partitions: number;
-    readonly replication: number;
-    readonly replicas: readonly (readonly [number, readonly number[]])[];
-    readonly configs: Readonly<Record<string, string>>;
-}
-
-/** The result for one topic, partition or group. */
-export interface CallOutcome {
-    readonly name: string;
-    readonly partition: number | null;
-    readonly error: Failure | null;
-}
-
-export interface TopicDescription {
-    readonly name: string;
-    readonly error: Failure | null;
-    readonly partitions: {
-        partitionErrorCode: number;
-        partitionId: number;
-        leader: number;
-        replicas: number[];
-        isr: number[];
-        offlineReplicas: number[];
-    }[];
-}
-
-export interface ClusterDescription {
-    brokers: { nodeId: number; host: string; port: number }[];
-    controller: number | null;
-    clusterId: string;
-}
-
-export interface ResourceConfigs {
-    error: Failure | null;
-    resourceType: number;
-    resourceName: string;
-    configEntries: {
-        configName: string;
-        configValue: string;
-        readOnly: boolean;
-        isDefault: boolean;
-        configSource: number;
-        isSensitive: boolean;
-        configSynonyms: { configName: string; configValue: string; configSource: number }[];
-    }[];
-}
-
-export interface Reassignment extends Place {
-    readonly replicas: number[];
-    readonly addingReplicas: number[];
-    readonly removingReplicas: number[];
-}
-
-export interface ListedGroup {
-    groupId: string;
-    protocolType: string;
-}
-
-export interface GroupDescription {
-    errorCode: number;
-    groupId: string;
-    state: string;
-    protocolType: string;
-    protocol: string;
-    members: { memberId: string; clientId: string; clientHost: string; memberMetadata: Uint8Array; memberAssignment: Uint8Array }[];
-}
-
-export interface GroupOffset extends Place {
-    readonly offset: string;
-    readonly metadata: string | null;
-    readonly error: Failure | null;
-}
-
-export interface ListedOffset {
-    readonly partition: number;
-    readonly offset: string;
-    readonly error: Failure | null;
-}
-";
 
 #[wasm_bindgen]
 impl Cluster {
     #[wasm_bindgen(js_name = openAdmin)]
-    pub fn open_admin(
-        &self,
-        #[wasm_bindgen(unchecked_param_type = "ClientOptions")] options: JsValue,
-    ) -> Result<u32, String> {
+    pub fn open_admin(&self, options: Ts<ClientOptions>) -> Result<u32, String> {
         self.open(&from_js(options)?, |client| ProgramClient::Admin(Box::new(Admin::new(client))))
     }
 
-    /// Returns the number of the call. The cluster has `timeout` for a change, and temporary errors are retried for `retry_for`.
+    /// Returns the call id. `timeout` is the broker-side timeout, and retriable errors are retried for `retry_for`.
+    /// Both are in milliseconds.
     #[wasm_bindgen(js_name = callAdmin)]
-    pub fn call_admin(
-        &self,
-        admin: u32,
-        #[wasm_bindgen(unchecked_param_type = "AdminCall")] call: JsValue,
-        timeout: u32,
-        retry_for: u32,
-    ) -> Result<f64, String> {
-        let call = from_js::<Call>(call)?.into();
+    pub fn call_admin(&self, admin: u32, call: Ts<Call>, timeout: u32, retry_for: u32) -> Result<f64, String> {
+        let call = from_js(call)?.into();
         let options = CallOptions { timeout: duration(timeout), retry_for: duration(retry_for) };
         let id = self.with_client(admin, |client, clock| match client {
             ProgramClient::Admin(admin) => Some(admin.call_with(clock.now, call, options)),
@@ -162,51 +44,117 @@ impl Cluster {
     }
 }
 
-/// `AdminCall` in the TypeScript above.
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+#[tsify(rename = "AdminCall", missing_as_null, hashmap_as_object)]
 pub enum Call {
-    CreateTopics { topics: Vec<JsNewTopic>, validate_only: bool },
-    DeleteTopics { names: Vec<String> },
-    CreatePartitions { topic: String, total: i32, replicas: Vec<Vec<i32>>, validate_only: bool },
-    DescribeTopics { names: Option<Vec<String>>, creates: bool },
+    CreateTopics {
+        topics: Vec<JsNewTopic>,
+        validate_only: bool,
+    },
+    DeleteTopics {
+        names: Vec<String>,
+    },
+    CreatePartitions {
+        topic: String,
+        total: i32,
+        replicas: Vec<Vec<i32>>,
+        validate_only: bool,
+    },
+    /// Describes all topics if `names` is null.
+    DescribeTopics {
+        names: Option<Vec<String>>,
+        creates: bool,
+    },
     DescribeCluster,
-    DescribeConfigs { kind: i8, name: String },
-    ReplaceConfigs { kind: i8, name: String, configs: BTreeMap<String, String>, validate_only: bool },
-    CreateAcls { acls: Vec<JsAcl> },
-    DescribeAcls { filter: JsAcl },
-    DeleteAcls { acls: Vec<JsAcl> },
-    RemoveMembers { group: String, members: Vec<String> },
+    DescribeConfigs {
+        kind: i8,
+        name: String,
+    },
+    /// Removes all overrides except these.
+    ReplaceConfigs {
+        kind: i8,
+        name: String,
+        configs: BTreeMap<String, String>,
+        validate_only: bool,
+    },
+    CreateAcls {
+        acls: Vec<JsAcl>,
+    },
+    DescribeAcls {
+        filter: JsAcl,
+    },
+    DeleteAcls {
+        acls: Vec<JsAcl>,
+    },
+    RemoveMembers {
+        group: String,
+        members: Vec<String>,
+    },
     ListReassignments,
-    Reassign { partitions: Vec<(Place, Vec<i32>)> },
-    ListGroups { broker: i32 },
-    DescribeGroup { group: String },
-    DeleteGroup { group: String },
-    FetchGroupOffsets { group: String, partitions: Option<Vec<Place>> },
-    AlterGroupOffsets { group: String, offsets: Vec<GivenOffset> },
-    DeleteRecords { partition: Place, offset: i64 },
-    ListOffsets { partitions: Vec<Place>, timestamp: f64 },
+    /// Moves each partition to the listed brokers.
+    Reassign {
+        partitions: Vec<(JsTopicPartition, Vec<i32>)>,
+    },
+    ListGroups {
+        broker: i32,
+    },
+    DescribeGroup {
+        group: String,
+    },
+    DeleteGroup {
+        group: String,
+    },
+    /// Fetches all committed offsets of the group if `partitions` is null.
+    FetchGroupOffsets {
+        group: String,
+        partitions: Option<Vec<JsTopicPartition>>,
+    },
+    AlterGroupOffsets {
+        group: String,
+        offsets: Vec<OffsetEntry>,
+    },
+    /// Deletes the records before `offset`. -1 means the high watermark.
+    DeleteRecords {
+        partition: JsTopicPartition,
+        offset: i64,
+    },
+    /// The timestamp -1 means the latest offset, and -2 the earliest.
+    ListOffsets {
+        partitions: Vec<JsTopicPartition>,
+        timestamp: f64,
+    },
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
+#[tsify(hashmap_as_object)]
 pub struct JsNewTopic {
     name: String,
+    /// -1 means the broker's default.
     partitions: i32,
+    /// -1 means the broker's default.
     replication: i16,
     replicas: Vec<(i32, Vec<i32>)>,
     configs: BTreeMap<String, String>,
 }
 
-#[derive(Deserialize)]
-pub struct JsAcl(#[serde(with = "AclFields")] Acl);
+#[derive(Deserialize, Tsify)]
+pub struct JsAcl(
+    #[serde(with = "AclFields")]
+    #[tsify(type = "AclFields")]
+    Acl,
+);
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(remote = "Acl", rename_all = "camelCase")]
 struct AclFields {
     resource_type: i8,
+    #[tsify(optional)]
     resource_name: Option<String>,
     resource_pattern_type: i8,
+    #[tsify(optional)]
     principal: Option<String>,
+    #[tsify(optional)]
     host: Option<String>,
     operation: i8,
     permission_type: i8,
@@ -241,7 +189,7 @@ impl From<Call> for AdminCall {
             Call::RemoveMembers { group, members } => Self::RemoveMembers { group, members },
             Call::ListReassignments => Self::ListReassignments,
             Call::Reassign { partitions } => Self::Reassign {
-                partitions: partitions.into_iter().map(|(place, replicas)| (place.into(), replicas)).collect(),
+                partitions: partitions.into_iter().map(|(partition, replicas)| (partition.into(), replicas)).collect(),
             },
             Call::ListGroups { broker } => Self::ListGroups { broker },
             Call::DescribeGroup { group } => Self::DescribeGroup { group },
@@ -251,7 +199,7 @@ impl From<Call> for AdminCall {
                 partitions: partitions.map(|partitions| partitions.into_iter().map(Into::into).collect()),
             },
             Call::AlterGroupOffsets { group, offsets } => {
-                Self::AlterGroupOffsets { group, offsets: offsets.into_iter().map(GivenOffset::into_pair).collect() }
+                Self::AlterGroupOffsets { group, offsets: offsets.into_iter().map(OffsetEntry::into_pair).collect() }
             }
             Call::DeleteRecords { partition, offset } => Self::DeleteRecords { partition: partition.into(), offset },
             Call::ListOffsets { partitions, timestamp } => Self::ListOffsets {
@@ -263,9 +211,9 @@ impl From<Call> for AdminCall {
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(untagged)]
-pub enum Results {
+pub enum AdminCallResult {
     Outcomes(Vec<CallOutcome>),
     Topics(Vec<TopicDescription>),
     Cluster(ClusterDescription),
@@ -277,23 +225,26 @@ pub enum Results {
     Offsets(Vec<ListedOffset>),
 }
 
-#[derive(Serialize)]
+/// The result for one topic, partition or group.
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct CallOutcome {
     name: String,
     partition: Option<i32>,
     error: Option<Failure>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct TopicDescription {
     name: String,
     error: Option<Failure>,
     partitions: Vec<PartitionDescription>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct PartitionDescription {
     partition_error_code: i16,
@@ -304,15 +255,16 @@ pub struct PartitionDescription {
     offline_replicas: Vec<i32>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct ClusterDescription {
     brokers: Vec<Broker>,
     controller: Option<i32>,
     cluster_id: String,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Broker {
     node_id: i32,
@@ -320,8 +272,9 @@ pub struct Broker {
     port: i32,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct ResourceConfigs {
     error: Option<Failure>,
     resource_type: i8,
@@ -329,8 +282,9 @@ pub struct ResourceConfigs {
     config_entries: Vec<ConfigEntry>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct ConfigEntry {
     config_name: String,
     config_value: Option<String>,
@@ -341,8 +295,9 @@ pub struct ConfigEntry {
     config_synonyms: Vec<ConfigSynonym>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct ConfigSynonym {
     config_name: String,
     config_value: Option<String>,
@@ -352,7 +307,7 @@ pub struct ConfigSynonym {
 /// The source of a config that nobody has set.
 const DEFAULT_CONFIG: i8 = 5;
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct Reassignment {
     topic: String,
@@ -362,14 +317,14 @@ pub struct Reassignment {
     removing_replicas: Vec<i32>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct ListedGroup {
     group_id: String,
     protocol_type: String,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupDescription {
     error_code: i16,
@@ -380,7 +335,7 @@ pub struct GroupDescription {
     members: Vec<MemberDescription>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberDescription {
     member_id: String,
@@ -390,7 +345,8 @@ pub struct MemberDescription {
     member_assignment: ByteBuf,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
+#[tsify(missing_as_null)]
 pub struct GroupOffset {
     topic: String,
     partition: i32,
@@ -399,8 +355,9 @@ pub struct GroupOffset {
     error: Option<Failure>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct ListedOffset {
     partition: i32,
     offset: String,
@@ -408,24 +365,24 @@ pub struct ListedOffset {
 }
 
 /// Converts the result of a [`Call`].
-pub fn results(result: AdminResult) -> Results {
+pub fn results(result: AdminResult) -> AdminCallResult {
     let outcome = |name: Option<&StrBytes>, error_code: i16, message: Option<&StrBytes>| CallOutcome {
         name: name.map(ToString::to_string).unwrap_or_default(),
         partition: None,
         error: Failure::of_code(error_code, message),
     };
     match result {
-        AdminResult::CreateTopics(response) => Results::Outcomes(
+        AdminResult::CreateTopics(response) => AdminCallResult::Outcomes(
             (response.topics.iter())
                 .map(|topic| outcome(Some(&topic.name), topic.error_code, topic.error_message.as_ref()))
                 .collect(),
         ),
-        AdminResult::DeleteTopics(response) => Results::Outcomes(
+        AdminResult::DeleteTopics(response) => AdminCallResult::Outcomes(
             (response.responses.iter())
                 .map(|topic| outcome(topic.name.as_ref(), topic.error_code, topic.error_message.as_ref()))
                 .collect(),
         ),
-        AdminResult::CreatePartitions(response) => Results::Outcomes(
+        AdminResult::CreatePartitions(response) => AdminCallResult::Outcomes(
             (response.results.iter())
                 .map(|topic| outcome(Some(&topic.name), topic.error_code, topic.error_message.as_ref()))
                 .collect(),
@@ -445,9 +402,9 @@ pub fn results(result: AdminResult) -> Results {
                     })
                     .collect(),
             };
-            Results::Topics(response.topics.into_iter().map(topic).collect())
+            AdminCallResult::Topics(response.topics.into_iter().map(topic).collect())
         }
-        AdminResult::DescribeCluster(response) => Results::Cluster(ClusterDescription {
+        AdminResult::DescribeCluster(response) => AdminCallResult::Cluster(ClusterDescription {
             brokers: (response.brokers.into_iter())
                 .map(|broker| Broker { node_id: broker.broker_id, host: broker.host.into_string(), port: broker.port })
                 .collect(),
@@ -475,26 +432,28 @@ pub fn results(result: AdminResult) -> Results {
                 resource_name: resource.resource_name.into_string(),
                 config_entries: resource.configs.into_iter().map(entry).collect(),
             };
-            Results::Configs(response.results.into_iter().map(resource).collect())
+            AdminCallResult::Configs(response.results.into_iter().map(resource).collect())
         }
         AdminResult::ReplaceConfigs(response) => {
             let replaced = |one: &AlterConfigsResourceResponse| {
                 outcome(Some(&one.resource_name), one.error_code, one.error_message.as_ref())
             };
-            Results::Outcomes(response.responses.iter().map(replaced).collect())
+            AdminCallResult::Outcomes(response.responses.iter().map(replaced).collect())
         }
         AdminResult::DescribeAcls(response) => {
-            Results::Outcomes(vec![outcome(None, response.error_code, response.error_message.as_ref())])
+            AdminCallResult::Outcomes(vec![outcome(None, response.error_code, response.error_message.as_ref())])
         }
-        AdminResult::CreateAcls(response) => Results::Outcomes(
+        AdminResult::CreateAcls(response) => AdminCallResult::Outcomes(
             response.results.iter().map(|acl| outcome(None, acl.error_code, acl.error_message.as_ref())).collect(),
         ),
-        AdminResult::DeleteAcls(response) => Results::Outcomes(
+        AdminResult::DeleteAcls(response) => AdminCallResult::Outcomes(
             (response.filter_results.iter())
                 .map(|filter| outcome(None, filter.error_code, filter.error_message.as_ref()))
                 .collect(),
         ),
-        AdminResult::RemoveMembers(response) => Results::Outcomes(vec![outcome(None, response.error_code, None)]),
+        AdminResult::RemoveMembers(response) => {
+            AdminCallResult::Outcomes(vec![outcome(None, response.error_code, None)])
+        }
         AdminResult::Reassign(response) => {
             let all = outcome(None, response.error_code, response.error_message.as_ref());
             let partitions =
@@ -503,7 +462,7 @@ pub fn results(result: AdminResult) -> Results {
                 partition: Some(at.partition_index),
                 ..outcome(Some(&topic.name), at.error_code, at.error_message.as_ref())
             });
-            Results::Outcomes(std::iter::once(all).chain(partitions).collect())
+            AdminCallResult::Outcomes(std::iter::once(all).chain(partitions).collect())
         }
         AdminResult::ListReassignments(response) => {
             let partitions = response.topics.into_iter().flat_map(|topic| {
@@ -515,14 +474,14 @@ pub fn results(result: AdminResult) -> Results {
                     removing_replicas: partition.removing_replicas,
                 })
             });
-            Results::Reassignments(partitions.collect())
+            AdminCallResult::Reassignments(partitions.collect())
         }
         AdminResult::ListGroups(response) => {
             let group = |group: ListedGroupMessage| ListedGroup {
                 group_id: group.group_id.into_string(),
                 protocol_type: group.protocol_type.into_string(),
             };
-            Results::Groups(response.groups.into_iter().map(group).collect())
+            AdminCallResult::Groups(response.groups.into_iter().map(group).collect())
         }
         AdminResult::DescribeGroup(mut response) => {
             let group = response.groups.pop().unwrap_or_default();
@@ -533,8 +492,8 @@ pub fn results(result: AdminResult) -> Results {
                 member_metadata: ByteBuf::from(member.member_metadata),
                 member_assignment: ByteBuf::from(member.member_assignment),
             };
-            Results::Group(GroupDescription {
-                // kafkajs asks in a version in which a missing group is no error.
+            AdminCallResult::Group(GroupDescription {
+                // kafkajs uses an API version in which a missing group is not an error.
                 error_code: if group.error_code == ErrorCode::GroupIdNotFound.code() { 0 } else { group.error_code },
                 group_id: group.group_id.into_string(),
                 state: group.group_state.into_string(),
@@ -543,7 +502,7 @@ pub fn results(result: AdminResult) -> Results {
                 members: group.members.into_iter().map(member).collect(),
             })
         }
-        AdminResult::DeleteGroup(response) => Results::Outcomes(
+        AdminResult::DeleteGroup(response) => AdminCallResult::Outcomes(
             (response.results.iter()).map(|group| outcome(Some(&group.group_id), group.error_code, None)).collect(),
         ),
         AdminResult::FetchGroupOffsets(response) => {
@@ -556,21 +515,21 @@ pub fn results(result: AdminResult) -> Results {
                     error: Failure::of_code(partition.error_code, None),
                 })
             });
-            Results::GroupOffsets(offsets.collect())
+            AdminCallResult::GroupOffsets(offsets.collect())
         }
         AdminResult::AlterGroupOffsets(response) => {
             let partitions =
                 response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
             let outcomes = partitions.map(|(topic, partition)| outcome(Some(&topic.name), partition.error_code, None));
-            Results::Outcomes(outcomes.collect())
+            AdminCallResult::Outcomes(outcomes.collect())
         }
         AdminResult::DeleteRecords(response) => {
             let partitions =
                 response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
             let outcomes = partitions.map(|(topic, partition)| outcome(Some(&topic.name), partition.error_code, None));
-            Results::Outcomes(outcomes.collect())
+            AdminCallResult::Outcomes(outcomes.collect())
         }
-        AdminResult::ListOffsets(offsets) => Results::Offsets(
+        AdminResult::ListOffsets(offsets) => AdminCallResult::Offsets(
             (offsets.into_iter())
                 .map(|(at, found)| ListedOffset {
                     partition: at.partition,

@@ -1,4 +1,4 @@
-//! The calls of consumers. A consumer that is closed ignores them.
+//! Consumer calls. A closed consumer ignores them.
 
 use std::collections::BTreeMap;
 
@@ -8,44 +8,21 @@ use serde_bytes::ByteBuf;
 use shore_base::{Duration, Instant};
 use shore_client::{Commit, Consumer, ConsumerConfig, Isolation, OffsetReset, TopicPartition};
 use shore_sim::ProgramClient;
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
 use super::{ClientOptions, duration, records};
 use crate::cluster::Cluster;
 use crate::values::from_js;
 
-#[wasm_bindgen(typescript_custom_section)]
-const CONSUMER: &str = "
-export interface ConsumerOptions {
-    readonly client: ClientOptions;
-    readonly groupId: string;
-    /** Whether to read a topic from its beginning if the group has not committed an offset. */
-    readonly topics: ReadonlyMap<string, boolean>;
-    readonly sessionTimeout: number;
-    readonly rebalanceTimeout: number;
-    readonly heartbeatInterval: number;
-    readonly maxBytesPerPartition: number;
-    readonly minBytes: number;
-    readonly maxBytes: number;
-    readonly maxWaitTime: number;
-    readonly maxInFlight: number;
-    readonly readUncommitted: boolean;
-    readonly rackId: string;
-}
-
-export interface GivenOffset extends Place {
-    readonly offset: number;
-    readonly metadata?: string | null;
-}
-";
-
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
-struct ConsumerOptions {
+pub struct ConsumerOptions {
     client: ClientOptions,
     group_id: String,
+    /// For each topic, whether to start at the earliest offset if the group has no committed offset.
     topics: BTreeMap<String, bool>,
     session_timeout: u32,
     rebalance_timeout: u32,
@@ -59,21 +36,28 @@ struct ConsumerOptions {
     rack_id: String,
 }
 
-#[derive(Deserialize)]
-pub struct GivenOffset {
+#[derive(Deserialize, Tsify)]
+#[tsify(missing_as_null)]
+pub struct OffsetEntry {
     topic: String,
     partition: i32,
     offset: i64,
+    #[serde(default)]
     metadata: Option<String>,
 }
 
-impl GivenOffset {
+/// Protocol names with their metadata, or member ids with their assignments.
+#[derive(Deserialize, Tsify)]
+pub struct NamedBytes(Vec<(String, ByteBuf)>);
+
+impl OffsetEntry {
     pub fn into_pair(self) -> (TopicPartition, i64) {
         (TopicPartition::new(self.topic, self.partition), self.offset)
     }
 
     fn into_commit(mut self) -> Commit {
-        let (metadata, (at, offset)) = (self.metadata.take().unwrap_or_default(), self.into_pair());
+        let metadata = self.metadata.take().unwrap_or_default();
+        let (at, offset) = self.into_pair();
         Commit { at, offset, metadata }
     }
 }
@@ -81,14 +65,11 @@ impl GivenOffset {
 #[wasm_bindgen]
 impl Cluster {
     #[wasm_bindgen(js_name = openConsumer)]
-    pub fn open_consumer(
-        &self,
-        #[wasm_bindgen(unchecked_param_type = "ConsumerOptions")] options: JsValue,
-    ) -> Result<u32, String> {
+    pub fn open_consumer(&self, options: Ts<ConsumerOptions>) -> Result<u32, String> {
         let options: ConsumerOptions = from_js(options)?;
         let topics: Vec<String> = options.topics.keys().cloned().collect();
         let reset = |is_earliest: bool| if is_earliest { OffsetReset::Earliest } else { OffsetReset::Latest };
-        // Messages take no time here, so empty fetches without a wait would never let the clock move.
+        // Links have no latency here, so a loop of empty fetches without a wait would stall the virtual clock.
         let max_wait = if options.min_bytes == 0 { 1 } else { options.max_wait_time.max(1) };
         let id = self.open(&options.client, |client| {
             ProgramClient::Consumer(Box::new(Consumer::new(ConsumerConfig {
@@ -96,7 +77,7 @@ impl Cluster {
                 group_id: Some(options.group_id),
                 topic_offset_resets: options.topics.into_iter().map(|(topic, first)| (topic, reset(first))).collect(),
                 isolation: if options.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
-                // The program commits and assigns.
+                // The JavaScript side commits offsets and assigns partitions.
                 auto_commit: None,
                 assignors: Vec::new(),
                 session_timeout: duration(options.session_timeout),
@@ -118,8 +99,8 @@ impl Cluster {
         Ok(id)
     }
 
-    /// Reports that the last records are processed, and takes the next ones, which `js/src/kafka/records.ts` reads. Without
-    /// any, the event `hasRecords` follows.
+    /// Marks the previous records as processed and returns the next ones, which `js/src/kafka/records.ts` decodes. If
+    /// there are none, a `hasRecords` event follows once some arrive.
     #[wasm_bindgen(js_name = pollRecords)]
     pub fn poll_records(&self, consumer: u32) -> Option<Vec<u8>> {
         self.with_consumer(consumer, |consumer, now| {
@@ -132,12 +113,15 @@ impl Cluster {
         })?
     }
 
-    /// Continues to read at this offset. With a negative one, the subscription decides between beginning and end.
+    /// Seeks to this offset. A negative offset applies the topic's offset reset policy.
     pub fn seek(&self, consumer: u32, topic: &str, partition: i32, offset: f64) {
         let at = TopicPartition::new(topic, partition);
-        self.with_consumer(consumer, |consumer, now| match offset < 0.0 {
-            true => consumer.seek_to_reset(now, &at),
-            false => drop(consumer.seek(now, &at, offset as i64)),
+        self.with_consumer(consumer, |consumer, now| {
+            if offset < 0.0 {
+                consumer.seek_to_reset(now, &at);
+            } else {
+                let _ = consumer.seek(now, &at, offset as i64);
+            }
         });
     }
 
@@ -151,36 +135,24 @@ impl Cluster {
     }
 
     /// Commits at least one offset. The event `committed` follows.
-    pub fn commit(
-        &self,
-        consumer: u32,
-        #[wasm_bindgen(unchecked_param_type = "readonly GivenOffset[]")] offsets: JsValue,
-    ) -> Result<(), String> {
-        let commits = from_js::<Vec<GivenOffset>>(offsets)?.into_iter().map(GivenOffset::into_commit).collect();
+    pub fn commit(&self, consumer: u32, offsets: Vec<Ts<OffsetEntry>>) -> Result<(), String> {
+        let commits = offsets.into_iter().map(|offset| from_js(offset).map(OffsetEntry::into_commit));
+        let commits = commits.collect::<Result<_, _>>()?;
         self.with_consumer(consumer, |consumer, now| consumer.commit_offsets(now, commits));
         Ok(())
     }
 
-    /// Answers the event `needsProtocols` with the name and the metadata of each assigner.
+    /// Replies to the `needsProtocols` event with the name and the metadata of each assigner.
     #[wasm_bindgen(js_name = offerProtocols)]
-    pub fn offer_protocols(
-        &self,
-        consumer: u32,
-        #[wasm_bindgen(unchecked_param_type = "[string, Uint8Array][]")] protocols: JsValue,
-    ) -> Result<(), String> {
+    pub fn offer_protocols(&self, consumer: u32, protocols: Ts<NamedBytes>) -> Result<(), String> {
         let protocols = named_bytes(protocols)?;
         self.with_consumer(consumer, |consumer, now| consumer.offer_protocols(now, protocols));
         Ok(())
     }
 
-    /// Answers the event `needsAssignment` with the id and the assignment of members.
+    /// Replies to the `needsAssignment` event with the id and the assignment of each member.
     #[wasm_bindgen(js_name = assignMembers)]
-    pub fn assign_members(
-        &self,
-        consumer: u32,
-        generation: i32,
-        #[wasm_bindgen(unchecked_param_type = "[string, Uint8Array][]")] assignments: JsValue,
-    ) -> Result<(), String> {
+    pub fn assign_members(&self, consumer: u32, generation: i32, assignments: Ts<NamedBytes>) -> Result<(), String> {
         let assignments = named_bytes(assignments)?;
         self.with_consumer(consumer, |consumer, now| consumer.assign_members(now, generation, assignments));
         Ok(())
@@ -196,7 +168,7 @@ impl Cluster {
     }
 }
 
-fn named_bytes(pairs: JsValue) -> Result<Vec<(String, Bytes)>, String> {
-    let pairs: Vec<(String, ByteBuf)> = from_js(pairs)?;
+fn named_bytes(pairs: Ts<NamedBytes>) -> Result<Vec<(String, Bytes)>, String> {
+    let NamedBytes(pairs) = from_js(pairs)?;
     Ok(pairs.into_iter().map(|(name, bytes)| (name, bytes.into_vec().into())).collect())
 }

@@ -1,4 +1,4 @@
-//! The events that clients have for their program.
+//! The events that clients emit to JavaScript.
 
 use serde::Serialize;
 use serde_bytes::ByteBuf;
@@ -8,49 +8,33 @@ use shore_sim::ProgramEvent;
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
-use wasm_bindgen::prelude::*;
+use tsify::Tsify;
 
-use super::Place;
-use super::admin::{Results, results};
+use super::JsTopicPartition;
+use super::admin::{AdminCallResult, results};
 use super::producer::TRANSACTION_CALL;
 
-#[wasm_bindgen(typescript_custom_section)]
-const EVENTS: &str = "
-export type ClientEvent =
-    | { readonly type?: undefined; readonly call: number; readonly result: unknown; readonly error: Failure | null }
-    | { readonly type: 'hasRecords' | 'needsProtocols' | 'closed' }
-    | { readonly type: 'needsAssignment'; readonly generation: number; readonly protocol: string; readonly members: readonly [string, Uint8Array][] }
-    | { readonly type: 'assigned'; readonly generation: number; readonly memberId: string; readonly leaderId: string; readonly protocol: string; readonly partitions: readonly Place[] }
-    /** Answers the oldest commit. */
-    | { readonly type: 'committed'; readonly error: Failure | null }
-    | { readonly type: 'failed'; readonly error: Failure }
-    | { readonly type: 'requestSent' | 'requestTimedOut'; readonly request: SentRequest }
-    | { readonly type: 'requestCompleted'; readonly request: SentRequest; readonly size: number }
-    | { readonly type: 'queueSize'; readonly broker: string; readonly size: number }
-    | { readonly type: 'unreachable'; readonly broker: string };
-
-export interface SentRequest {
-    readonly nodeId: number | null;
-    readonly broker: string;
-    readonly apiKey: number;
-    readonly apiName: string;
-    readonly apiVersion: number;
-    readonly correlationId: number;
-    readonly sentAt: number;
-}
-
-/** An error of a broker has a code. */
-export interface Failure {
-    readonly code: number | null;
-    readonly type: string | null;
-    readonly message: string;
-    readonly isRetriable: boolean;
-}
-";
-
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+#[derive(Serialize, Tsify)]
+#[serde(untagged)]
 pub enum ClientEvent {
+    /// Every send has this event. It has no `type`, because decoding a string costs more than all other fields.
+    Completion(#[tsify(type = "Completion & { type?: undefined }")] Completion),
+    Notification(Notification),
+}
+
+/// The result of the call with the id `call`.
+#[derive(Serialize, Tsify)]
+#[tsify(missing_as_null)]
+pub struct Completion {
+    call: f64,
+    result: CallResult,
+    error: Option<Failure>,
+}
+
+#[derive(Serialize, Tsify)]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+#[tsify(missing_as_null)]
+pub enum Notification {
     HasRecords,
     NeedsProtocols,
     NeedsAssignment {
@@ -63,8 +47,9 @@ pub enum ClientEvent {
         member_id: String,
         leader_id: String,
         protocol: String,
-        partitions: Vec<Place>,
+        partitions: Vec<JsTopicPartition>,
     },
+    /// The result of the oldest pending commit.
     Committed {
         error: Option<Failure>,
     },
@@ -89,26 +74,21 @@ pub enum ClientEvent {
         broker: String,
     },
     Closed,
-    /// Each send has this event. It has no `type`, because decoding a string costs more than all other fields.
-    #[serde(untagged)]
-    Answered {
-        call: f64,
-        result: Answer,
-        error: Option<Failure>,
-    },
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(untagged)]
-pub enum Answer {
+#[tsify(missing_as_null)]
+pub enum CallResult {
     Nothing,
     /// The partition, base offset, log append time and log start offset of a batch.
     Sent([f64; 4]),
-    Admin(Results),
+    Admin(AdminCallResult),
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct SentRequest {
     node_id: Option<i32>,
     broker: String,
@@ -120,17 +100,17 @@ pub struct SentRequest {
 }
 
 impl ClientEvent {
-    /// `None` if the program has no use for the event. `start` is the wall clock at the start of the world.
+    /// `None` if JavaScript does not need the event. `start` is the wall clock at the start of the world.
     pub fn of(event: ProgramEvent, start: Wall) -> Option<Self> {
         Some(match event {
             ProgramEvent::Producer(event) => Self::of_producer(event),
-            ProgramEvent::Consumer(event) => Self::of_consumer(event)?,
+            ProgramEvent::Consumer(event) => Self::Notification(Notification::of_consumer(event)?),
             ProgramEvent::Admin(event) => {
-                Self::answer(event.call.0 as f64, event.result.map(results).map(Answer::Admin))
+                Self::completion(event.call.0 as f64, event.result.map(results).map(CallResult::Admin))
             }
-            ProgramEvent::Network(report) => Self::of_report(report, start),
-            ProgramEvent::HasRecords => Self::HasRecords,
-            ProgramEvent::Closed => Self::Closed,
+            ProgramEvent::Network(report) => Self::Notification(Notification::of_report(report, start)),
+            ProgramEvent::HasRecords => Self::Notification(Notification::HasRecords),
+            ProgramEvent::Closed => Self::Notification(Notification::Closed),
         })
     }
 
@@ -138,15 +118,24 @@ impl ClientEvent {
         match event {
             ProducerEvent::Delivered { partition, base_offset, log_append_time, log_start_offset, records, .. } => {
                 let numbers = [partition.into(), base_offset, log_append_time, log_start_offset];
-                Self::answer(records[0].0 as f64, Ok(Answer::Sent(numbers.map(|number| number as f64))))
+                Self::completion(records[0].0 as f64, Ok(CallResult::Sent(numbers.map(|number| number as f64))))
             }
-            ProducerEvent::Failed { error, records, .. } => Self::answer(records[0].0 as f64, Err(error)),
+            ProducerEvent::Failed { error, records, .. } => Self::completion(records[0].0 as f64, Err(error)),
             ProducerEvent::Transaction { result, .. } => {
-                Self::answer(TRANSACTION_CALL, result.map(|()| Answer::Nothing))
+                Self::completion(TRANSACTION_CALL, result.map(|()| CallResult::Nothing))
             }
         }
     }
 
+    fn completion(call: f64, result: Result<CallResult, ClientError>) -> Self {
+        Self::Completion(match result {
+            Ok(result) => Completion { call, result, error: None },
+            Err(error) => Completion { call, result: CallResult::Nothing, error: Some(error.into()) },
+        })
+    }
+}
+
+impl Notification {
     fn of_consumer(event: ConsumerEvent) -> Option<Self> {
         Some(match event {
             ConsumerEvent::NeedsProtocols => Self::NeedsProtocols,
@@ -155,7 +144,7 @@ impl ClientEvent {
                 Self::NeedsAssignment { generation, protocol, members }
             }
             ConsumerEvent::Assigned { generation, member_id, leader_id, protocol, partitions } => {
-                let partitions = partitions.into_iter().map(Place::from).collect();
+                let partitions = partitions.into_iter().map(JsTopicPartition::from).collect();
                 Self::Assigned { generation, member_id, leader_id, protocol, partitions }
             }
             ConsumerEvent::Committed { .. } => Self::Committed { error: None },
@@ -186,18 +175,13 @@ impl ClientEvent {
             ReportKind::Unreachable => Self::Unreachable { broker },
         }
     }
-
-    fn answer(call: f64, result: Result<Answer, ClientError>) -> Self {
-        match result {
-            Ok(result) => Self::Answered { call, result, error: None },
-            Err(error) => Self::Answered { call, result: Answer::Nothing, error: Some(error.into()) },
-        }
-    }
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
+#[tsify(missing_as_null)]
 pub struct Failure {
+    /// Only an error from a broker has a code.
     code: Option<i16>,
     #[serde(rename = "type")]
     name: Option<&'static str>,
@@ -214,7 +198,7 @@ impl Failure {
         })
     }
 
-    pub fn refusal(message: String) -> Self {
+    pub fn without_code(message: String) -> Self {
         Self { code: None, name: None, message, is_retriable: false }
     }
 }

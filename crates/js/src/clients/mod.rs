@@ -1,7 +1,7 @@
-//! Clients for the program around the cluster. They live within the cluster's world, on its clock.
+//! The package's own clients. They are actors in the cluster's world and use its virtual clock.
 //!
-//! `js/src/kafka` gives them the API of kafkajs. A call that waits for brokers has a number; later, an event with this number
-//! has the result.
+//! `js/src/kafka` gives them the API of kafkajs. An asynchronous call returns a call id, and a later event with that id
+//! carries the result.
 
 mod admin;
 mod consumer;
@@ -13,45 +13,21 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Random};
 use shore_client::{Backoff, ClientConfig, ReportLevel, TopicPartition};
 use shore_sim::{ActorId, Clock, ProgramClient};
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
 pub use self::events::ClientEvent;
 use crate::cluster::Cluster;
 use crate::values::from_js;
 
-#[wasm_bindgen(typescript_custom_section)]
-const CLIENTS: &str = "
-/** All times are in milliseconds. */
-export interface ClientOptions {
-    readonly clientId: string;
-    readonly connectionTimeout: number;
-    readonly requestTimeout: number;
-    readonly metadataMaxAge: number;
-    readonly allowAutoTopicCreation: boolean;
-}
-
-export interface Retry {
-    readonly retries: number;
-    readonly initialRetryTime: number;
-    readonly maxRetryTime: number;
-    readonly multiplier: number;
-    readonly factor: number;
-}
-
-export interface Place {
-    readonly topic: string;
-    readonly partition: number;
-}
-";
-
-/// For finding leaders and coordinators. A new topic or group is ready within moments, and no test should wait longer.
+/// For finding leaders and coordinators. It is short because a new topic or group is ready almost immediately.
 const DISCOVERY_BACKOFF: Backoff = Backoff::from_millis(20, 250);
 
 const CLOSED: &str = "the client is closed";
 
 #[wasm_bindgen]
 impl Cluster {
-    /// Sends everything, and leaves the group. Then the event `closed` follows.
+    /// Flushes pending records and leaves the group. Then the event `closed` follows.
     #[wasm_bindgen(js_name = closeClient)]
     pub fn close_client(&self, client: u32) {
         let _ = self.with_world(|world| world.close_client(ActorId(client)));
@@ -63,7 +39,7 @@ impl Cluster {
         let _ = self.with_world(|world| world.abort_client(ActorId(client)));
     }
 
-    /// Starts or ends the events about each request. Those about failures always come.
+    /// Enables or disables the per-request events. Failure events are always emitted.
     #[wasm_bindgen(js_name = reportRequests)]
     pub fn report_requests(&self, client: u32, is_on: bool) {
         self.with_client(client, |client, _| {
@@ -78,14 +54,10 @@ impl Cluster {
         let _ = self.with_world(|world| world.set_timer(timer, millis.map(duration)));
     }
 
-    /// How many milliseconds to wait after this many attempts. The same run of a cluster draws the same jitter.
-    pub fn backoff(
-        &self,
-        #[wasm_bindgen(unchecked_param_type = "Retry")] retry: JsValue,
-        attempts: u32,
-    ) -> Result<u32, String> {
+    /// The backoff after this many attempts, in milliseconds. The jitter is deterministic.
+    pub fn backoff(&self, retry: Ts<Retry>, attempts: u32) -> Result<u32, String> {
         let mut random = Random::stream(self.with_world(|world| world.steps()).unwrap_or_default(), "backoff");
-        Ok(from_js::<Retry>(retry)?.backoff().after(attempts, &mut random).as_millis() as u32)
+        Ok(from_js(retry)?.backoff().after(attempts, &mut random).as_millis() as u32)
     }
 }
 
@@ -100,9 +72,10 @@ impl Cluster {
     }
 }
 
-#[derive(Deserialize)]
+/// All times are in milliseconds.
+#[derive(Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
-struct ClientOptions {
+pub struct ClientOptions {
     client_id: String,
     connection_timeout: u32,
     request_timeout: u32,
@@ -125,9 +98,9 @@ impl ClientOptions {
     }
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
-struct Retry {
+pub struct Retry {
     retries: u32,
     initial_retry_time: u32,
     max_retry_time: u32,
@@ -137,7 +110,7 @@ struct Retry {
 
 impl Retry {
     fn backoff(&self) -> Backoff {
-        // Messages take no time here, so endless retries without a pause would never let the clock move.
+        // Links have no latency here, so endless retries without a backoff would stall the virtual clock.
         Backoff {
             initial: duration(self.initial_retry_time.max(1)),
             max: duration(self.max_retry_time.max(1)),
@@ -147,20 +120,20 @@ impl Retry {
     }
 }
 
-#[derive(Clone, Serialize, Deserialize)]
-pub struct Place {
+#[derive(Clone, Serialize, Deserialize, Tsify)]
+pub struct JsTopicPartition {
     topic: String,
     partition: i32,
 }
 
-impl From<TopicPartition> for Place {
+impl From<TopicPartition> for JsTopicPartition {
     fn from(TopicPartition { topic, partition }: TopicPartition) -> Self {
         Self { topic, partition }
     }
 }
 
-impl From<Place> for TopicPartition {
-    fn from(Place { topic, partition }: Place) -> Self {
+impl From<JsTopicPartition> for TopicPartition {
+    fn from(JsTopicPartition { topic, partition }: JsTopicPartition) -> Self {
         Self { topic, partition }
     }
 }

@@ -1,46 +1,28 @@
-//! The calls of producers.
+//! Producer calls.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use shore_client::{
     Acks, GroupMetadata, Producer, ProducerConfig, SendError, SendOptions, TopicPartition, TransactionError,
 };
 use shore_sim::{Clock, Codec, ProgramClient};
+use tsify::{Ts, Tsify};
 use wasm_bindgen::prelude::*;
 
-use super::consumer::GivenOffset;
+use super::consumer::OffsetEntry;
 use super::events::Failure;
 use super::{ClientOptions, Retry, duration, records};
 use crate::cluster::Cluster;
 use crate::values::{from_js, to_js};
 
-#[wasm_bindgen(typescript_custom_section)]
-const PRODUCER: &str = "
-export interface ProducerOptions {
-    readonly client: ClientOptions;
-    readonly retry: Retry;
-    readonly deliveryTimeout: number;
-    readonly isIdempotent: boolean;
-    readonly maxInFlight: number;
-    readonly transactionalId: string | null;
-    readonly transactionTimeout: number;
-}
-
-export type TransactionStep =
-    | { readonly type: 'init' | 'begin' | 'commit' | 'abort' }
-    | { readonly type: 'sendOffsets'; readonly groupId: string; readonly offsets: readonly GivenOffset[] };
-
-/** The numbers of the calls that have begun, or the reason why the producer refuses. */
-export type Begun = number[] | Failure;
-";
-
-/// The number of each step of a transaction. Only one runs at a time.
+/// The call id of every transaction step. Only one step runs at a time.
 pub const TRANSACTION_CALL: f64 = -1.0;
 /// Brokers recognize only the last five batches of a producer as retries.
 const MAX_IDEMPOTENT_IN_FLIGHT: u32 = 5;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(rename_all = "camelCase")]
-struct ProducerOptions {
+#[tsify(missing_as_null)]
+pub struct ProducerOptions {
     client: ClientOptions,
     retry: Retry,
     delivery_timeout: u32,
@@ -50,23 +32,28 @@ struct ProducerOptions {
     transaction_timeout: u32,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Tsify)]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum TransactionStep {
+pub enum TransactionStep {
     Init,
     Begin,
     Commit,
     Abort,
-    SendOffsets { group_id: String, offsets: Vec<GivenOffset> },
+    SendOffsets { group_id: String, offsets: Vec<OffsetEntry> },
+}
+
+/// The ids of the calls that have started, or the reason why the producer rejects them.
+#[derive(Serialize, Tsify)]
+#[serde(untagged)]
+pub enum StartResult {
+    Started(Vec<f64>),
+    Rejected(Failure),
 }
 
 #[wasm_bindgen]
 impl Cluster {
     #[wasm_bindgen(js_name = openProducer)]
-    pub fn open_producer(
-        &self,
-        #[wasm_bindgen(unchecked_param_type = "ProducerOptions")] options: JsValue,
-    ) -> Result<u32, String> {
+    pub fn open_producer(&self, options: Ts<ProducerOptions>) -> Result<u32, String> {
         let options: ProducerOptions = from_js(options)?;
         let limit = if options.is_idempotent { MAX_IDEMPOTENT_IN_FLIGHT } else { u32::MAX };
         self.open(&options.client, |client| {
@@ -84,8 +71,7 @@ impl Cluster {
         })
     }
 
-    /// Sends records to a topic, with one call for each partition. `js/src/kafka/records.ts` writes `records`.
-    #[wasm_bindgen(unchecked_return_type = "Begun")]
+    /// Sends records to a topic, with one call for each partition. `js/src/kafka/records.ts` encodes `records`.
     pub fn send(
         &self,
         producer: u32,
@@ -94,7 +80,7 @@ impl Cluster {
         acks: i16,
         compression: i16,
         timeout: u32,
-    ) -> Result<JsValue, String> {
+    ) -> Result<Ts<StartResult>, String> {
         let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|known| known.code() == acks);
         let compression = Codec::ALL.into_iter().find(|codec| codec.id() == compression);
         let options = SendOptions {
@@ -102,53 +88,52 @@ impl Cluster {
             compression: compression.ok_or("compression must be one of CompressionTypes")?,
             timeout: duration(timeout),
         };
-        Ok(self.begin(producer, |producer, clock| {
+        Ok(self.start_calls(producer, |producer, clock| {
             let batches = records::decode(records, clock.wall.as_millis()).into_iter();
             let batches = batches.map(|(partition, records)| (TopicPartition::new(topic, partition), records));
             Ok(producer.send_batches(clock.now, batches, options)?.into_iter().map(|id| id.0 as f64).collect())
         }))
     }
 
-    /// Begins a step of a transaction.
-    #[wasm_bindgen(unchecked_return_type = "Begun")]
-    pub fn transact(
-        &self,
-        producer: u32,
-        #[wasm_bindgen(unchecked_param_type = "TransactionStep")] step: JsValue,
-    ) -> Result<JsValue, String> {
+    /// Starts a transaction step.
+    pub fn transact(&self, producer: u32, step: Ts<TransactionStep>) -> Result<Ts<StartResult>, String> {
         let step: TransactionStep = from_js(step)?;
         // A transaction begins without a request.
         let calls = if matches!(step, TransactionStep::Begin) { Vec::new() } else { vec![TRANSACTION_CALL] };
-        Ok(self.begin(producer, |producer, clock| {
-            let begun = match step {
+        Ok(self.start_calls(producer, |producer, clock| {
+            let started = match step {
                 TransactionStep::Init => producer.init_transactions(clock.now),
                 TransactionStep::Begin => producer.begin_transaction(clock.now),
                 TransactionStep::Commit => producer.commit_transaction(clock.now),
                 TransactionStep::Abort => producer.abort_transaction(clock.now),
                 TransactionStep::SendOffsets { group_id, offsets } => {
-                    let offsets = offsets.into_iter().map(GivenOffset::into_pair).collect();
-                    // As kafkajs does, without the member: the group accepts the offsets of anyone.
+                    let offsets = offsets.into_iter().map(OffsetEntry::into_pair).collect();
+                    // Like kafkajs, send no member id or generation, so the coordinator skips fencing.
                     let group = GroupMetadata { group_id, generation: -1, member_id: String::new(), instance_id: None };
                     producer.send_offsets_to_transaction(clock.now, offsets, group)
                 }
             };
-            begun.map(|()| calls).map_err(SendError::Transaction)
+            started.map(|()| calls).map_err(SendError::Transaction)
         }))
     }
 }
 
 impl Cluster {
-    fn begin(&self, id: u32, call: impl FnOnce(&mut Producer, Clock) -> Result<Vec<f64>, SendError>) -> JsValue {
-        let begun = self.with_client(id, |client, clock| match client {
+    fn start_calls(
+        &self,
+        id: u32,
+        call: impl FnOnce(&mut Producer, Clock) -> Result<Vec<f64>, SendError>,
+    ) -> Ts<StartResult> {
+        let started = self.with_client(id, |client, clock| match client {
             ProgramClient::Producer(producer) => Some(call(producer, clock)),
             _ => None,
         });
-        match begun.unwrap_or(Err(SendError::Closed)) {
-            Ok(calls) => to_js(&calls),
+        to_js(&match started.unwrap_or(Err(SendError::Closed)) {
+            Ok(calls) => StartResult::Started(calls),
             Err(SendError::Transaction(TransactionError::Abortable(error) | TransactionError::Fatal(error))) => {
-                to_js(&Failure::from(error))
+                StartResult::Rejected(error.into())
             }
-            Err(error) => to_js(&Failure::refusal(error.to_string())),
-        }
+            Err(error) => StartResult::Rejected(Failure::without_code(error.to_string())),
+        })
     }
 }

@@ -1,6 +1,6 @@
-//! Records on their way between JavaScript and the core: as one buffer, which `js/src/kafka/records.ts` writes and reads.
+//! The format in which records cross between JavaScript and wasm. `js/src/kafka/records.ts` is the other side.
 //!
-//! Numbers are little-endian. Bytes begin with their length, which is -1 for null.
+//! Numbers are little-endian. Byte strings have a length prefix, which is -1 for null.
 
 use std::collections::BTreeMap;
 

@@ -7,21 +7,21 @@
 //! ```
 //! A comma means "and, at the same time". [`FACTS`] lists what a goal can ask for.
 
-mod moment;
 mod parse;
+mod state;
 
 use std::fmt;
 
 use shore_base::{Duration, Instant};
 
-pub(crate) use moment::Moment;
-pub use moment::{FACTS, Fact};
 pub(crate) use parse::parse_goals;
+pub(crate) use state::ClusterState;
+pub use state::{FACTS, Fact};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Goal {
     Compare(Comparison),
-    /// The goals have held once, all at one moment.
+    /// The goals have held once, all at the same time.
     Ever {
         goals: Vec<Goal>,
         has_held: bool,
@@ -36,16 +36,16 @@ pub enum Goal {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
-    left: Question,
+    left: Query,
     operator: Operator,
     right: Operand,
 }
 
 /// A fact with its arguments: `records(orders, value=tea)`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Question {
+pub struct Query {
     fact: &'static Fact,
-    /// What the question is about, for example a topic. Can be empty.
+    /// The main argument, for example a topic. Can be empty.
     about: String,
     /// Further arguments. Those without a value, such as `keyed`, have an empty one.
     options: Vec<(String, String)>,
@@ -54,7 +54,7 @@ pub struct Question {
 #[derive(Clone, Debug, PartialEq)]
 enum Operand {
     Value(Value),
-    Question(Question),
+    Query(Query),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,18 +81,19 @@ pub struct Status {
 }
 
 impl Goal {
-    /// Looks at the cluster. The host must call this regularly, because some goals last or are only met for a moment.
-    pub(crate) fn check(&mut self, moment: &Moment) -> Status {
+    /// Evaluates the goal. The host must call this regularly, because some goals must hold for a while, or hold only
+    /// briefly.
+    pub(crate) fn check(&mut self, cluster: &ClusterState) -> Status {
         match self {
-            Self::Compare(comparison) => comparison.check(moment),
+            Self::Compare(comparison) => comparison.check(cluster),
             Self::Ever { goals, has_held } => {
-                let status = check_all(goals, moment);
+                let status = check_all(goals, cluster);
                 *has_held |= status.is_met;
                 Status { is_met: *has_held, ..status }
             }
             Self::For { time, goals, since } => {
-                let status = check_all(goals, moment);
-                let now = moment.now();
+                let status = check_all(goals, cluster);
+                let now = cluster.now();
                 let held = if status.is_met { now.since(*since.get_or_insert(now)) } else { Duration::ZERO };
                 if !status.is_met {
                     *since = None;
@@ -104,25 +105,25 @@ impl Goal {
     }
 }
 
-fn check_all(goals: &mut [Goal], moment: &Moment) -> Status {
-    let all: Vec<Status> = goals.iter_mut().map(|goal| goal.check(moment)).collect();
+fn check_all(goals: &mut [Goal], cluster: &ClusterState) -> Status {
+    let all: Vec<Status> = goals.iter_mut().map(|goal| goal.check(cluster)).collect();
     let is_met = all.iter().all(|status| status.is_met);
     Status { is_met, text: all.into_iter().map(|status| status.text).collect::<Vec<_>>().join("; ") }
 }
 
 impl Comparison {
-    fn check(&self, moment: &Moment) -> Status {
-        let value = self.left.answer(moment);
+    fn check(&self, cluster: &ClusterState) -> Status {
+        let value = self.left.evaluate(cluster);
         let wanted = match &self.right {
             Operand::Value(value) => value.clone(),
-            Operand::Question(question) => question.answer(moment),
+            Operand::Query(query) => query.evaluate(cluster),
         };
         let is_met = self.operator.holds(&value, &wanted);
         let subject = self.left.subject();
         let text = match (is_met, &self.right) {
             (true, _) => format!("{subject}: {value}"),
             (false, Operand::Value(_)) => format!("{subject}: {value}, must be {}{wanted}", self.operator.words()),
-            (false, Operand::Question(other)) => {
+            (false, Operand::Query(other)) => {
                 let other = other.subject();
                 format!("{subject}: {value}, must be {}{wanted}, as {}", self.operator.words(), lower_first(&other))
             }
@@ -131,9 +132,9 @@ impl Comparison {
     }
 }
 
-impl Question {
-    fn answer(&self, moment: &Moment) -> Value {
-        (self.fact.answer)(moment, self)
+impl Query {
+    fn evaluate(&self, cluster: &ClusterState) -> Value {
+        (self.fact.evaluate)(cluster, self)
     }
 
     fn option(&self, name: &str) -> Option<&str> {

@@ -2,13 +2,13 @@
 
 use shore_base::Duration;
 
-use super::{Comparison, FACTS, Goal, Operand, Operator, Question, Value};
+use super::{Comparison, FACTS, Goal, Operand, Operator, Query, Value};
 
-/// A mistake: its column, of which the first is 1, and a message.
-type Mistake = (usize, String);
+/// The column, counted from 1, and a message.
+type SyntaxError = (usize, String);
 
 /// Parses goals with commas between them.
-pub(crate) fn parse_goals(text: &str) -> Result<Vec<Goal>, Mistake> {
+pub(crate) fn parse_goals(text: &str) -> Result<Vec<Goal>, SyntaxError> {
     let mut reader = Reader { text, at: 0 };
     let goals = reader.goals()?;
     match reader.rest() {
@@ -28,7 +28,7 @@ impl<'a> Reader<'a> {
         &self.text[self.at..]
     }
 
-    fn fail<T>(&self, message: impl Into<String>) -> Result<T, Mistake> {
+    fn fail<T>(&self, message: impl Into<String>) -> Result<T, SyntaxError> {
         Err((self.text[..self.at].chars().count() + 1, message.into()))
     }
 
@@ -45,7 +45,7 @@ impl<'a> Reader<'a> {
         is_next
     }
 
-    fn need(&mut self, expected: &str) -> Result<(), Mistake> {
+    fn need(&mut self, expected: &str) -> Result<(), SyntaxError> {
         if self.take(expected) { Ok(()) } else { self.fail(format!("\"{expected}\" must follow")) }
     }
 
@@ -56,7 +56,7 @@ impl<'a> Reader<'a> {
         taken
     }
 
-    fn goals(&mut self) -> Result<Vec<Goal>, Mistake> {
+    fn goals(&mut self) -> Result<Vec<Goal>, SyntaxError> {
         let mut goals = vec![self.goal()?];
         while self.take(",") {
             goals.push(self.goal()?);
@@ -64,7 +64,7 @@ impl<'a> Reader<'a> {
         Ok(goals)
     }
 
-    fn goal(&mut self) -> Result<Goal, Mistake> {
+    fn goal(&mut self) -> Result<Goal, SyntaxError> {
         if self.take("ever(") {
             let goals = self.goals()?;
             self.need(")")?;
@@ -79,17 +79,17 @@ impl<'a> Reader<'a> {
             self.need(")")?;
             return Ok(Goal::For { time: Duration::from_secs(seconds), goals, since: None });
         }
-        let left = self.question()?;
+        let left = self.query()?;
         let Some((_, operator)) = Operator::ALL.into_iter().find(|(text, _)| self.take(text)) else {
             return self.fail("a comparison must follow: ==, !=, >=, <=, > or <");
         };
-        let is_question = self.rest().starts_with(|letter: char| letter.is_ascii_alphabetic())
+        let is_query = self.rest().starts_with(|letter: char| letter.is_ascii_alphabetic())
             && self.rest().trim_start_matches(|letter: char| letter.is_ascii_alphabetic()).starts_with('(');
-        let right = if is_question { Operand::Question(self.question()?) } else { Operand::Value(self.value()?) };
+        let right = if is_query { Operand::Query(self.query()?) } else { Operand::Value(self.value()?) };
         Ok(Goal::Compare(Comparison { left, operator, right }))
     }
 
-    fn question(&mut self) -> Result<Question, Mistake> {
+    fn query(&mut self) -> Result<Query, SyntaxError> {
         let before = self.at;
         let name = self.take_while(|letter| letter.is_ascii_alphabetic());
         let Some(fact) = FACTS.iter().find(|fact| fact.name == name) else {
@@ -111,11 +111,11 @@ impl<'a> Reader<'a> {
             }
         }
         self.skip_spaces();
-        Ok(Question { fact, about, options })
+        Ok(Query { fact, about, options })
     }
 
     /// A number, or a text such as `none`, `2+1` or `1,2,3`.
-    fn value(&mut self) -> Result<Value, Mistake> {
+    fn value(&mut self) -> Result<Value, SyntaxError> {
         let mut text = String::new();
         loop {
             text += self.take_while(|letter| letter.is_alphanumeric() || matches!(letter, '+' | '-' | '.' | '_'));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_has_a_column() {
+    fn an_error_has_a_column() {
         for (text, column, message) in [
             ("", 1, "no fact \"\""),
             ("sales(orders) > 1", 1, "no fact \"sales\": it must be one of partitions"),

@@ -112,7 +112,7 @@ impl Filter {
     fn retention(&self, batch: &BatchView<'_>, producers: &ProducerStates, delete_all: bool) -> Retention {
         let is_last = |producer: &ProducerEntry| match producer.last_batch() {
             Some(last) => batch.last_offset() == last.last_offset,
-            // Without data batches, the marker is the only one that preserves the epoch of the producer.
+            // If the producer has no data batches left, only the marker preserves its epoch.
             None => batch.is_control() && batch.producer_epoch() == producer.epoch,
         };
         let is_last_of_producer = batch.has_producer_id() && producers.get(batch.producer_id()).is_some_and(is_last);

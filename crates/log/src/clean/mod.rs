@@ -49,7 +49,7 @@ pub struct Cleaned {
 pub enum CleanStep {
     /// Load this range and pass the bytes to [`Cleaning::add_loaded`].
     Load(ReadRange),
-    /// Store these ops, retry until that succeeds, and then call [`Cleaning::handle_stored`].
+    /// Execute these ops in the store, retry until that succeeds, and then call [`Cleaning::handle_stored`].
     Store(Vec<StoreOp>),
     /// The budget is used up. Call [`Cleaning::step`] again later.
     Pause,
@@ -162,10 +162,14 @@ impl Log {
                 Some(group) => group.push(segment.base_offset),
                 None => {
                     groups.push_back(vec![segment.base_offset]);
-                    (size, offsets, times) = (0, 0, 0);
+                    size = 0;
+                    offsets = 0;
+                    times = 0;
                 }
             }
-            (size, offsets, times) = (size + segment.size, offsets + offsets_len, times + times_len);
+            size += segment.size;
+            offsets += offsets_len;
+            times += times_len;
         }
         groups
     }
@@ -230,7 +234,7 @@ impl Cleaning {
         }
     }
 
-    /// Gives up the round. The log stays as it is. Returns ops that delete the unfinished files.
+    /// Aborts the round. The log stays as it is. Returns ops that delete the unfinished files.
     pub fn abandon(self, log: &mut Log) -> Vec<StoreOp> {
         log.is_cleaning = false;
         match self.phase {
@@ -275,7 +279,8 @@ impl Cleaning {
 
     fn continue_mapping(&mut self, to: usize, at: u64) {
         if let Phase::Mapping { segment, position, .. } = &mut self.phase {
-            (*segment, *position) = (to, at);
+            *segment = to;
+            *position = at;
         }
     }
 
@@ -303,7 +308,8 @@ impl Cleaning {
         if position >= segment.size {
             output.segment.modified = segment.modified;
             output.segment.end_offset = segment.end_offset;
-            (output.read, output.position) = (output.read + 1, 0);
+            output.read += 1;
+            output.position = 0;
             return Ok(Progress::Read(0));
         }
         let bytes = match self.read_chunk(&segment, position)? {

@@ -31,7 +31,7 @@ impl CleanableRange {
         total > 0 && (exceeds || (self.is_overdue && self.dirty_bytes > 0))
     }
 
-    /// Whether a larger share of this log is dirty.
+    /// Whether this log has a higher dirty ratio than the other.
     pub fn is_dirtier_than(&self, other: &Self) -> bool {
         let (total, other_total) = (self.clean_bytes + self.dirty_bytes, other.clean_bytes + other.dirty_bytes);
         u128::from(self.dirty_bytes) * u128::from(other_total) > u128::from(other.dirty_bytes) * u128::from(total)

@@ -1,5 +1,5 @@
-//! Finds the segments of a log in its files, and loads what recovery needs before it scans records: checkpoints, indexes
-//! and single headers.
+//! Finds the segments of a log in its files, and loads what recovery needs before it scans records: checkpoints,
+//! indexes and single headers.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -179,9 +179,9 @@ impl Recovery {
     fn add_aborted(&mut self, segment: usize, bytes: Bytes) {
         let base = self.log.segments[segment].base_offset;
         let next = self.log.segments.get(segment + 1).map(|next| next.base_offset);
-        // The last entry of the active segment's index may be cut off.
-        let cut_off = if next.is_none() { bytes.len() % AbortedTransaction::LEN } else { 0 };
-        let complete = &bytes[..bytes.len() - cut_off];
+        // The last entry of the active segment's index may be truncated.
+        let truncated = if next.is_none() { bytes.len() % AbortedTransaction::LEN } else { 0 };
+        let complete = &bytes[..bytes.len() - truncated];
         let index = txn_index::decode(complete, base, next.unwrap_or(i64::MAX)).unwrap_or_else(|| {
             self.replay_from = self.replay_from.min(base);
             TxnIndex::default()

@@ -36,7 +36,7 @@ pub struct Recovery {
     start_offset: i64,
     /// Batches that reach this offset are removed.
     limit: i64,
-    /// Files that the ops of this recovery will rename: current names by final names.
+    /// Files that the ops of this recovery will rename, as a map from final name to current name.
     current_names: BTreeMap<FileName, FileName>,
     /// The offsets of the snapshots that were not tried yet.
     snapshots: Vec<i64>,
@@ -103,8 +103,8 @@ impl Recovery {
         Self::truncate(dir, config, start_offset..i64::MAX, files, now)
     }
 
-    /// Like [`Recovery::start`], but also removes all batches that reach the end of `offsets`. If the log begins after that
-    /// offset, it becomes empty and begins at the start of `offsets`.
+    /// Like [`Recovery::start`], but also removes all batches that reach the end of `offsets`. If the log begins after
+    /// that offset, it becomes empty and begins at the start of `offsets`.
     pub fn truncate(
         dir: FileName,
         config: LogConfig,

@@ -33,7 +33,7 @@ impl Recovery {
     /// that batch, at which the scan begins.
     fn restore_active(&mut self, from: i64) -> u64 {
         let (Some(offsets), Some(times)) = (&self.active_offsets, &self.active_times) else { return 0 };
-        // The last entry of an index may be cut off.
+        // The last entry of an index may be truncated.
         let complete = |bytes: &Bytes, len: usize| bytes.slice(..bytes.len() - bytes.len() % len);
         let (Some(mut offsets), Some(mut times)) =
             (Index::decode(&complete(offsets, 8)), Index::<TimeEntry>::decode(&complete(times, TimeEntry::LEN)))
@@ -165,7 +165,7 @@ impl Recovery {
         true
     }
 
-    /// Truncates the log at `position` of a segment, because there is no valid batch, or none that may stay.
+    /// Truncates the log at `position` of a segment, because the batch there is invalid or must be removed.
     fn cut(&mut self, index: usize, position: u64) {
         let file = self.log.segments[index].log.clone();
         self.report.truncated_bytes += self.log_len(index) - position;
@@ -178,7 +178,8 @@ impl Recovery {
             }
         }
         // The index files belong to another segment or to a longer version of this one.
-        (self.active_offsets, self.active_times) = (None, None);
+        self.active_offsets = None;
+        self.active_times = None;
         self.finish_segment(index);
         self.finish_scan();
     }

@@ -42,7 +42,7 @@ struct SwapLog {
 /// The files after the swaps.
 pub(super) struct Swapped {
     pub files: Vec<FileEntry>,
-    /// Files that the ops will rename: current names by final names.
+    /// Files that the ops will rename, as a map from final name to current name.
     pub current_names: BTreeMap<FileName, FileName>,
     pub ops: Vec<StoreOp>,
 }
@@ -113,7 +113,8 @@ impl Swaps {
         if log.end == end && log.position > 0 && end == log.base {
             log.position = 0;
         } else if log.end == end || log.position >= log.len {
-            (self.from, self.to) = (self.from.min(log.base), self.to.max(log.end));
+            self.from = self.from.min(log.base);
+            self.to = self.to.max(log.end);
             self.pending.pop_front();
         }
     }

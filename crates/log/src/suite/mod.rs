@@ -66,7 +66,7 @@ pub fn check(case: &Case, call: &StoreCall, expected: &str, reply: &StoreReply) 
 /// Runs all cases with a synchronous store. Returns their number.
 pub fn run<S>(
     mut create: impl FnMut() -> S,
-    mut carry_out: impl FnMut(&mut S, StoreCall) -> StoreReply,
+    mut execute: impl FnMut(&mut S, StoreCall) -> StoreReply,
     mut reopen: impl FnMut(S) -> S,
 ) -> Result<usize, String> {
     let cases = cases();
@@ -75,7 +75,7 @@ pub fn run<S>(
         for step in &case.steps {
             match step {
                 Step::Call { call, expected } => {
-                    let reply = carry_out(&mut store, call.clone());
+                    let reply = execute(&mut store, call.clone());
                     check(case, call, expected, &reply)?;
                 }
                 Step::Reopen => store = reopen(store),

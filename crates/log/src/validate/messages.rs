@@ -37,7 +37,7 @@ pub(super) fn convert(
         let record = record.map_err(reject)?;
         rejected.check(config, &record, found.count, sent, partition, now);
         if !set.is_compressed() && !rejected.errors.is_empty() {
-            // Kafka treats each uncompressed message as a batch of its own and stops at the first invalid one.
+            // Kafka treats each uncompressed message as a separate batch and stops at the first invalid one.
             break;
         }
         if record.timestamp < -1 {
@@ -52,12 +52,13 @@ pub(super) fn convert(
     Ok((batch.finish(), found))
 }
 
-/// The error for messages that cannot be read. Unlike damaged batches, damaged messages are corrupt and not invalid.
+/// The error for messages that cannot be read. Damaged messages get CORRUPT_MESSAGE, whereas damaged batches get
+/// INVALID_RECORD.
 fn message_error(error: &BatchError, partition: &str) -> AppendError {
     let mut result = unreadable(error, partition);
     result.code = match error {
         BatchError::Crc { .. } | BatchError::BadLength { .. } => ErrorCode::CorruptMessage,
-        // A batch among messages is invalid, an unknown format is corrupt.
+        // A record batch within a message set gets INVALID_RECORD, an unknown format CORRUPT_MESSAGE.
         BatchError::Magic { magic } if *magic != batch::MAGIC => ErrorCode::CorruptMessage,
         _ => result.code,
     };

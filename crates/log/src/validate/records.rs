@@ -11,7 +11,7 @@ use crate::append::{AppendError, RecordError};
 use crate::config::LogConfig;
 use crate::producers::EndMarker;
 
-/// Facts about the records of a batch.
+/// The result of checking the records of a batch.
 pub(super) struct CheckedRecords {
     pub count: i32,
     pub max_timestamp: i64,

@@ -20,7 +20,7 @@ pub(crate) fn check_replica_batches(
     for view in batch::batches(records) {
         let view = match view {
             Ok(view) => view,
-            // The last batch of a fetch may be cut off.
+            // The last batch of a fetch may be truncated.
             Err(BatchError::Torn { .. }) => break,
             Err(error) => return Err(AppendError::new(ErrorCode::CorruptMessage, error.to_string())),
         };

@@ -59,7 +59,7 @@ fn invalid_client_batches_are_rejected_with_kafkas_error_codes() {
     let invalid_gzip = changed(21, &1_i16.to_be_bytes());
     let cases: Vec<(&str, Vec<u8>, ErrorCode)> = vec![
         ("no bytes", Vec::new(), ErrorCode::InvalidRecord),
-        ("a cut off batch", good[..good.len() - 1].to_vec(), ErrorCode::InvalidRecord),
+        ("a truncated batch", good[..good.len() - 1].to_vec(), ErrorCode::InvalidRecord),
         ("two batches", [&good[..], &good].concat(), ErrorCode::InvalidRecord),
         ("a wrong checksum", wrong_crc, ErrorCode::CorruptMessage),
         ("a length too short for a batch", [&[0; 8][..], &[0, 0, 0, 5], &[0; 60]].concat(), ErrorCode::CorruptMessage),
@@ -128,10 +128,10 @@ fn an_incomplete_second_batch_is_ignored() {
 }
 
 #[test]
-fn cut_off_and_damaged_batches_are_rejected() {
+fn truncated_and_damaged_batches_are_rejected() {
     let good = batch_of(7, 0, 0, 2).to_vec();
     for len in 0..good.len() {
-        Disk::new(LogConfig::default()).append(&good[..len]).expect_err("a cut off batch");
+        Disk::new(LogConfig::default()).append(&good[..len]).expect_err("a truncated batch");
     }
     for bit in 0..good.len() * 8 {
         let mut bytes = good.clone();
@@ -296,8 +296,8 @@ fn a_follower_keeps_offsets_and_epochs() {
     }
     let copied = leader.contents();
     let mut follower = Disk::new(LogConfig::default());
-    let cut_off = [&copied[..], &copied[..50]].concat();
-    let appended = follower.log.append(&cut_off, Origin::Replica, NOW).expect("the leader's batches");
+    let truncated = [&copied[..], &copied[..50]].concat();
+    let appended = follower.log.append(&truncated, Origin::Replica, NOW).expect("the leader's batches");
     assert_eq!((appended.base_offset, appended.last_offset, appended.bytes), (0, 5, copied.len()));
     assert_eq!(follower.contents(), copied);
     assert_eq!(follower.log.end_offset_for_epoch(0), (0, 3));

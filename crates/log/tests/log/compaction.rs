@@ -80,7 +80,7 @@ fn clean_with(
         match cleaning.step(&mut disk.log, &mut 300).expect("sound segments") {
             CleanStep::Load(range) => {
                 let request = StoreCall::Load { token: Token(0), reads: vec![range.clone()] };
-                let StoreReply::Loaded { result, .. } = disk.store.carry_out(request) else { panic!("a load") };
+                let StoreReply::Loaded { result, .. } = disk.store.execute(request) else { panic!("a load") };
                 cleaning.add_loaded(&range, result.expect("loaded").remove(0));
             }
             CleanStep::Store(ops) => {
@@ -489,7 +489,7 @@ fn failed_ops_can_be_repeated() {
                             disk.store.apply(op.clone()).expect("stored");
                         }
                     }
-                    stored(disk.store.carry_out(StoreCall::Store { token: Token(0), ops }));
+                    stored(disk.store.execute(StoreCall::Store { token: Token(0), ops }));
                     cleaning.handle_stored(&mut disk.log, NOW);
                 }
                 CleanStep::Done(_) => break,
@@ -522,7 +522,8 @@ fn a_round_ends_early_when_the_key_map_is_full() {
     // The map has room for 57 keys.
     while let Some(cleaned) = clean_with(&mut disk, from, NOW, 64 * 24, |_| {}) {
         assert!(from.is_none_or(|from| from < cleaned.to), "each round must make progress");
-        (from, rounds) = (Some(cleaned.to), rounds + 1);
+        from = Some(cleaned.to);
+        rounds += 1;
     }
     assert!(rounds >= 7, "{rounds}");
     assert_eq!(describe(&mut disk).len(), 200 + 1);

@@ -14,11 +14,11 @@ pub struct CrashingStore {
 }
 
 impl CrashingStore {
-    pub fn carry_out(&mut self, call: StoreCall) -> StoreReply {
+    pub fn execute(&mut self, call: StoreCall) -> StoreReply {
         if let StoreCall::Store { token, ops } = call {
             StoreReply::Stored { token, result: ops.into_iter().try_for_each(|op| self.apply(op)) }
         } else {
-            self.current.carry_out(call)
+            self.current.execute(call)
         }
     }
 
@@ -42,8 +42,8 @@ impl CrashingStore {
         self.unsynced.len()
     }
 
-    /// Simulates a power loss that `kept` of the ops since the last sync survive, and `torn` bytes of the next op if it
-    /// is an append.
+    /// Simulates a power loss. The first `kept` ops since the last sync survive, and so do `torn` bytes of the next op
+    /// if it is an append.
     pub fn crash_at(&mut self, kept: usize, torn: usize) {
         let mut ops = std::mem::take(&mut self.unsynced).into_iter();
         let mut survivor = std::mem::take(&mut self.synced);
@@ -66,7 +66,7 @@ fn the_crashing_store_passes_the_test_suite() {
         store.crash_at(store.unsynced(), 0);
         store
     };
-    suite::run(CrashingStore::default, CrashingStore::carry_out, reopened).expect("the store passes");
+    suite::run(CrashingStore::default, CrashingStore::execute, reopened).expect("the store passes");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_crash_keeps_a_prefix_of_the_ops_and_a_part_of_the_next_append() {
         append(6, "ghi"),
     ];
     let mut before = CrashingStore::default();
-    before.carry_out(StoreCall::Store { token: Token(1), ops });
+    before.execute(StoreCall::Store { token: Token(1), ops });
     let after = |kept, torn| {
         let mut store = before.clone();
         store.crash_at(kept, torn);

@@ -108,7 +108,8 @@ fn one_load_per_read_is_enough_and_its_memory_can_be_freed() {
         };
         ranges.iter().for_each(|range| disk.log.unload(range));
         assert_eq!(disk.log.cached_bytes(), 0);
-        (from, reads) = (next_offset, reads + 1);
+        from = next_offset;
+        reads += 1;
     }
     assert!(size > 500_000 && reads <= size / 90_000 + 1, "{reads} reads of {size} bytes");
 }

@@ -37,7 +37,7 @@ impl Disk {
     /// Stores all pending ops of the log.
     pub fn flush(&mut self) {
         let (ops, end) = (self.log.take_ops(), self.log.end_offset());
-        stored(self.store.carry_out(StoreCall::Store { token: Token(0), ops }));
+        stored(self.store.execute(StoreCall::Store { token: Token(0), ops }));
         self.log.mark_stored(end);
     }
 
@@ -51,7 +51,7 @@ impl Disk {
 
     pub fn load(&mut self, ranges: &[ReadRange]) {
         let request = StoreCall::Load { token: Token(0), reads: ranges.to_vec() };
-        let StoreReply::Loaded { result, .. } = self.store.carry_out(request) else { panic!("a load") };
+        let StoreReply::Loaded { result, .. } = self.store.execute(request) else { panic!("a load") };
         self.log.add_loaded(ranges, &result.expect("loaded"));
     }
 
@@ -118,7 +118,7 @@ pub fn recover_range(mut store: CrashingStore, config: LogConfig, offsets: Range
         if reads.is_empty() {
             break;
         }
-        let reply = store.carry_out(StoreCall::Load { token: Token(0), reads });
+        let reply = store.execute(StoreCall::Load { token: Token(0), reads });
         let StoreReply::Loaded { result, .. } = reply else { panic!("a load") };
         recovery.add_loaded(result.expect("loaded"));
     }

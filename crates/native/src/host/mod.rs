@@ -1,5 +1,5 @@
-//! Runs nodes and their sockets on one thread. Each turn reads requests, lets the nodes work, carries out their store calls,
-//! and sends responses.
+//! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, lets the nodes
+//! work, executes their store calls, and sends responses.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::io::{ErrorKind, Write};
@@ -23,12 +23,12 @@ use crate::connection::{Connection, FIRST_REQUEST_TIMEOUT, RequestBytes};
 use crate::log_line;
 use crate::peer::Peer;
 use crate::store::Store;
-use crate::topics::TopicMaker;
+use crate::topics::TopicCreator;
 
-/// The tokens of connections are their ids, those of listeners start here.
 const WAKER: Token = Token(usize::MAX);
+/// The token of the first listener. The token of a connection is its id.
 const FIRST_LISTENER: usize = usize::MAX - 1024;
-/// The longest sleep while clients are connected. The clock takes a longer one for a stopped process.
+/// The longest sleep while clients are connected. This bounds how long a suspension can go unnoticed.
 const MAX_SLEEP: Duration = Duration::from_millis(200);
 /// The longest sleep without connections.
 const MAX_IDLE_SLEEP: Duration = Duration::from_secs(3600);
@@ -41,7 +41,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many connections a log line names if many are closed for the same reason.
 const MAX_NAMED_PEERS: usize = 3;
 
-/// The limits of connections, which are broker configs of Kafka.
+/// Connection limits. Each one is a Kafka broker config.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// `socket.request.max.bytes`
@@ -57,7 +57,7 @@ pub struct Limits {
 /// The listeners of brokers and controllers.
 pub type Listeners = Vec<((NodeId, Role), TcpListener)>;
 
-/// What stays when a node crashes and is restarted.
+/// The resources that survive when a node panics and is restarted.
 pub struct Resources {
     pub poll: Poll,
     pub listeners: Listeners,
@@ -93,7 +93,7 @@ impl Resources {
 pub struct Host<'a> {
     resources: &'a mut Resources,
     world: World,
-    /// Then log lines need no name.
+    /// With a single node, log lines do not name the node.
     has_one_node: bool,
     /// The broker that creates the topics of `--topic`.
     first_broker: NodeId,
@@ -101,21 +101,21 @@ pub struct Host<'a> {
     connections: HashMap<ConnId, Connection>,
     /// The connections of our nodes to those of other processes.
     peers: HashMap<ConnId, Peer>,
-    /// Connections with requests for the next turn.
+    /// Connections with requests for the next iteration.
     to_receive: Vec<ConnId>,
     /// Connections with new responses, and those that can be written to again.
     to_send: Vec<ConnId>,
     /// Connections to close, and the reasons for the log. An empty reason is not logged.
     to_close: Vec<(ConnId, String)>,
-    /// The memory of all requests.
+    /// The memory that the requests of all connections use.
     request_bytes: RequestBytes,
-    accept_again: Option<Instant>,
+    resume_accepting_at: Option<Instant>,
     next_timeout_check: Instant,
     last_request: Instant,
     replies: Vec<StoreReply>,
     /// The nodes of the pending store calls. Replies come in the same order.
     callers: VecDeque<NodeId>,
-    topics: TopicMaker,
+    topics: TopicCreator,
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping: Option<Instant>,
     stopped: bool,
@@ -127,7 +127,7 @@ impl<'a> Host<'a> {
         resources: &'a mut Resources,
         mut world: World,
         first_broker: NodeId,
-        topics: TopicMaker,
+        topics: TopicCreator,
         on_ready: impl FnOnce() + 'static,
     ) -> Self {
         let now = Instant::now();
@@ -147,7 +147,7 @@ impl<'a> Host<'a> {
             to_send: Vec::new(),
             to_close: Vec::new(),
             request_bytes: RequestBytes::default(),
-            accept_again: None,
+            resume_accepting_at: None,
             next_timeout_check: now,
             last_request: now,
             replies: Vec::new(),
@@ -159,12 +159,12 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Runs the node until it has stopped. An error is a reason to give up.
+    /// Runs the event loop until the nodes have stopped. Errors are fatal: the supervisor does not restart after them.
     pub fn run(mut self) -> Result<(), String> {
         let mut events = Events::with_capacity(1024);
         self.drain()?;
         while !self.stopped {
-            self.turn(&mut events)?;
+            self.run_iteration(&mut events)?;
         }
         for (_, connection) in self.connections.drain() {
             connection.close(&self.resources.buffers);
@@ -172,9 +172,9 @@ impl<'a> Host<'a> {
         Ok(())
     }
 
-    /// Waits for something to do, and does it.
-    fn turn(&mut self, events: &mut Events) -> Result<(), String> {
-        let sleep = self.sleep();
+    /// Waits for a socket event or a timer, then does all pending work.
+    fn run_iteration(&mut self, events: &mut Events) -> Result<(), String> {
+        let sleep = self.poll_timeout();
         match self.resources.poll.poll(events, Some(sleep)) {
             Err(error) if error.kind() != ErrorKind::Interrupted => {
                 return Err(format!("cannot wait for sockets: {error}"));
@@ -186,9 +186,9 @@ impl<'a> Host<'a> {
         for event in &*events {
             self.handle_event(event, now);
         }
-        self.accept_if_paused(now);
+        self.resume_accepting(now);
         self.receive(now);
-        self.carry_out_actions();
+        self.apply_actions();
         self.stop_on_signal(now);
         self.drain()?;
         self.send(now);
@@ -197,7 +197,7 @@ impl<'a> Host<'a> {
     }
 
     /// How long to wait for events.
-    fn sleep(&self) -> Duration {
+    fn poll_timeout(&self) -> Duration {
         if !self.to_receive.is_empty() && !self.is_full() {
             return Duration::ZERO;
         }
@@ -205,8 +205,8 @@ impl<'a> Host<'a> {
         if let Some((due, _)) = self.world.next_due() {
             sleep = sleep.min(due.since(self.world.now()));
         }
-        if let Some(again) = self.accept_again {
-            sleep = sleep.min(again.saturating_duration_since(Instant::now()));
+        if let Some(resume_at) = self.resume_accepting_at {
+            sleep = sleep.min(resume_at.saturating_duration_since(Instant::now()));
         }
         sleep
     }
@@ -241,9 +241,9 @@ impl<'a> Host<'a> {
         }
     }
 
-    fn accept_if_paused(&mut self, now: Instant) {
-        if self.accept_again.is_some_and(|again| again <= now) {
-            self.accept_again = None;
+    fn resume_accepting(&mut self, now: Instant) {
+        if self.resume_accepting_at.is_some_and(|resume_at| resume_at <= now) {
+            self.resume_accepting_at = None;
             (0..self.resources.listeners.len()).for_each(|index| self.accept(index, now));
         }
     }
@@ -261,7 +261,7 @@ impl<'a> Host<'a> {
                 Err(error) if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) => continue,
                 Err(error) => {
                     log_line(format_args!("cannot accept a connection: {error}"));
-                    self.accept_again = Some(now + ACCEPT_PAUSE);
+                    self.resume_accepting_at = Some(now + ACCEPT_PAUSE);
                     return;
                 }
             };
@@ -294,19 +294,19 @@ impl<'a> Host<'a> {
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
             let before = connection.request_bytes();
             let received = connection.receive(&self.resources.buffers, now, |frame| self.world.receive(conn, frame));
-            self.request_bytes.change(before, connection.request_bytes());
+            self.request_bytes.update(before, connection.request_bytes());
             self.last_request = now;
             let reason = match received {
                 Err(error) => error.to_string(),
                 Ok(()) if connection.is_done() => String::new(),
-                Ok(()) if self.request_bytes.unfinished > self.resources.limits.max_queued_bytes => {
+                Ok(()) if self.request_bytes.incomplete > self.resources.limits.max_queued_bytes => {
                     format!(
                         "incomplete requests have {} bytes (queued.max.request.bytes)",
-                        self.request_bytes.unfinished
+                        self.request_bytes.incomplete
                     )
                 }
                 Ok(()) => {
-                    if connection.wants_turn() {
+                    if connection.has_more_to_read() {
                         self.to_receive.push(conn);
                     }
                     continue;
@@ -316,16 +316,16 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Carries out the actions of `--actions`, and prints whether they succeeded.
-    fn carry_out_actions(&mut self) {
+    /// Applies the actions of `--actions`, and prints whether they succeeded.
+    fn apply_actions(&mut self) {
         let Some(actions) = &self.resources.actions else { return };
         for line in actions.try_iter() {
             let action = line.parse::<Action>().map_err(|error| error.to_string());
-            let answer = match action.and_then(|action| self.world.act(action)) {
+            let outcome = match action.and_then(|action| self.world.act(action)) {
                 Ok(_) => "ok\n".to_owned(),
                 Err(why) => format!("error: {why}\n"),
             };
-            let _ = std::io::stdout().write_all(answer.as_bytes());
+            let _ = std::io::stdout().write_all(outcome.as_bytes());
         }
     }
 
@@ -347,7 +347,7 @@ impl<'a> Host<'a> {
                 return Ok(());
             }
             for reply in self.replies.drain(..) {
-                let node = self.callers.pop_front().expect("a reply answers a call");
+                let node = self.callers.pop_front().expect("every reply belongs to a call");
                 self.world.store_reply(node, reply);
             }
         }
@@ -357,9 +357,9 @@ impl<'a> Host<'a> {
         match output {
             WorldOutput::Respond { conn, frame } => self.respond(conn, &frame)?,
             WorldOutput::Close { conn, reason } => self.to_close.push((conn, reason)),
-            WorldOutput::Dial { conn, host, port } => self.dial_peer(conn, &host, port),
-            WorldOutput::Ask { conn, frame } => {
-                if self.peers.get_mut(&conn).is_some_and(|peer| peer.ask(frame).is_err()) {
+            WorldOutput::Dial { conn, host, port } => self.connect_peer(conn, &host, port),
+            WorldOutput::SendRequest { conn, frame } => {
+                if self.peers.get_mut(&conn).is_some_and(|peer| peer.send_request(frame).is_err()) {
                     self.close_peer(conn);
                 }
             }
@@ -378,22 +378,24 @@ impl<'a> Host<'a> {
             }
             WorldOutput::BootFailed { reason, .. } => return Err(format!("cannot start: {reason}")),
             WorldOutput::Stopped { .. } => {}
-            // Only clients over TCP.
+            // This host has no in-process clients, only TCP clients.
             WorldOutput::Program { .. } | WorldOutput::Timer(_) => {}
             WorldOutput::ShutDown => self.stopped = true,
         }
         Ok(())
     }
 
-    fn dial_peer(&mut self, conn: ConnId, host: &str, port: u16) {
+    fn connect_peer(&mut self, conn: ConnId, host: &str, port: u16) {
         let interest = Interest::READABLE | Interest::WRITABLE;
         let registry = self.resources.poll.registry();
-        let dialled = Peer::dial(host, port).and_then(|mut peer| {
+        let connected = Peer::connect(host, port).and_then(|mut peer| {
             registry.register(&mut peer.socket, Token(conn.0 as usize), interest)?;
             Ok(peer)
         });
-        match dialled {
-            Ok(peer) => drop(self.peers.insert(conn, peer)),
+        match connected {
+            Ok(peer) => {
+                self.peers.insert(conn, peer);
+            }
             Err(_) => self.world.peer_closed(conn),
         }
     }
@@ -401,7 +403,7 @@ impl<'a> Host<'a> {
     /// Handles an event of a connection to another process.
     fn handle_peer(&mut self, conn: ConnId) {
         let Some(peer) = self.peers.get_mut(&conn) else { return };
-        let opened = match peer.open() {
+        let opened = match peer.finish_connecting() {
             Ok(opened) => opened,
             Err(_) => return self.close_peer(conn),
         };
@@ -412,14 +414,14 @@ impl<'a> Host<'a> {
             self.world.peer_opened(conn);
         }
         for response in responses {
-            self.world.peer_answered(conn, response);
+            self.world.peer_responded(conn, response);
         }
         if !stays_open {
             self.close_peer(conn);
         }
     }
 
-    /// The node opens another connection if it needs one.
+    /// Closes the connection and tells the node, which reconnects if it needs to.
     fn close_peer(&mut self, conn: ConnId) {
         self.forget_peer(conn);
         self.world.peer_closed(conn);
@@ -436,7 +438,7 @@ impl<'a> Host<'a> {
         if let Some(connection) = self.connections.get_mut(&conn) {
             let before = connection.request_bytes();
             connection.respond(frame.parts());
-            self.request_bytes.change(before, connection.request_bytes());
+            self.request_bytes.update(before, connection.request_bytes());
             self.to_send.push(conn);
         } else if self.topics.has_connection(conn) {
             self.topics.handle_response(&mut self.world, frame)?;
@@ -451,7 +453,7 @@ impl<'a> Host<'a> {
             && let Some(ready) = self.on_ready.take()
         {
             ready();
-            self.accept_again = Some(Instant::now());
+            self.resume_accepting_at = Some(Instant::now());
         }
     }
 
@@ -465,7 +467,7 @@ impl<'a> Host<'a> {
             match connection.send(now) {
                 Err(error) => self.to_close.push((conn, error.to_string())),
                 Ok(()) if connection.is_done() => self.to_close.push((conn, String::new())),
-                Ok(()) if connection.wants_turn() => self.to_receive.push(conn),
+                Ok(()) if connection.has_more_to_read() => self.to_receive.push(conn),
                 Ok(()) => {}
             }
         }
@@ -480,7 +482,7 @@ impl<'a> Host<'a> {
             if !reason.is_empty() && self.stopping.is_none() {
                 closed.entry(reason).or_default().push(connection.peer);
             }
-            self.request_bytes.change(connection.request_bytes(), RequestBytes::default());
+            self.request_bytes.update(connection.request_bytes(), RequestBytes::default());
             let _ = connection.send(now);
             let _ = self.resources.poll.registry().deregister(&mut connection.socket);
             connection.close(&self.resources.buffers);
@@ -499,7 +501,7 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Finds connections that exceed a time limit. Checks four times within the shortest limit.
+    /// Finds connections that exceed a time limit. The check interval is a quarter of the shortest limit.
     fn find_timeouts(&mut self, now: Instant) {
         if now < self.next_timeout_check {
             return;
@@ -521,7 +523,7 @@ impl<'a> Host<'a> {
                 self.world.shut_down();
             }
             Some(since) if now.duration_since(since) > STOP_TIMEOUT => {
-                log_line(format_args!("a node does not stop in time; the next start will recover its logs"));
+                log_line(format_args!("a node did not stop in time; the next start will recover its logs"));
                 self.stopped = true;
             }
             _ => {}

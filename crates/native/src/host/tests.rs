@@ -26,15 +26,15 @@ const TOPIC: &str = "orders";
 
 #[test]
 fn a_crashed_node_restarts_with_all_acknowledged_records() {
-    let running = Running::start();
+    let running = RunningNode::start();
     let (mut client, mut other) = (running.connect(), running.connect());
     for offset in 0..3 {
         assert_eq!(client.produce(TOPIC, 0, b"acknowledged"), offset);
     }
     assert_eq!(other.topics(), [(TOPIC.to_owned(), 1)]);
     running.set_health(Health::Panicking);
-    client.ask_to_produce(TOPIC, 0, b"never acknowledged");
-    assert_eq!(client.answer_to_produce(), None, "the connection is closed");
+    client.send_produce(TOPIC, 0, b"never acknowledged");
+    assert_eq!(client.receive_produce(), None, "the connection is closed");
     assert!(other.is_closed());
     let mut client = running.connect();
     let expected: Vec<_> = (0..3).map(|offset| (offset, b"acknowledged".to_vec())).collect();
@@ -47,16 +47,16 @@ fn a_crashed_node_restarts_with_all_acknowledged_records() {
 
 #[test]
 fn writes_fail_while_the_disk_is_full_or_read_only() {
-    let running = Running::start();
+    let running = RunningNode::start();
     let (mut client, mut other) = (running.connect(), running.connect());
     let mut acknowledged = Vec::new();
     for fault in [Health::Full, Health::ReadOnly] {
         acknowledged.push(client.produce(TOPIC, 0, b"acknowledged"));
         running.set_health(fault);
         for _ in 0..3 {
-            client.ask_to_produce(TOPIC, 0, b"refused");
-            let answer = client.answer_to_produce().expect("the connection stays open");
-            assert_eq!(answer, Err(ErrorCode::KafkaStorageError.code()), "{fault:?}");
+            client.send_produce(TOPIC, 0, b"refused");
+            let result = client.receive_produce().expect("the connection stays open");
+            assert_eq!(result, Err(ErrorCode::KafkaStorageError.code()), "{fault:?}");
         }
         // Reads still work.
         assert_eq!(other.topics(), [(TOPIC.to_owned(), 1)]);
@@ -70,25 +70,25 @@ fn writes_fail_while_the_disk_is_full_or_read_only() {
 }
 
 #[test]
-fn an_idle_node_stops_in_the_turn_that_notices_the_signal() {
+fn an_idle_node_stops_in_the_iteration_that_notices_the_signal() {
     let stop = Arc::new(AtomicBool::new(false));
-    let (mut resources, waker, config) = on_a_free_port(Store::memory(), stop.clone());
+    let (mut resources, waker, config) = resources_on_a_free_port(Store::memory(), stop.clone());
     let mut world = World::new(config.seed);
     world.boot(config, Disk::External);
-    let mut host = Host::new(&mut resources, world, NODE, TopicMaker::new(Vec::new()), || {});
+    let mut host = Host::new(&mut resources, world, NODE, TopicCreator::new(Vec::new()), || {});
     let mut events = Events::with_capacity(8);
     host.drain().unwrap();
     while host.on_ready.is_some() {
-        host.turn(&mut events).unwrap();
+        host.run_iteration(&mut events).unwrap();
     }
     stop.store(true, Ordering::Relaxed);
     waker.wake().unwrap();
-    host.turn(&mut events).unwrap();
+    host.run_iteration(&mut events).unwrap();
     assert!(host.stopped);
 }
 
 /// Returns everything that a host needs to run a node.
-fn on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, Arc<Waker>, NodeConfig) {
+fn resources_on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, Arc<Waker>, NodeConfig) {
     let listeners = listener::listen(&[IpAddr::V4(Ipv4Addr::LOCALHOST)], 0).unwrap();
     let address = listeners[0].local_addr().unwrap();
     let listeners = listeners.into_iter().map(|listener| ((NODE, Role::Broker), listener)).collect();
@@ -110,7 +110,7 @@ fn on_a_free_port(store: Store, stop: Arc<AtomicBool>) -> (Resources, Arc<Waker>
     (Resources::new(poll, listeners, store, Buffers::default(), stop, limits).unwrap(), waker, config)
 }
 
-struct Running {
+struct RunningNode {
     address: String,
     health: Arc<Mutex<Health>>,
     stop: Arc<AtomicBool>,
@@ -119,7 +119,7 @@ struct Running {
     thread: JoinHandle<Result<(), String>>,
 }
 
-impl Running {
+impl RunningNode {
     fn start() -> Self {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let name = format!("shore-host-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
@@ -127,12 +127,12 @@ impl Running {
         std::fs::create_dir_all(&traces).unwrap();
         let (stop, health) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Health::Healthy)));
         let store = Store::Faulty(FaultyStore { store: MemoryStore::new(), health: health.clone() });
-        let (mut resources, waker, config) = on_a_free_port(store, stop.clone());
+        let (mut resources, waker, config) = resources_on_a_free_port(store, stop.clone());
         let address = resources.listeners[0].1.local_addr().unwrap();
         let (ready, is_ready) = channel();
-        let kept = traces.clone();
+        let trace_directory = traces.clone();
         let thread = std::thread::spawn(move || {
-            run_nodes(&mut resources, &[config], &[(TOPIC.to_owned(), 1)], &kept, move || {
+            run_nodes(&mut resources, &[config], &[(TOPIC.to_owned(), 1)], &trace_directory, move || {
                 let _ = ready.send(());
             })
         });

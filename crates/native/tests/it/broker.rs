@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use crate::client::Client;
 
 pub struct Broker {
-    /// That of the first broker.
+    /// The address of the first broker.
     pub address: String,
     pub ready_line: String,
     process: Child,
@@ -38,12 +38,13 @@ impl Broker {
         Self { address, ready_line, process, stdout, log: Some(log) }
     }
 
-    /// Carries out an action. The process must have been started with `--actions -`.
+    /// Applies an action and returns the line that reports its outcome. The process must have been started with
+    /// `--actions -`.
     pub fn act(&mut self, action: &str) -> String {
         writeln!(self.process.stdin.as_mut().unwrap(), "{action}").unwrap();
-        let mut answer = String::new();
-        self.stdout.read_line(&mut answer).unwrap();
-        answer.trim_end().to_owned()
+        let mut outcome = String::new();
+        self.stdout.read_line(&mut outcome).unwrap();
+        outcome.trim_end().to_owned()
     }
 
     pub fn connect(&self) -> Client {

@@ -50,14 +50,14 @@ impl Client {
         self.receive().is_none()
     }
 
-    pub fn ask<M: KafkaRequest>(&mut self, version: i16, request: &M) {
+    pub fn send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) {
         self.correlation_id += 1;
         let frame = frame::encode_request(self.correlation_id, Some("it"), version, request).unwrap();
         self.send(&frame.into_bytes());
     }
 
     pub fn call<M: KafkaRequest, R: KafkaResponse>(&mut self, version: i16, request: &M) -> R {
-        self.ask(version, request);
+        self.send_request(version, request);
         let (correlation_id, response) = frame::decode_response(self.receive().expect("a response"), version).unwrap();
         assert_eq!(correlation_id, self.correlation_id);
         response
@@ -73,7 +73,7 @@ impl Client {
     }
 
     /// Sends a record without waiting for the response.
-    pub fn ask_to_produce(&mut self, topic: &str, partition: i32, value: &[u8]) {
+    pub fn send_produce(&mut self, topic: &str, partition: i32, value: &[u8]) {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.append(1_700_000_000_000, Some(b"key"), Some(value), std::iter::empty());
         let mut data = PartitionProduceData::default();
@@ -86,28 +86,28 @@ impl Client {
         request.acks = -1;
         request.timeout_ms = 30_000;
         request.topic_data.push(topic_data);
-        self.ask(PRODUCE, &request);
+        self.send_request(PRODUCE, &request);
     }
 
-    /// The offset or the error of the oldest record without a response. `None` if the connection is closed.
-    pub fn answer_to_produce(&mut self) -> Option<Result<i64, i16>> {
+    /// Reads the next Produce response, and returns its offset or error code. `None` if the connection is closed.
+    pub fn receive_produce(&mut self) -> Option<Result<i64, i16>> {
         let (_, response) = frame::decode_response::<ProduceResponse>(self.receive()?, PRODUCE).unwrap();
         let partition = &response.responses[0].partition_responses[0];
-        let is_good = partition.error_code == ErrorCode::None.code();
-        Some(if is_good { Ok(partition.base_offset) } else { Err(partition.error_code) })
+        let is_ok = partition.error_code == ErrorCode::None.code();
+        Some(if is_ok { Ok(partition.base_offset) } else { Err(partition.error_code) })
     }
 
-    /// Like `answer_to_produce`, but panics for an error.
-    pub fn acknowledged(&mut self) -> Option<i64> {
-        self.answer_to_produce().map(|answer| answer.expect("no error"))
+    /// Like `receive_produce`, but panics on an error code.
+    pub fn receive_ack(&mut self) -> Option<i64> {
+        self.receive_produce().map(|result| result.expect("no error"))
     }
 
     pub fn produce(&mut self, topic: &str, partition: i32, value: &[u8]) -> i64 {
-        self.ask_to_produce(topic, partition, value);
-        self.acknowledged().expect("an acknowledgement")
+        self.send_produce(topic, partition, value);
+        self.receive_ack().expect("an acknowledgement")
     }
 
-    pub fn ask_to_fetch(&mut self, topic: &str, partition: i32, offset: i64) {
+    pub fn send_fetch(&mut self, topic: &str, partition: i32, offset: i64) {
         let mut wanted = FetchPartition::default();
         wanted.partition = partition;
         wanted.fetch_offset = offset;
@@ -120,7 +120,7 @@ impl Client {
         request.min_bytes = 0;
         request.session_epoch = -1;
         request.topics.push(fetch_topic);
-        self.ask(FETCH, &request);
+        self.send_request(FETCH, &request);
     }
 
     /// The offsets and values of all records of a partition.
@@ -128,7 +128,7 @@ impl Client {
         let mut records = Vec::new();
         let mut offset = 0;
         loop {
-            self.ask_to_fetch(topic, partition, offset);
+            self.send_fetch(topic, partition, offset);
             let body = self.receive().expect("a response");
             let (_, response) = frame::decode_response::<FetchResponse>(body, FETCH).unwrap();
             let fetched = &response.responses[0].partitions[0];

@@ -25,8 +25,8 @@ fn leader(client: &mut Client, topic: &str) -> Option<(i32, String)> {
     Some((leader, format!("{}:{}", broker.host.as_str(), broker.port)))
 }
 
-/// Connects to the leader of partition 0. Waits until it is another one than `not`.
-fn connect_to_leader(addresses: &[&str], topic: &str, not: Option<i32>) -> (i32, Client) {
+/// Connects to the leader of partition 0. Waits until the leader is not `old_leader`.
+fn connect_to_leader(addresses: &[&str], topic: &str, old_leader: Option<i32>) -> (i32, Client) {
     let start = Instant::now();
     loop {
         for address in addresses {
@@ -34,7 +34,7 @@ fn connect_to_leader(addresses: &[&str], topic: &str, not: Option<i32>) -> (i32,
             // A broker that was killed closes the connection.
             let found = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| leader(&mut client, topic)));
             if let Ok(Some((leader, address))) = found
-                && Some(leader) != not
+                && Some(leader) != old_leader
             {
                 return (leader, Client::connect(&address));
             }
@@ -71,7 +71,7 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
 }
 
 #[test]
-fn a_single_broker_can_get_company() {
+fn a_single_broker_can_grow_into_a_cluster() {
     let directory = Scratch::new();
     let single = Broker::start(&["--data", directory.text(), "--topic", "orders"]);
     assert_eq!(single.connect().produce("orders", 0, b"alone"), 0);

@@ -36,20 +36,20 @@ fn acknowledged_records_survive_a_kill() {
         let mut waiting = VecDeque::new();
         for number in 0..50 + random.below(400) {
             let partition = random.below(PARTITIONS as u64) as i32;
-            let most = if random.below(10) == 0 { LARGE } else { 2_000 };
-            let padding = vec![b'x'; random.below(most) as usize];
+            let max_len = if random.below(10) == 0 { LARGE } else { 2_000 };
+            let padding = vec![b'x'; random.below(max_len) as usize];
             let value = [format!("{run}/{number}/").as_bytes(), &padding].concat();
-            client.ask_to_produce("orders", partition, &value);
+            client.send_produce("orders", partition, &value);
             waiting.push_back((partition, value));
             while waiting.len() >= WINDOW {
                 let (partition, value) = waiting.pop_front().unwrap();
-                acked[partition as usize].push((client.acknowledged().unwrap(), value));
+                acked[partition as usize].push((client.receive_ack().unwrap(), value));
             }
         }
         // Kill the broker while a full window is in flight.
         let log = broker.kill();
         incomplete += log.matches("bytes of an incomplete write").count();
-        while let Some(offset) = client.acknowledged() {
+        while let Some(offset) = client.receive_ack() {
             let (partition, value) = waiting.pop_front().unwrap();
             acked[partition as usize].push((offset, value));
         }
@@ -77,10 +77,10 @@ fn expect_acknowledged(client: &mut Client, acked: &Acked, run: u64) {
     }
 }
 
-/// Kills a broker while it starts, after a number of turns of the scheduler.
-fn kill_while_starting(args: &[&str], turns: u64) {
+/// Kills a broker while it starts, after yielding to the scheduler this many times.
+fn kill_while_starting(args: &[&str], yields: u64) {
     let mut process = shore(args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    (0..turns).for_each(|_| std::thread::yield_now());
+    (0..yields).for_each(|_| std::thread::yield_now());
     process.kill().unwrap();
     process.wait().unwrap();
 }

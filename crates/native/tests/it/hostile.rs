@@ -61,7 +61,7 @@ fn invalid_frames_use_no_memory() {
     good.produce("orders", 0, b"before");
     let before = broker.resident_bytes();
     for (what, frame) in invalid_frames() {
-        // With many clients at once, the memory that each one needs for a moment adds up.
+        // With many clients at once, the memory that each one needs briefly adds up.
         let mut clients: Vec<Client> = (0..20).map(|_| broker.connect()).collect();
         clients.iter_mut().for_each(|client| client.send(&frame));
         for client in &mut clients {
@@ -106,14 +106,14 @@ fn incomplete_frames_use_only_the_memory_of_their_bytes() {
         client.send(&[0; 1_000]);
     }
     let mut good = broker.connect();
-    let whole = {
+    let rest = {
         let mut frame = request(3, 1, false, &[0, 0, 0, 0]);
         let second = frame.split_off(7);
         good.send(&frame);
         second
     };
     assert_eq!(broker.connect().produce("orders", 0, b"meanwhile"), 0);
-    good.send(&whole);
+    good.send(&rest);
     assert!(good.receive().is_some());
     let growth = broker.resident_bytes().saturating_sub(before);
     assert!(growth < MAX_GROWTH, "{growth} bytes for {} incomplete frames", clients.len());
@@ -146,8 +146,8 @@ fn idle_connections_do_not_disturb_busy_ones() {
     let mut busy: Vec<Client> = (0..200).map(|_| broker.connect()).collect();
     let mut offsets = Vec::new();
     for _ in 0..10 {
-        busy.iter_mut().for_each(|client| client.ask_to_produce("orders", 0, b"busy"));
-        offsets.extend(busy.iter_mut().map(|client| client.acknowledged().unwrap()));
+        busy.iter_mut().for_each(|client| client.send_produce("orders", 0, b"busy"));
+        offsets.extend(busy.iter_mut().map(|client| client.receive_ack().unwrap()));
     }
     offsets.sort_unstable();
     assert!(offsets.into_iter().eq(0..2_000), "each record has its own offset");

@@ -1,10 +1,44 @@
 //! Starts and stops the broker.
 
 use std::net::TcpListener;
+use std::process::Command;
 
 use shore_wire::messages::{MetadataRequest, MetadataResponse};
 
 use crate::broker::{Broker, Scratch, start_and_fail};
+
+/// Runs a command that must succeed, and returns its standard output.
+fn stdout_of(args: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_shore")).args(args).output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{args:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn the_help_lists_the_options_and_the_exit_codes() {
+    for args in [&[][..], &["--help"], &["-h"], &["help"], &["serve", "--help"]] {
+        let help = stdout_of(args);
+        assert!(help.contains("--memory-ceiling <BYTES>") && help.contains("Exit codes:"), "{args:?}: {help}");
+    }
+    assert_eq!(stdout_of(&["--version"]), concat!("shore ", env!("CARGO_PKG_VERSION"), "\n"));
+}
+
+#[test]
+fn completion_scripts_contain_the_options() {
+    for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
+        let script = stdout_of(&["completions", shell]);
+        assert!(script.contains("serve") && script.contains("memory-ceiling"), "{shell}: {script}");
+    }
+    assert!(stdout_of(&["completions", "bash"]).contains("memory written synced"));
+}
+
+#[test]
+fn an_unknown_option_is_a_usage_error() {
+    let (code, log) = start_and_fail(&["--frobnicate"]);
+    assert_eq!(code, Some(2));
+    assert!(log.starts_with("error: unexpected argument '--frobnicate' found\n"), "{log}");
+    assert!(log.ends_with("For more information, try '--help'.\n"), "{log}");
+}
 
 #[test]
 fn the_ready_line_has_address_cluster_and_data() {
@@ -38,7 +72,7 @@ fn the_broker_listens_on_ipv4_and_ipv6() {
 }
 
 #[test]
-fn an_open_listener_logs_a_warning() {
+fn a_non_loopback_listener_logs_a_warning() {
     let broker = Broker::start(&["--listen", "0.0.0.0", "--advertise", "127.0.0.1:9999"]);
     let (code, log) = broker.stop();
     assert_eq!(code, Some(0));
@@ -46,7 +80,7 @@ fn an_open_listener_logs_a_warning() {
 }
 
 #[test]
-fn errors_at_the_start_are_reported_in_one_line() {
+fn startup_errors_are_reported_in_one_line() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port().to_string();
     let scratch = Scratch::new();
@@ -58,9 +92,8 @@ fn errors_at_the_start_are_reported_in_one_line() {
     let other = format!("shore: Stored node id 7 doesn't match previous node id 8 in {kept}\n");
     assert_eq!(Broker::start(&["--data", &kept, "--config", "node.id=7"]).stop().0, Some(0));
     let not_a_number = "shore: Invalid value many for configuration max.connections: Not a number of type INT\n";
-    let cases: [(&[&str], i32, &str); 9] = [
+    let cases: [(&[&str], i32, &str); 8] = [
         (&["--port", &port], 3, &in_use),
-        (&["--frobnicate"], 2, "shore: there is no option `--frobnicate`; `shore --help` lists them\n"),
         (&["--config", "max.connections=many"], 2, not_a_number),
         (&["--config", "max.connections=0"], 2, "shore: --config max.connections must be at least 1\n"),
         (&["--config", "log.dirs=/tmp"], 2, "shore: --config log.dirs is not supported; use --data\n"),
@@ -78,7 +111,7 @@ fn errors_at_the_start_are_reported_in_one_line() {
 }
 
 #[test]
-fn files_that_the_node_refuses_end_the_process_with_the_reason() {
+fn incompatible_files_end_the_process_with_the_reason() {
     let scratch = Scratch::new();
     assert_eq!(Broker::start(&["--data", scratch.text()]).stop().0, Some(0));
     let file = scratch.path().join("n1/d0/meta.properties");
@@ -97,7 +130,7 @@ fn files_that_the_node_refuses_end_the_process_with_the_reason() {
 }
 
 #[test]
-fn connections_that_the_stop_closes_are_not_logged() {
+fn connections_closed_by_a_shutdown_are_not_logged() {
     let broker = Broker::start(&[]);
     let mut client = broker.connect();
     client.topics();

@@ -36,8 +36,8 @@ actions! {
         "delete-records" => DeleteRecords { topic: String, partition: i32, offset: i64 = -1 },
         /// Moves a partition to these brokers. The first one becomes the preferred leader.
         "reassign" => Reassign { topic: String, partition: i32, replicas: Vec<i32> },
-        /// Sets the next offset that a group without members reads in each partition of a topic. -2 is the first offset, -1
-        /// the high watermark.
+        /// Sets the next offset that a group without members reads in each partition of a topic. -2 is the first
+        /// offset, -1 the high watermark.
         "reset-offsets" => ResetOffsets { group: String, topic: String, offset: i64 },
         /// Spreads all partitions evenly over the running brokers.
         "spread-partitions" => SpreadPartitions,
@@ -45,7 +45,7 @@ actions! {
 }
 
 impl AdminAction {
-    /// The report for a success.
+    /// The message to report on success.
     fn success(&self) -> String {
         match self {
             Self::CreateTopic { name, .. } => format!("Created topic {name}"),
@@ -137,7 +137,7 @@ impl World {
         leaders.into_iter().filter_map(at).collect()
     }
 
-    /// The partitions that have to move so that all running brokers have equally many.
+    /// The partitions that have to move to balance the running brokers.
     fn spread_partitions(&self) -> Placement {
         let Some(view) = self.newest_view() else { return Vec::new() };
         let running: Vec<i32> =

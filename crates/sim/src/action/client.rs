@@ -82,11 +82,11 @@ impl World {
 
     pub(super) fn act_on_client(&mut self, name: String, action: ClientAction) -> Result<(), String> {
         let now = self.now;
-        if let Some(Role::StandIn(stand_in)) = self.find_actor(&name).ok().and_then(|id| self.role_mut(id)) {
+        if let Some(Role::Proxy(proxy)) = self.find_actor(&name).ok().and_then(|id| self.role_mut(id)) {
             if action != ClientAction::Vanish {
                 return Err(format!("{name} belongs to a program; change or stop it in the Code tab"));
             }
-            let program = stand_in.program;
+            let program = proxy.program;
             self.crash_program(program);
             return Ok(());
         }

@@ -18,16 +18,16 @@ pub enum LinkEnd {
 actions! {
     /// What can be done to the links between clients and nodes.
     pub enum LinkAction {
-        /// Holds back all messages between two ends until the link is healed. With `oneway`, only those from the first to
-        /// the second.
+        /// Holds back all messages between two ends until the link is healed. With `oneway`, only those from the first
+        /// to the second.
         "cut-link" => Cut { from: LinkEnd, to: LinkEnd, oneway: bool = false },
         "heal-link" => Heal { from: LinkEnd, to: LinkEnd },
         /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With `answers`,
         /// breaks only the connection that carries a later response from `to`: 1 is the next one. The node has then
         /// executed the request, but `from` gets no response. Without `to`, this applies to all nodes.
         "drop-connections" => DropConnections { from: LinkEnd, to: Option<LinkEnd> = None, answers: u64 = 0 },
-        /// Sets the latency of all links of a client or node, or that of every link without one of its own. Each message
-        /// takes up to `jitter` longer.
+        /// Sets the latency of all links of a client or node, or that of every link without one of its own. Each
+        /// message takes up to `jitter` longer.
         "set-latency" => SetLatency { of: Option<LinkEnd> = None, latency: Duration, jitter: Duration = Duration::ZERO },
     }
 }
@@ -46,8 +46,8 @@ impl World {
             }
             LinkAction::Heal { from, to } => {
                 let (from, to) = (self.endpoint(&from)?, self.endpoint(&to)?);
-                for way in [(from, to), (to, from)] {
-                    self.links.heal(&mut self.queue, self.now, way);
+                for route in [(from, to), (to, from)] {
+                    self.links.heal(&mut self.queue, self.now, route);
                 }
             }
             LinkAction::DropConnections { from, to, answers: 0 } => {

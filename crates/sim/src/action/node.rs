@@ -21,7 +21,8 @@ actions! {
         "start-node" => Start,
         /// Kills the node during a later call to its store: 1 is the next one. With `power`, cuts its power instead.
         "crash-in-calls" => CrashInCalls { calls: u64, power: bool = false },
-        /// Makes every call to the node's store take this long. As with the next three, this ends an earlier fault of the disk.
+        /// Makes every call to the node's store take this long. As with the next three, this ends an earlier fault of
+        /// the disk.
         "slow-disk" => SlowDisk { latency: Duration },
         /// Leaves no free space on the disk.
         "fill-disk" => FillDisk,
@@ -50,7 +51,7 @@ impl World {
             NodeAction::Stop => self.stop_node(id),
             NodeAction::CrashInCalls { calls, power } => {
                 slot.model_disk()?.crash_in(calls);
-                slot.crash_takes_power = power;
+                slot.crash_is_power_loss = power;
             }
             NodeAction::SlowDisk { latency } => slot.set_disk_fault(Some(DiskFault::Slow { latency })),
             NodeAction::FillDisk => slot.set_disk_fault(Some(DiskFault::Full)),

@@ -145,13 +145,13 @@ impl ClientSpec {
 
     /// Reads the action that restarts a client. Returns `None` if the line has another verb.
     pub(super) fn read_restart(fields: &mut Fields) -> Result<Option<Self>, ParseActionError> {
-        let place = Self::RESTART_VERBS.iter().position(|verb| *verb == fields.verb());
-        place.map(|place| Self::read_kind(Self::VERBS[place], fields)).transpose()
+        let index = Self::RESTART_VERBS.iter().position(|verb| *verb == fields.verb());
+        index.map(|index| Self::read_kind(Self::VERBS[index], fields)).transpose()
     }
 
     pub(super) fn restart_verb(&self) -> &'static str {
-        let place = Self::VERBS.iter().position(|verb| *verb == self.verb());
-        Self::RESTART_VERBS[place.expect("every client has a verb")]
+        let index = Self::VERBS.iter().position(|verb| *verb == self.verb());
+        Self::RESTART_VERBS[index.expect("every client has a verb")]
     }
 
     pub(super) fn set_name(&mut self, name: String) {
@@ -167,7 +167,7 @@ impl ClientSpec {
         }
     }
 
-    /// The beginning of the name that a client without one gets.
+    /// The prefix of the generated name for an unnamed client.
     pub(super) fn default_name(&self) -> String {
         match self {
             Self::Producer(spec) => format!("{}-producer", spec.topic),

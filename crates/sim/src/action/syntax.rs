@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use super::values::Field;
 
-/// A mistake in the text of an action.
+/// An error in the text of an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseActionError {
-    /// The position of the mistake, in characters. The first one is 1.
+    /// The position of the error, in characters. The first one is 1.
     pub column: usize,
     pub message: String,
 }
@@ -117,7 +117,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Takes a field off the front. Returns its name, its text and what follows.
+/// Parses the first field. Returns its name, its text and what follows.
 fn take_field(text: &str) -> Result<(String, String, &str), String> {
     let (name, after) = take_text(text, |letter| letter == '=' || letter.is_whitespace())?;
     let Some(after) = after.strip_prefix('=') else {
@@ -133,7 +133,7 @@ fn take_field(text: &str) -> Result<(String, String, &str), String> {
     Ok((name, value, after))
 }
 
-/// Takes a text off the front: in double quotes, or up to the first letter for which `ends` is true.
+/// Parses a leading string: in double quotes, or up to the first character for which `ends` is true.
 fn take_text(text: &str, ends: fn(char) -> bool) -> Result<(String, &str), String> {
     let Some(quoted) = text.strip_prefix('"') else {
         let (taken, rest) = text.split_at(text.find(ends).unwrap_or(text.len()));
@@ -180,7 +180,7 @@ impl Line {
         self.push_text(value, value.is_empty());
     }
 
-    /// Adds a text, in double quotes if it contains letters that would end it.
+    /// Adds a text, in double quotes if it contains characters that would end it.
     fn push_text(&mut self, text: &str, must_quote: bool) {
         let is_special = |letter: char| letter.is_whitespace() || letter.is_control() || letter == '"';
         if !must_quote && !text.contains(is_special) {

@@ -86,7 +86,7 @@ fn any_text_can_be_sent() {
 
 /// Draws actions with random settings, to find values whose text form is not exact.
 #[test]
-fn random_actions_survive_their_text_form() {
+fn random_actions_round_trip_through_their_text_form() {
     let mut random = Random::stream(1, "actions");
     for _ in 0..2_000 {
         let random = &mut random;
@@ -238,7 +238,7 @@ fn clients_that_cannot_be_added_are_rejected() {
 }
 
 #[test]
-fn the_clock_obeys_if_the_host_sets_a_pace() {
+fn clock_actions_work_only_if_the_host_allows_speed_changes() {
     use shore_base::Instant;
     let mut world = World::new(1);
     let error = act(&mut world, "set-speed speed=200%").unwrap_err();

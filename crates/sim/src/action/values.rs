@@ -48,7 +48,7 @@ impl<T: Value> Field for Option<T> {
     }
 }
 
-/// Names with commas between. An empty list is written as no field at all.
+/// A comma-separated list. An empty list is written as no field at all.
 impl<T: Value> Field for Vec<T> {
     fn read(fields: &mut Fields, name: &'static str) -> Result<Option<Self>, ParseActionError> {
         let parse = |value: &str| match value {
@@ -115,7 +115,7 @@ impl Value for NodeId {
     }
 }
 
-/// Begins the name of a client that could be taken for a node.
+/// The prefix for a client name that would otherwise parse as a node id.
 const CLIENT: &str = "client:";
 
 impl Value for LinkEnd {
@@ -166,7 +166,7 @@ impl Value for Duration {
     }
 }
 
-/// A share of 100.
+/// A percentage from 0 to 100.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Percent(pub u32);
 

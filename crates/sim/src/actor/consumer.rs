@@ -10,8 +10,8 @@ use shore_client::{
     Record, Records, TopicPartition,
 };
 
+use super::multiplex::{from_consumer, from_producer, route_input};
 use super::producer::producer_event;
-use super::two::{from_consumer, from_producer, handle_by_two};
 use super::{Clock, map_event};
 use crate::action::{CommitTime, ConsumerSpec, OnError};
 use crate::event::ActorEvent;
@@ -89,7 +89,7 @@ impl ConsumerActor {
     }
 
     pub(super) fn handle(&mut self, now: Instant, input: Input) {
-        handle_by_two(&mut self.consumer, self.dead_letters.as_deref_mut(), now, input);
+        route_input(&mut self.consumer, self.dead_letters.as_deref_mut(), now, input);
     }
 
     pub(super) fn stop(&mut self, now: Instant) {
@@ -114,7 +114,7 @@ impl ConsumerActor {
             let mut count = 0;
             let mut pause = Duration::ZERO;
             for Records { at, mut records } in taken {
-                if self.fails(clock, &at, &mut records) {
+                if self.handle_failures(clock, &at, &mut records) {
                     pause = RETRY_BACKOFF;
                 }
                 if records.is_empty() {
@@ -143,9 +143,9 @@ impl ConsumerActor {
         }
     }
 
-    /// Reacts to records that the application cannot handle. Returns whether it will read the first of them again. Then only
+    /// Applies `on_error` to the records that the application fails on. Returns true if it will retry one. Then only
     /// the records before that one remain.
-    fn fails(&mut self, clock: Clock, at: &TopicPartition, records: &mut Vec<ConsumedRecord>) -> bool {
+    fn handle_failures(&mut self, clock: Clock, at: &TopicPartition, records: &mut Vec<ConsumedRecord>) -> bool {
         let Some(text) = self.spec.fails_on.as_deref().filter(|text| !text.is_empty()) else { return false };
         let contains = |value: &Bytes| value.windows(text.len()).any(|part| part == text.as_bytes());
         let fails = |record: &ConsumedRecord| record.value.as_ref().is_some_and(contains);
@@ -194,7 +194,7 @@ impl ConsumerActor {
 
     pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {
         // Even without records the application must poll, because a rebalance waits for that.
-        let is_awaited = self.busy_until > Instant::ZERO && self.consumer.is_away();
+        let is_awaited = self.busy_until > Instant::ZERO && self.consumer.is_processing();
         let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || is_awaited);
         let next_poll = must_poll.then_some((self.busy_until, "the application is done"));
         let dead_letters = self.dead_letters.as_ref().and_then(|producer| producer.next_wake());

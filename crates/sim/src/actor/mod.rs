@@ -3,13 +3,13 @@
 mod admin;
 mod consumer;
 mod generator;
+mod multiplex;
 mod processor;
 mod producer;
 mod program;
 #[cfg(test)]
 pub(crate) mod tests;
 mod transactions;
-mod two;
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use shore_client::{Input, Output};
 
 use crate::action::ClientSpec;
 use crate::event::ActorEvent;
-use crate::remote::StandIn;
+use crate::remote::Proxy;
 
 pub(crate) use admin::AdminActor;
 pub(crate) use consumer::ConsumerActor;
@@ -37,10 +37,10 @@ pub struct ActorId(pub u32);
 pub(crate) struct Actor {
     pub name: String,
     pub role: Role,
-    /// The connections of the client: the client's numbers and those of the world.
+    /// The connections of the client: a map from the client's local ids to the world's ids.
     pub conns: BTreeMap<ConnId, ConnId>,
     pub is_stopping: bool,
-    /// The client that takes this one's place when it has stopped.
+    /// The client that replaces this one when it has stopped.
     pub successor: Option<ClientSpec>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) enum Role {
     Processor(Box<ProcessorActor>),
     Admin(Box<AdminActor>),
     Program(Box<ProgramActor>),
-    StandIn(Box<StandIn>),
+    Proxy(Box<Proxy>),
 }
 
 /// The current time on both clocks.
@@ -72,7 +72,7 @@ impl Actor {
             Role::Producer(actor) => Some(ClientSpec::Producer(actor.spec.clone())),
             Role::Consumer(actor) => Some(ClientSpec::Consumer(actor.spec.clone())),
             Role::Processor(actor) => Some(ClientSpec::Processor(actor.spec.clone())),
-            Role::Admin(_) | Role::Program(_) | Role::StandIn(_) => None,
+            Role::Admin(_) | Role::Program(_) | Role::Proxy(_) => None,
         }
     }
 
@@ -83,7 +83,7 @@ impl Actor {
             Role::Processor(actor) => actor.handle(clock.now, input),
             Role::Admin(actor) => actor.admin.handle(clock.now, input),
             Role::Program(actor) => actor.handle(clock.now, input),
-            Role::StandIn(actor) => actor.handle(input),
+            Role::Proxy(actor) => actor.handle(input),
         }
     }
 
@@ -93,7 +93,7 @@ impl Actor {
             Role::Producer(actor) => actor.run(&self.name, clock),
             Role::Consumer(actor) => actor.run(clock),
             Role::Processor(actor) => actor.run(clock),
-            Role::Admin(_) | Role::Program(_) | Role::StandIn(_) => {}
+            Role::Admin(_) | Role::Program(_) | Role::Proxy(_) => {}
         }
     }
 
@@ -104,7 +104,7 @@ impl Actor {
             Role::Processor(actor) => actor.poll(),
             Role::Admin(actor) => actor.poll(),
             Role::Program(actor) => actor.poll(),
-            Role::StandIn(actor) => actor.poll(),
+            Role::Proxy(actor) => actor.poll(),
         }
     }
 
@@ -115,7 +115,7 @@ impl Actor {
             Role::Processor(actor) => actor.next_wake(),
             Role::Admin(actor) => actor.admin.next_wake(),
             Role::Program(actor) => actor.next_wake(),
-            Role::StandIn(_) => None,
+            Role::Proxy(_) => None,
         }
     }
 
@@ -128,7 +128,7 @@ impl Actor {
             Role::Processor(actor) => actor.stop(),
             Role::Admin(actor) => actor.admin.close(clock.now),
             Role::Program(actor) => actor.stop(clock.now),
-            Role::StandIn(_) => {}
+            Role::Proxy(_) => {}
         }
     }
 
@@ -138,7 +138,7 @@ impl Actor {
             Role::Producer(actor) => actor.producer.is_closed(),
             Role::Consumer(actor) => actor.is_done(),
             Role::Processor(actor) => actor.is_done(),
-            Role::Admin(_) | Role::StandIn(_) => false,
+            Role::Admin(_) | Role::Proxy(_) => false,
             Role::Program(actor) => self.is_stopping && actor.is_closed(),
         }
     }

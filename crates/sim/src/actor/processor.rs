@@ -13,9 +13,9 @@ use shore_client::{
 };
 
 use super::consumer::consumer_event;
+use super::multiplex::{from_consumer, from_producer, route_input};
 use super::producer::producer_event;
 use super::transactions::Readiness;
-use super::two::{from_consumer, from_producer, handle_by_two};
 use super::{Clock, TransactionDriver, map_event};
 use crate::action::ProcessorSpec;
 use crate::event::ActorEvent;
@@ -84,7 +84,7 @@ impl ProcessorActor {
     }
 
     pub fn handle(&mut self, now: Instant, input: Input) {
-        handle_by_two(&mut self.consumer, Some(&mut self.producer), now, input);
+        route_input(&mut self.consumer, Some(&mut self.producer), now, input);
     }
 
     pub fn stop(&mut self) {

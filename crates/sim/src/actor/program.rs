@@ -9,7 +9,7 @@ use shore_client::{
 
 use crate::event::ActorEvent;
 
-/// A client whose methods a program calls, by way of [`World::use_client`](crate::World::use_client).
+/// A client whose methods a program calls, through [`World::use_client`](crate::World::use_client).
 #[derive(Clone)]
 pub enum ProgramClient {
     Producer(Box<Producer>),
@@ -32,7 +32,7 @@ impl ProgramClient {
 pub enum ProgramEvent {
     Producer(ProducerEvent),
     Consumer(ConsumerEvent),
-    /// There are records for a program that has asked for some in vain.
+    /// Records are available after a poll that returned none.
     HasRecords,
     Admin(AdminEvent),
     Network(Report),
@@ -84,7 +84,7 @@ impl ProgramActor {
     pub fn take_events(&mut self) -> impl Iterator<Item = ProgramEvent> {
         if let ProgramClient::Consumer(consumer) = &self.client
             && consumer.has_records()
-            && !consumer.is_away()
+            && !consumer.is_processing()
         {
             self.events.push_back(ProgramEvent::HasRecords);
         }

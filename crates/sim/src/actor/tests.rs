@@ -86,7 +86,7 @@ fn outcomes(world: &mut World, lines: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn outcomes_are_in_the_words_of_the_broker() {
+fn outcomes_contain_the_error_messages_of_the_broker() {
     let mut world = orders();
     world.advance(LATER);
     let mut outcomes = outcomes(
@@ -150,7 +150,7 @@ fn offsets_of_a_group_without_members_can_be_reset() {
 }
 
 #[test]
-fn an_application_retries_skips_or_sets_aside_a_record_that_it_cannot_handle() {
+fn an_application_retries_skips_or_dead_letters_a_record_that_it_cannot_handle() {
     for (reaction, read, dead) in [("retry", 1, 0), ("skip", 3, 0), ("dead-letter", 3, 1)] {
         let mut world = orders();
         world.advance(LATER);

@@ -1,145 +1,151 @@
-//! The bytes of the messages between a program and its cluster. Both sides are of the same build, so there are no versions.
+//! Encodes the messages between a program and its cluster with postcard. Both sides come from the same build, so the
+//! format has no versions.
+//!
+//! A program can send any bytes. A forged length prefix allocates nothing: postcard checks it against the remaining
+//! input first.
 
-use bytes::Bytes;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-pub trait Message: Sized {
-    fn write(&self, out: &mut Vec<u8>);
+use super::{MAX_REPORTS, Reports, Tick};
 
-    /// Takes a value from the front of `bytes`.
-    fn read(bytes: &mut &[u8]) -> Option<Self>;
-
+pub trait Message: Serialize + DeserializeOwned {
     fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::new();
-        self.write(&mut out);
-        out
+        postcard::to_allocvec(self).expect("plain data can always be encoded")
     }
 
-    /// `None` if the bytes are malformed.
-    fn decode(mut bytes: &[u8]) -> Option<Self> {
-        Self::read(&mut bytes).filter(|_| bytes.is_empty())
+    /// Returns `None` if the bytes are malformed, exceed a limit, or continue after the message.
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        decode_exactly(bytes)
     }
 }
 
-macro_rules! message_struct {
-    ($(#[$doc:meta])* pub struct $name:ident { $($field:ident: $type:ty,)* }) => {
-        $(#[$doc])*
-        #[derive(Clone, Debug, PartialEq, Eq)]
-        pub struct $name { $(pub $field: $type,)* }
+impl Message for Tick {}
 
-        impl Message for $name {
-            fn write(&self, out: &mut Vec<u8>) {
-                $(self.$field.write(out);)*
-            }
+impl Message for Reports {
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        // A report of two bytes takes about a hundred in memory, so check the count before decoding any.
+        let (count, _) = postcard::take_from_bytes::<usize>(bytes).ok()?;
+        if count > MAX_REPORTS { None } else { decode_exactly(bytes) }
+    }
+}
 
-            fn read(bytes: &mut &[u8]) -> Option<Self> {
-                Some(Self { $($field: Message::read(bytes)?,)* })
+fn decode_exactly<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    let (message, rest) = postcard::take_from_bytes(bytes).ok()?;
+    rest.is_empty().then_some(message)
+}
+
+/// Strings that the page may display. The sender truncates a long one, and the receiver rejects it.
+pub(super) mod short_string {
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    /// Every topic name fits.
+    pub const MAX_BYTES: usize = 255;
+
+    pub fn serialize<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&text[..text.floor_char_boundary(MAX_BYTES)])
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+        let text = <&str>::deserialize(deserializer)?;
+        if text.len() > MAX_BYTES { Err(D::Error::custom("the string is too long")) } else { Ok(text.to_owned()) }
+    }
+}
+
+/// A Kafka request or response, which is copied as a whole instead of byte by byte.
+pub(super) mod frame {
+    use bytes::Bytes;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    pub fn serialize<S: Serializer>(frame: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(frame)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
+        <&[u8]>::deserialize(deserializer).map(Bytes::copy_from_slice)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remote::{Arrival, Offset, Partition, RecordNumber, Report, Status};
+
+    fn acknowledged(numbers: Vec<RecordNumber>) -> Report {
+        Report::Acknowledged { topic: "orders".into(), partition: 1, base_offset: -1, numbers }
+    }
+
+    fn reports() -> Reports {
+        let partitions = vec![Partition { topic: "orders".into(), partition: 2 }];
+        vec![
+            (1, Report::Opened { client_id: "café".into(), status: Status::Producer { unfinished: 3 } }),
+            (1, Report::Send { conn: u64::MAX, frame: vec![0, 255].into() }),
+            (1, acknowledged(vec![RecordNumber(7)])),
+            (2, Report::Consumed { topic: "orders".into(), partition: 2, offsets: vec![Offset(9)] }),
+            (2, Report::Revoked { partitions }),
+            (2, Report::Closed),
+        ]
+    }
+
+    #[test]
+    fn messages_survive_a_round_trip() {
+        assert_eq!(Reports::decode(&reports().encode()), Some(reports()));
+        let arrivals = vec![(1, Arrival::Response { conn: 2, frame: vec![3].into() })];
+        let tick = Tick { now_micros: 4, wall_millis: -5, brokers: vec![("localhost".into(), 9092)], arrivals };
+        assert_eq!(Tick::decode(&tick.encode()), Some(tick));
+    }
+
+    #[test]
+    fn truncated_messages_and_trailing_bytes_are_rejected() {
+        let mut bytes = reports().encode();
+        for len in 0..bytes.len() {
+            assert_eq!(Reports::decode(&bytes[..len]), None, "{len} bytes");
+        }
+        bytes.push(0);
+        assert_eq!(Reports::decode(&bytes), None);
+    }
+
+    /// Allocating any of these lengths would abort the test.
+    #[test]
+    fn forged_length_prefixes_are_rejected() {
+        let endings = [
+            Report::Send { conn: 1, frame: Vec::new().into() },
+            Report::Revoked { partitions: Vec::new() },
+            acknowledged(Vec::new()),
+        ];
+        for len in [usize::MAX, usize::MAX / 64] {
+            let prefix = postcard::to_allocvec(&len).unwrap();
+            assert_eq!(Reports::decode(&prefix), None);
+            for report in &endings {
+                let mut bytes = vec![(1, report.clone())].encode();
+                assert_eq!(bytes.pop(), Some(0), "the message ends with the length of an empty list");
+                bytes.extend(&prefix);
+                assert_eq!(Reports::decode(&bytes), None, "{report:?}");
             }
         }
-    };
-}
-
-macro_rules! message_enum {
-    ($(#[$doc:meta])* pub enum $name:ident { $($tag:literal => $variant:ident { $($field:ident: $type:ty),* },)* }) => {
-        $(#[$doc])*
-        #[derive(Clone, Debug, PartialEq, Eq)]
-        pub enum $name { $($variant { $($field: $type),* },)* }
-
-        impl Message for $name {
-            fn write(&self, out: &mut Vec<u8>) {
-                match self {
-                    $(Self::$variant { $($field),* } => {
-                        out.push($tag);
-                        $($field.write(out);)*
-                    })*
-                }
-            }
-
-            fn read(bytes: &mut &[u8]) -> Option<Self> {
-                match u8::read(bytes)? {
-                    $($tag => Some(Self::$variant { $($field: Message::read(bytes)?),* }),)*
-                    _ => None,
-                }
-            }
-        }
-    };
-}
-
-pub(super) use {message_enum, message_struct};
-
-macro_rules! numbers {
-    ($($type:ty),*) => {$(
-        impl Message for $type {
-            fn write(&self, out: &mut Vec<u8>) {
-                out.extend_from_slice(&self.to_be_bytes());
-            }
-
-            fn read(bytes: &mut &[u8]) -> Option<Self> {
-                bytes.split_off(..size_of::<Self>())?.try_into().ok().map(Self::from_be_bytes)
-            }
-        }
-    )*};
-}
-
-numbers!(u8, u16, u32, u64, i32, i64);
-
-impl Message for bool {
-    fn write(&self, out: &mut Vec<u8>) {
-        out.push(u8::from(*self));
     }
 
-    fn read(bytes: &mut &[u8]) -> Option<Self> {
-        Some(u8::read(bytes)? != 0)
-    }
-}
-
-impl Message for Bytes {
-    fn write(&self, out: &mut Vec<u8>) {
-        (self.len() as u32).write(out);
-        out.extend_from_slice(self);
+    #[test]
+    fn too_many_reports_are_rejected() {
+        assert!(Reports::decode(&vec![(1, Report::Closed); MAX_REPORTS].encode()).is_some());
+        assert_eq!(Reports::decode(&vec![(1, Report::Closed); MAX_REPORTS + 1].encode()), None);
     }
 
-    fn read(bytes: &mut &[u8]) -> Option<Self> {
-        let len = u32::read(bytes)? as usize;
-        bytes.split_off(..len).map(Self::copy_from_slice)
-    }
-}
+    #[test]
+    fn long_strings_are_truncated_by_the_sender_and_rejected_by_the_receiver() {
+        let opened = |client_id: String| vec![(1, Report::Opened { client_id, status: Status::Admin })];
+        assert_eq!(Reports::decode(&opened("é".repeat(200)).encode()), Some(opened("é".repeat(127))));
 
-/// Texts end up on the page, so they are cut to 255 bytes. The name of every topic fits.
-impl Message for String {
-    fn write(&self, out: &mut Vec<u8>) {
-        let len = self.floor_char_boundary(u8::MAX.into());
-        out.push(len as u8);
-        out.extend_from_slice(&self.as_bytes()[..len]);
+        // One report of client 1: `Opened`, the client id, and `Admin`.
+        let forge = |len| postcard::to_allocvec(&(1_u8, 1_u8, 0_u8, "x".repeat(len), 0_u8)).unwrap();
+        assert!(Reports::decode(&forge(short_string::MAX_BYTES)).is_some());
+        assert_eq!(Reports::decode(&forge(short_string::MAX_BYTES + 1)), None);
     }
 
-    fn read(bytes: &mut &[u8]) -> Option<Self> {
-        let len = usize::from(u8::read(bytes)?);
-        str::from_utf8(bytes.split_off(..len)?).ok().map(str::to_owned)
-    }
-}
-
-impl<T: Message> Message for Vec<T> {
-    fn write(&self, out: &mut Vec<u8>) {
-        (self.len() as u32).write(out);
-        self.iter().for_each(|item| item.write(out));
-    }
-
-    fn read(bytes: &mut &[u8]) -> Option<Self> {
-        let mut items = Self::new();
-        for _ in 0..u32::read(bytes)? {
-            items.push(T::read(bytes)?);
-        }
-        Some(items)
-    }
-}
-
-impl<A: Message, B: Message> Message for (A, B) {
-    fn write(&self, out: &mut Vec<u8>) {
-        self.0.write(out);
-        self.1.write(out);
-    }
-
-    fn read(bytes: &mut &[u8]) -> Option<Self> {
-        Some((A::read(bytes)?, B::read(bytes)?))
+    #[test]
+    fn a_list_of_numbers_is_as_large_in_a_message_as_in_memory() {
+        let bytes = vec![(1, acknowledged(vec![RecordNumber(0); 1_000]))].encode();
+        assert!(bytes.len() > 1_000 * size_of::<RecordNumber>());
     }
 }

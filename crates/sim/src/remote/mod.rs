@@ -1,85 +1,161 @@
-//! Programs that run apart from their cluster, like those of the page's Code tab.
+//! Programs that run outside their cluster's thread, like those of the page's Code tab.
 //!
-//! The clients of such a program live in a world without nodes (`uplink`). In the world of the cluster, each of them has a
-//! stand-in: an actor that repeats what the client reports (`stand_in`). The two worlds take turns. The cluster sends a
-//! [`Tick`], and the program answers with [`Reports`].
+//! The clients of such a program live in a world without nodes (`uplink`). In the cluster's world, each client has a
+//! proxy: an actor that replays what the client reports (`proxy`). The two worlds alternate: the cluster sends a
+//! [`Tick`], and the program replies with [`Reports`].
+//!
+//! The host limits a program's memory by counting the bytes that it sends. Numbers in lists therefore have a fixed
+//! width: as varints, they would take up to eight times more space in memory than in the message.
 
 mod codec;
-mod stand_in;
+mod proxy;
 #[cfg(test)]
 mod tests;
 mod uplink;
 
 use bytes::Bytes;
+use postcard::fixint;
+use serde::{Deserialize, Serialize};
 
 pub use self::codec::Message;
-use self::codec::{message_enum, message_struct};
-pub(crate) use self::stand_in::StandIn;
+use self::codec::{frame, short_string};
+pub(crate) use self::proxy::Proxy;
 pub(crate) use self::uplink::Uplink;
 
-/// Identifies one run of a program. The host uses no number twice.
+/// Identifies one execution of a program. The host never reuses an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProgramId(pub u32);
 
-message_struct! {
-    /// The time of the cluster, and what has reached the clients of a program since the last tick.
-    pub struct Tick {
-        now_micros: u64,
-        wall_millis: i64,
-        brokers: Vec<(String, u16)>,
-        arrivals: Vec<(u32, Arrival)>,
-    }
+/// The cluster's time, and the network events for a program's clients since the last tick.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tick {
+    pub now_micros: u64,
+    pub wall_millis: i64,
+    pub brokers: Vec<(String, u16)>,
+    pub arrivals: Vec<(u32, Arrival)>,
 }
 
-message_enum! {
-    /// What reaches a client on one of its connections.
-    pub enum Arrival {
-        0 => Connected { conn: u64 },
-        1 => Response { conn: u64, frame: Bytes },
-        2 => Closed { conn: u64 },
-    }
+/// A network event on one of a client's connections.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Arrival {
+    Connected {
+        conn: u64,
+    },
+    Response {
+        conn: u64,
+        #[serde(with = "frame")]
+        frame: Bytes,
+    },
+    Closed {
+        conn: u64,
+    },
 }
 
-/// What the clients of a program have done, each with the program's number for the client. A program can forge all of it.
+/// What a program's clients have done, each report with the program's id for the client. A program can forge all of it.
 pub type Reports = Vec<(u32, Report)>;
 
-/// The most reports in one answer. It limits the work of the cluster for one tick.
+/// The maximum number of reports in one reply. It limits the cluster's work per tick.
 const MAX_REPORTS: usize = 256;
-/// The most records in one report.
+/// The maximum number of offsets in a [`Report::Consumed`].
 const MAX_RECORDS: usize = 1_000;
 
-message_enum! {
-    pub enum Report {
-        0 => Opened { client_id: String, status: Status },
-        1 => Changed { status: Status },
-        2 => Closed {},
-        3 => Dial { conn: u64, host: String, port: u16 },
-        4 => Send { conn: u64, frame: Bytes },
-        5 => Hangup { conn: u64 },
-        6 => Acknowledged { topic: String, partition: i32, base_offset: i64, numbers: Vec<u64> },
-        7 => Failed { topic: String, partition: i32, error: String, numbers: Vec<u64> },
-        8 => Consumed { topic: String, partition: i32, offsets: Vec<i64> },
-        9 => Assigned { generation: i32, partitions: Vec<(String, i32)> },
-        10 => Revoked { partitions: Vec<(String, i32)> },
-    }
-}
-
-message_enum! {
-    /// The state of a client that its card shows.
-    pub enum Status {
-        0 => Admin {},
-        1 => Producer { unfinished: u32 },
-        2 => Consumer { group: String, member_id: String, is_stable: bool, partitions: Vec<Reading> },
-    }
-}
-
-message_struct! {
-    /// A partition that is assigned to a consumer. Position and lag are negative until the consumer knows them.
-    pub struct Reading {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Report {
+    Opened {
+        #[serde(with = "short_string")]
+        client_id: String,
+        status: Status,
+    },
+    Changed {
+        status: Status,
+    },
+    Closed,
+    Dial {
+        conn: u64,
+        #[serde(with = "short_string")]
+        host: String,
+        port: u16,
+    },
+    Send {
+        conn: u64,
+        #[serde(with = "frame")]
+        frame: Bytes,
+    },
+    Hangup {
+        conn: u64,
+    },
+    Acknowledged {
+        #[serde(with = "short_string")]
         topic: String,
         partition: i32,
-        position: i64,
-        lag: i64,
-        is_paused: bool,
-    }
+        base_offset: i64,
+        numbers: Vec<RecordNumber>,
+    },
+    Failed {
+        #[serde(with = "short_string")]
+        topic: String,
+        partition: i32,
+        #[serde(with = "short_string")]
+        error: String,
+        numbers: Vec<RecordNumber>,
+    },
+    Consumed {
+        #[serde(with = "short_string")]
+        topic: String,
+        partition: i32,
+        offsets: Vec<Offset>,
+    },
+    Assigned {
+        generation: i32,
+        partitions: Vec<Partition>,
+    },
+    Revoked {
+        partitions: Vec<Partition>,
+    },
+}
+
+/// The number that a producer gave to a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordNumber(#[serde(with = "fixint::le")] pub u64);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Offset(#[serde(with = "fixint::le")] pub i64);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Partition {
+    #[serde(with = "short_string")]
+    pub topic: String,
+    #[serde(with = "fixint::le")]
+    pub partition: i32,
+}
+
+/// The client state that the page shows on the client's card.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Status {
+    Admin,
+    Producer {
+        unfinished: u32,
+    },
+    Consumer {
+        #[serde(with = "short_string")]
+        group: String,
+        #[serde(with = "short_string")]
+        member_id: String,
+        is_stable: bool,
+        partitions: Vec<PartitionStatus>,
+    },
+}
+
+/// A partition that is assigned to a consumer. Position and lag are negative until the consumer knows them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionStatus {
+    #[serde(with = "short_string")]
+    pub topic: String,
+    #[serde(with = "fixint::le")]
+    pub partition: i32,
+    #[serde(with = "fixint::le")]
+    pub position: i64,
+    #[serde(with = "fixint::le")]
+    pub lag: i64,
+    pub is_paused: bool,
 }

@@ -8,9 +8,9 @@ use crate::timeline::{Input, Timeline};
 use crate::{ActorEvent, EventKind, ProgramClient, World, WorldOutput};
 
 const PROGRAM: ProgramId = ProgramId(1);
-const TURN: Duration = Duration::from_millis(20);
+const TICK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Runs a program with a consumer for some seconds. Returns its cluster and its answers.
+/// Runs a program with a consumer for some seconds. Returns its cluster and its replies.
 fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
     let mut world = orders();
     world.subscribe();
@@ -24,7 +24,7 @@ fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
         consumer.subscribe(now, &["orders".into()]);
         ProgramClient::Consumer(Box::new(consumer))
     });
-    let (mut cluster, mut answers) = (Timeline::new(world, (), u64::MAX, || 0), Vec::new());
+    let (mut cluster, mut replies) = (Timeline::new(world, (), u64::MAX, || 0), Vec::new());
     for _ in 0..400 {
         program.use_client(id, |client, clock| match client {
             ProgramClient::Consumer(consumer) => consumer.poll_records(clock.now),
@@ -33,17 +33,17 @@ fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
         while let Some(WorldOutput::Program { client, event }) = program.poll() {
             program.report_event(client, &event);
         }
-        let answer = program.take_reports().encode();
-        cluster.input(Input::Reports(PROGRAM, Reports::decode(&answer).unwrap().into())).unwrap();
-        answers.push(answer);
-        let events = cluster.advance(cluster.world().now() + TURN);
+        let reply = program.take_reports().encode();
+        cluster.input(Input::Reports(PROGRAM, Reports::decode(&reply).unwrap().into())).unwrap();
+        replies.push(reply);
+        let events = cluster.advance(cluster.world().now() + TICK_INTERVAL);
         let arrivals = events.into_iter().filter_map(|event| match event.kind {
             EventKind::Actor { event: ActorEvent::Arrived { client, arrival, .. }, .. } => Some((client, arrival)),
             _ => None,
         });
         program.follow(Tick::decode(&cluster.world().tick(arrivals.collect()).encode()).unwrap());
     }
-    (cluster, answers)
+    (cluster, replies)
 }
 
 fn members(world: &World) -> usize {
@@ -51,7 +51,7 @@ fn members(world: &World) -> usize {
 }
 
 #[test]
-fn the_past_repeats_a_program_without_its_code() {
+fn history_replays_a_program_without_its_code() {
     let (mut cluster, _) = run_consumer();
     let (end, hash) = (cluster.end().at, cluster.world().trace_hash());
     cluster.go_to(cluster.beginning());
@@ -67,7 +67,7 @@ fn a_consumer_leaves_its_group_when_its_program_ends_but_not_when_it_crashes() {
     for (input, members_left) in [(Input::EndProgram(PROGRAM), 0), (crash, 1)] {
         let (mut cluster, _) = run_consumer();
         cluster.input(input).unwrap();
-        cluster.advance(cluster.world().now() + TURN);
+        cluster.advance(cluster.world().now() + TICK_INTERVAL);
         assert_eq!((members(cluster.world()), cluster.world().programs().count()), (members_left, 0));
     }
 }
@@ -75,8 +75,9 @@ fn a_consumer_leaves_its_group_when_its_program_ends_but_not_when_it_crashes() {
 #[test]
 fn a_program_cannot_invent_partitions() {
     let mut world = run_consumer().0.world().clone();
-    let partitions = vec![("orders".into(), 1), ("orders".into(), 2), ("other".into(), 0)];
-    world.repeat_reports(PROGRAM, &[(1, Report::Assigned { generation: 1, partitions })]).unwrap();
+    let partitions = [("orders", 1), ("orders", 2), ("other", 0)];
+    let partitions = partitions.map(|(topic, partition)| Partition { topic: topic.into(), partition }).into();
+    world.apply_reports(PROGRAM, &[(1, Report::Assigned { generation: 1, partitions })]).unwrap();
     let Some(EventKind::Actor { event, .. }) = world.events().pop().map(|event| event.kind) else { panic!("no event") };
     assert_eq!(event, ActorEvent::Assigned { generation: 1, partitions: vec![("orders".into(), 1)] });
 }
@@ -94,32 +95,32 @@ fn a_flood_of_fetches_breaks_its_connection() {
     fetch.put_slice(b"\0\0\0\0\x01\0\x06orders");
     [1, 0, 0, 0, 1 << 20].into_iter().for_each(|number| fetch.put_i32(number));
     let mut reports = vec![
-        (1, Report::Opened { client_id: "greedy".into(), status: Status::Admin {} }),
+        (1, Report::Opened { client_id: "greedy".into(), status: Status::Admin }),
         (1, Report::Dial { conn: 1, host: "localhost".into(), port: 9092 }),
     ];
     reports.resize(MAX_REPORTS, (1, Report::Send { conn: 1, frame: fetch.into() }));
-    world.repeat_reports(PROGRAM, &reports).unwrap();
-    world.advance(world.now() + TURN);
+    world.apply_reports(PROGRAM, &reports).unwrap();
+    world.advance(world.now() + TICK_INTERVAL);
     assert!(world.events().iter().any(|event| matches!(event.kind, EventKind::Dropped { .. })));
 }
 
 #[test]
-fn damaged_answers_cause_no_panic() {
-    let (_, mut answers) = run_consumer();
-    answers.retain(|answer| *answer != Reports::new().encode());
+fn damaged_replies_cause_no_panic() {
+    let (_, mut replies) = run_consumer();
+    replies.retain(|reply| *reply != Reports::new().encode());
     let (mut accepted, mut refused) = (0, 0);
     for seed in 0..100 {
         let (mut world, mut random) = (orders(), Random::stream(seed, "damage"));
-        for mut answer in answers.clone() {
+        for mut reply in replies.clone() {
             if random.below(3) == 0 {
-                let place = random.below(answer.len() as u64) as usize;
-                answer[place] = random.next_u64() as u8;
+                let index = random.below(reply.len() as u64) as usize;
+                reply[index] = random.next_u64() as u8;
             }
-            match Reports::decode(&answer).map(|reports| world.repeat_reports(PROGRAM, &reports)) {
+            match Reports::decode(&reply).map(|reports| world.apply_reports(PROGRAM, &reports)) {
                 Some(Ok(())) => accepted += 1,
                 _ => refused += 1,
             }
-            world.advance(world.now() + TURN);
+            world.advance(world.now() + TICK_INTERVAL);
             world.snapshot();
         }
         world.end_program(PROGRAM);

@@ -1,11 +1,13 @@
-//! The program's side: a world without nodes, whose clients reach their cluster by reports.
+//! The program's side: a world without nodes, whose clients reach their cluster through reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::{ConnId, Instant, Wall};
 use shore_client::{ConsumerEvent, Input, Output, ProducerEvent, SendId, TopicPartition};
 
-use super::{Arrival, MAX_RECORDS, MAX_REPORTS, Reading, Report, Reports, Status, Tick};
+use super::{
+    Arrival, MAX_RECORDS, MAX_REPORTS, Offset, Partition, PartitionStatus, RecordNumber, Report, Reports, Status, Tick,
+};
 use crate::actor::{Actor, ActorId, ProgramClient, ProgramEvent, Role};
 use crate::event::ActorEvent;
 use crate::world::World;
@@ -16,25 +18,27 @@ pub(crate) struct Uplink {
     reports: Reports,
     /// The open clients, as the cluster knows them.
     reported: BTreeMap<ActorId, Status>,
-    /// A client must hear nothing of a connection that it has closed, but the cluster learns of that a tick later.
+    /// The open connections. The cluster learns of a close one tick later, so arrivals for closed ones are filtered
+    /// out.
     connections: BTreeSet<(ActorId, ConnId)>,
 }
 
 impl World {
-    /// A world for the clients of a program whose cluster is elsewhere. Only [`World::follow`] lets its time pass.
+    /// A world for the clients of a program whose cluster is elsewhere. Only [`World::follow`] advances its clock.
     pub fn without_nodes(seed: u64) -> Self {
         let mut world = Self::new(seed);
-        (world.is_paused, world.uplink) = (true, Some(Uplink::default()));
+        world.is_paused = true;
+        world.uplink = Some(Uplink::default());
         world
     }
 
-    /// Goes to the time of the cluster, and passes on what has arrived from there.
+    /// Delivers the arrivals of a tick, and advances to the cluster's time.
     pub fn follow(&mut self, tick: Tick) {
         let Some(uplink) = &mut self.uplink else { return };
         uplink.brokers = tick.brokers;
         // Arrivals come first. Otherwise a program that was busy would time out on requests that have their responses.
         for (client, arrival) in tick.arrivals {
-            self.pass_on(ActorId(client), arrival);
+            self.deliver_arrival(ActorId(client), arrival);
         }
         self.is_paused = false;
         self.advance(Instant::from_micros(tick.now_micros));
@@ -42,7 +46,7 @@ impl World {
         self.set_wall(Wall::from_millis(tick.wall_millis));
     }
 
-    fn pass_on(&mut self, id: ActorId, arrival: Arrival) {
+    fn deliver_arrival(&mut self, id: ActorId, arrival: Arrival) {
         let clock = self.clock();
         let (Some(uplink), Some(actor)) = (&mut self.uplink, self.actors.get_mut(&id)) else { return };
         let (Arrival::Connected { conn } | Arrival::Response { conn, .. } | Arrival::Closed { conn }) = arrival;
@@ -84,14 +88,16 @@ impl World {
             Some((client, Report::Consumed { topic, partition, offsets }))
                 if (*client, &*topic, *partition) == (id.0, &at.topic, at.partition) && offsets.len() < MAX_RECORDS =>
             {
-                offsets.push(offset);
+                offsets.push(Offset(offset));
             }
-            _ => reports
-                .push((id.0, Report::Consumed { topic: at.topic, partition: at.partition, offsets: vec![offset] })),
+            _ => reports.push((
+                id.0,
+                Report::Consumed { topic: at.topic, partition: at.partition, offsets: vec![Offset(offset)] },
+            )),
         }
     }
 
-    /// Takes the answer to a tick.
+    /// Takes the reports that reply to a tick.
     pub fn take_reports(&mut self) -> Reports {
         let Some(uplink) = &mut self.uplink else { return Vec::new() };
         for (id, reported) in &mut uplink.reported {
@@ -103,7 +109,8 @@ impl World {
         uplink.reports.drain(..uplink.reports.len().min(MAX_REPORTS)).collect()
     }
 
-    /// Whether the program has an open client, a consumer that waits for its restart, or reports that it has not sent yet.
+    /// Whether the program has an open client, a consumer that waits for its restart, or reports that it has not sent
+    /// yet.
     pub fn has_more_to_report(&self) -> bool {
         self.next_due().is_some()
             || self.uplink.as_ref().is_some_and(|uplink| !uplink.reported.is_empty() || !uplink.reports.is_empty())
@@ -134,8 +141,10 @@ impl Uplink {
     }
 
     fn note_event(&mut self, id: ActorId, event: &ProgramEvent) {
-        let numbers = |records: &[SendId]| records.iter().map(|record| record.0).collect();
-        let pairs = |all: &[TopicPartition]| all.iter().map(|at| (at.topic.clone(), at.partition)).collect();
+        let numbers = |records: &[SendId]| records.iter().map(|record| RecordNumber(record.0)).collect();
+        let convert = |all: &[TopicPartition]| {
+            all.iter().map(|at| Partition { topic: at.topic.clone(), partition: at.partition }).collect()
+        };
         let report = match event {
             ProgramEvent::Producer(ProducerEvent::Delivered { topic, partition, base_offset, records, .. }) => {
                 let (topic, numbers) = (topic.clone(), numbers(records));
@@ -146,15 +155,15 @@ impl Uplink {
                 Report::Failed { topic, partition: *partition, error: error.to_string(), numbers }
             }
             ProgramEvent::Consumer(ConsumerEvent::Assigned { generation, partitions, .. }) => {
-                Report::Assigned { generation: *generation, partitions: pairs(partitions) }
+                Report::Assigned { generation: *generation, partitions: convert(partitions) }
             }
             ProgramEvent::Consumer(
                 ConsumerEvent::Revoked { partitions, .. } | ConsumerEvent::Lost { partitions, .. },
-            ) => Report::Revoked { partitions: pairs(partitions) },
+            ) => Report::Revoked { partitions: convert(partitions) },
             ProgramEvent::Closed => {
                 self.reported.remove(&id);
                 self.connections.retain(|(client, _)| *client != id);
-                Report::Closed {}
+                Report::Closed
             }
             _ => return,
         };
@@ -173,7 +182,7 @@ fn status(actor: &Actor) -> Status {
     match client_of(actor) {
         Some(ProgramClient::Producer(producer)) => Status::Producer { unfinished: producer.unfinished() as u32 },
         Some(ProgramClient::Consumer(consumer)) => {
-            let reading = |at: &TopicPartition| Reading {
+            let assigned = |at: &TopicPartition| PartitionStatus {
                 topic: at.topic.clone(),
                 partition: at.partition,
                 position: consumer.position(at).unwrap_or(-1),
@@ -184,9 +193,9 @@ fn status(actor: &Actor) -> Status {
                 group: consumer.group_metadata().map(|member| member.group_id).unwrap_or_default(),
                 member_id: consumer.member_id().to_owned(),
                 is_stable: consumer.state() == "stable",
-                partitions: consumer.assignment().map(reading).collect(),
+                partitions: consumer.assignment().map(assigned).collect(),
             }
         }
-        _ => Status::Admin {},
+        _ => Status::Admin,
     }
 }

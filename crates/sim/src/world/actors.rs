@@ -109,7 +109,7 @@ impl World {
                 }
             }
         }
-        self.tell_program(id);
+        self.forward_program_events(id);
         match self.actors.get(&id) {
             Some(actor) if actor.is_done() => {
                 let successor = actor.successor.clone();

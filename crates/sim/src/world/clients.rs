@@ -13,14 +13,14 @@ use crate::links::{Client, Endpoint};
 use crate::queue::Pending;
 
 /// What a client learns about its connection.
-enum News {
+enum ConnectionEvent {
     Opened,
     Response(Bytes),
     Closed,
 }
 
 impl World {
-    /// The connections of a client: the client's numbers and those of the world.
+    /// The connections of a client: a map from the client's local ids to the world's ids.
     fn conns_of(&mut self, endpoint: Endpoint) -> Option<&mut BTreeMap<ConnId, ConnId>> {
         match endpoint {
             Endpoint::Actor(actor) => self.actors.get_mut(&actor).map(|actor| &mut actor.conns),
@@ -53,7 +53,7 @@ impl World {
     pub(crate) fn send_request(&mut self, endpoint: Endpoint, own: ConnId, frame: Bytes) {
         let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&own)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
-            return self.outputs.push_back(WorldOutput::Ask { conn, frame });
+            return self.outputs.push_back(WorldOutput::SendRequest { conn, frame });
         }
         self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame: frame.clone() });
         self.watch.add(self.now, || EventKind::RequestSent { conn, frame });
@@ -78,7 +78,7 @@ impl World {
     /// A client learns that its connection is open.
     pub(super) fn deliver_accept(&mut self, conn: ConnId) {
         if !self.is_dropped(conn) {
-            self.notify_client(conn, News::Opened);
+            self.notify_client(conn, ConnectionEvent::Opened);
         }
     }
 
@@ -91,12 +91,12 @@ impl World {
             let cause = self.watch.add(self.now, || EventKind::ResponseArrived { conn, frame: frame.clone() });
             self.watch.cause = cause;
         }
-        self.notify_client(conn, News::Response(frame));
+        self.notify_client(conn, ConnectionEvent::Response(frame));
     }
 
     /// A client notices that its connection was refused, closed or broke.
     pub(super) fn notify_client_of_close(&mut self, conn: ConnId) {
-        self.notify_client(conn, News::Closed);
+        self.notify_client(conn, ConnectionEvent::Closed);
         let Some(connection) = self.links.get(conn) else { return };
         if let Client::Inside { endpoint, own, .. } = connection.client
             && let Some(conns) = self.conns_of(endpoint)
@@ -112,17 +112,17 @@ impl World {
         }
     }
 
-    fn notify_client(&mut self, conn: ConnId, news: News) {
+    fn notify_client(&mut self, conn: ConnId, event: ConnectionEvent) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.client_gone) else { return };
         let (endpoint, conn) = match connection.client {
             Client::Inside { endpoint, own, .. } => (endpoint, own),
             Client::Host | Client::Outside { .. } => (Endpoint::Outside, conn),
         };
         match endpoint {
-            Endpoint::Outside => self.outputs.push_back(match news {
-                News::Opened => return,
-                News::Response(body) => WorldOutput::Respond { conn, frame: Frame::from_body(body) },
-                News::Closed => {
+            Endpoint::Outside => self.outputs.push_back(match event {
+                ConnectionEvent::Opened => return,
+                ConnectionEvent::Response(body) => WorldOutput::Respond { conn, frame: Frame::from_body(body) },
+                ConnectionEvent::Closed => {
                     let reason = connection.close_reason.as_deref().unwrap_or("the connection broke").to_owned();
                     WorldOutput::Close { conn, reason }
                 }
@@ -131,10 +131,10 @@ impl World {
                 let clock = self.clock();
                 if let Some(actor) = self.actors.get_mut(&id) {
                     use shore_client::Input;
-                    let input = match news {
-                        News::Opened => Input::Connected { conn },
-                        News::Response(frame) => Input::Response { conn, frame },
-                        News::Closed => Input::Closed { conn },
+                    let input = match event {
+                        ConnectionEvent::Opened => Input::Connected { conn },
+                        ConnectionEvent::Response(frame) => Input::Response { conn, frame },
+                        ConnectionEvent::Closed => Input::Closed { conn },
                     };
                     actor.handle(clock, input);
                 }
@@ -142,10 +142,10 @@ impl World {
             }
             Endpoint::Node(node) => {
                 use shore_broker::Input;
-                let input = match news {
-                    News::Opened => Input::ChannelOpened { conn },
-                    News::Response(frame) => Input::Response { conn, frame },
-                    News::Closed => Input::ChannelClosed { conn },
+                let input = match event {
+                    ConnectionEvent::Opened => Input::ChannelOpened { conn },
+                    ConnectionEvent::Response(frame) => Input::Response { conn, frame },
+                    ConnectionEvent::Closed => Input::ChannelClosed { conn },
                 };
                 self.drive_node(node, input);
             }
@@ -164,8 +164,8 @@ impl World {
         }
     }
 
-    /// Delivers the response to a [`WorldOutput::Ask`], without its length prefix.
-    pub fn peer_answered(&mut self, conn: ConnId, frame: Bytes) {
+    /// Delivers the response to a [`WorldOutput::SendRequest`], without its length prefix.
+    pub fn peer_responded(&mut self, conn: ConnId, frame: Bytes) {
         if let Some(&(node, conn)) = self.peers.as_ref().and_then(|peers| peers.get(&conn)) {
             self.drive_node(node, shore_broker::Input::Response { conn, frame });
         }

@@ -13,7 +13,7 @@ use crate::queue::Pending;
 use crate::trace::Mark;
 
 impl World {
-    /// Opens a connection to a broker for the host's own requests. Faults of links do not reach it.
+    /// Opens a connection to a broker for the host's own requests. Link faults do not affect it.
     pub fn connect(&mut self, node: NodeId) -> ConnId {
         self.open_from_outside((node, Role::Broker), Client::Host)
     }
@@ -65,7 +65,7 @@ impl World {
     }
 
     /// A connection attempt within the world reaches its node. A node that is down refuses it.
-    pub(super) fn answer_dial(&mut self, conn: ConnId) {
+    pub(super) fn handle_dial(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.dropped) else { return };
         let node = connection.node;
         self.trace.note(self.now, Mark::Dialled, &[conn.0, node.0 as u64], &[]);
@@ -131,7 +131,7 @@ impl World {
             self.outputs.push_back(WorldOutput::Respond { conn, frame });
             return;
         }
-        if !self.admit_response(conn, frame.len()) {
+        if !self.count_response(conn, frame.len()) {
             return self.drop_connection(conn);
         }
         self.send_over(conn, Direction::ToClient, Pending::Response { conn, frame: frame.body() });

@@ -35,16 +35,17 @@ pub enum WorldOutput {
     Respond { conn: ConnId, frame: Frame },
     /// The world has closed the connection.
     Close { conn: ConnId, reason: String },
-    /// A node connects to a node outside the world. The host answers with [`World::peer_opened`] or [`World::peer_closed`].
-    /// Only after [`World::allow_peers`].
+    /// A node connects to a node outside the world. The host replies with [`World::peer_opened`] or
+    /// [`World::peer_closed`]. Only after [`World::allow_peers`].
     Dial { conn: ConnId, host: String, port: u16 },
-    /// A request for a node outside the world, without its length prefix. The host answers with [`World::peer_answered`].
-    Ask { conn: ConnId, frame: Bytes },
+    /// A request for a node outside the world, without its length prefix. The host replies with
+    /// [`World::peer_responded`].
+    SendRequest { conn: ConnId, frame: Bytes },
     /// A node closes its connection to a node outside the world.
     HangUp { conn: ConnId },
-    /// A store call of a node with an external disk. The host answers with [`World::store_reply`], in order.
+    /// A store call of a node with an external disk. The host replies with [`World::store_reply`], in order.
     Store { node: NodeId, call: StoreCall },
-    /// A client has something for its program.
+    /// An event from a client for its program.
     Program { client: ActorId, event: ProgramEvent },
     /// A timer of [`World::set_timer`] has expired.
     Timer(u32),
@@ -78,27 +79,28 @@ pub struct World {
     pub(crate) links: Links,
     /// Set if the cluster of this world's clients is elsewhere.
     pub(crate) uplink: Option<Uplink>,
-    /// The connections to nodes outside the world: the node that opened each, and its number. `None` if the host opens none.
+    /// The connections to nodes outside the world: the node that opened each, and its local id. `None` if the host
+    /// opens none.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: BTreeMap<ActorId, Actor>,
-    /// The first client of programs with each client id. The later ones share its links, so that a fault reaches them all.
+    /// The first program client with each client id. Later ones share its links, so that a link fault affects them all.
     pub(crate) link_owners: BTreeMap<String, ActorId>,
     next_actor: u32,
-    /// How many records producers that are gone have generated, by name. The next producer with the name continues there, so
-    /// that no record comes twice.
+    /// The record count of each removed producer, by name. A new producer with that name continues the numbering, so
+    /// that records stay unique.
     pub(crate) generated_records: BTreeMap<String, u64>,
     next_action: u64,
     /// The newest API versions that clients may use, by the clients' names.
     pub(crate) version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
     pub(crate) queue: Queue,
-    /// The number of due things that were done.
+    /// The number of simulation steps so far.
     steps: u64,
     outputs: VecDeque<WorldOutput>,
     pub(crate) watch: Watch,
     pub(crate) trace: Trace,
     /// Decides what a crash leaves on a disk.
     crashes: Random,
-    /// The last machine that was woken, the time, and the number of its wake-ups in a row at that time.
+    /// The last state machine that was woken, the time, and the number of its wake-ups in a row at that time.
     last_wake: (Option<Sleeper>, Instant, u32),
 }
 
@@ -174,8 +176,8 @@ impl World {
         self.is_paused
     }
 
-    /// Lets time pass until `to` and does everything that is due on the way, each at its own time. Time stops where the
-    /// clock is paused.
+    /// Advances the clock to `to` and handles every item that is due on the way, each at its own time. Time stops where
+    /// the clock is paused.
     pub fn advance(&mut self, to: Instant) {
         loop {
             let to = if self.is_paused { self.now } else { to };
@@ -188,7 +190,8 @@ impl World {
         }
     }
 
-    /// Advances to the next thing that is due and does it. Returns the time, or `None` if nothing is due.
+    /// Runs one simulation step: advances to the next scheduled item and handles it. Returns the time, or `None` if
+    /// nothing is due.
     pub fn step(&mut self) -> Option<Instant> {
         let (at, due) = self.queue.pop(Instant::MAX)?;
         self.now = self.now.max(at);
@@ -196,17 +199,17 @@ impl World {
         Some(self.now)
     }
 
-    /// The number of things that were due and are done. With the time, it tells the order of an input among them.
+    /// The number of simulation steps so far. Together with the time, it orders an input relative to the steps.
     pub fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// Lets time pass without doing what is due.
+    /// Advances the clock without handling the items that are due.
     pub(crate) fn wait(&mut self, until: Instant) {
         self.now = self.now.max(until);
     }
 
-    /// The time of the next thing that is due, and a description.
+    /// The time of the next scheduled item, and a description.
     pub fn next_due(&self) -> Option<(Instant, &'static str)> {
         self.queue.next_due()
     }
@@ -338,13 +341,13 @@ impl World {
 
     fn handle_pending(&mut self, pending: Pending) {
         match pending {
-            Pending::Dialled { conn } => self.answer_dial(conn),
+            Pending::Dialled { conn } => self.handle_dial(conn),
             Pending::Accepted { conn } => self.deliver_accept(conn),
             Pending::Request { conn, frame } => self.deliver_sent_request(conn, frame),
             Pending::Response { conn, frame } => self.deliver_response(conn, frame),
             Pending::ClosedForClient { conn } => self.notify_client_of_close(conn),
             Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),
-            Pending::Disk { node, life } => self.complete_store_call(node, life),
+            Pending::Disk { node, incarnation } => self.complete_store_call(node, incarnation),
             Pending::Act(action) => {
                 if let Err(why) = self.act(action) {
                     self.watch.add(self.now, || EventKind::ActionFailed { why });

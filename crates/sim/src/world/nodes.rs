@@ -8,7 +8,7 @@ use super::{World, WorldOutput};
 use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
 use crate::links::Endpoint;
-use crate::node::{NodeSlot, Run};
+use crate::node::{Lifecycle, NodeSlot};
 use crate::queue::{Pending, Sleeper};
 use crate::trace::Mark;
 
@@ -28,15 +28,15 @@ impl World {
     /// Begins to shut a node down cleanly.
     pub(crate) fn stop_node(&mut self, node: NodeId) {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
-        slot.run = match core::mem::replace(&mut slot.run, Run::Down) {
-            Run::Up { node, .. } => Run::Stopping { node },
+        slot.lifecycle = match core::mem::replace(&mut slot.lifecycle, Lifecycle::Down) {
+            Lifecycle::Up { node, .. } => Lifecycle::Stopping { node },
             other => other,
         };
         self.drive_node(node, Input::Stop);
     }
 
-    /// Stops all nodes cleanly. [`WorldOutput::ShutDown`] follows. The controller stops last, because brokers need it until
-    /// they have stopped.
+    /// Stops all nodes cleanly. [`WorldOutput::ShutDown`] follows. The controller stops last, because brokers need it
+    /// until they have stopped.
     pub fn shut_down(&mut self) {
         self.is_shutting_down = true;
         self.continue_shut_down();
@@ -59,7 +59,7 @@ impl World {
 
     /// Whether all nodes are ready.
     pub fn is_ready(&self) -> bool {
-        self.nodes.values().all(|slot| matches!(slot.run, Run::Up { ready: true, .. }))
+        self.nodes.values().all(|slot| matches!(slot.lifecycle, Lifecycle::Up { ready: true, .. }))
     }
 
     /// Kills a node. Its connections break, and its disk keeps what a killed process or a power loss leaves.
@@ -119,7 +119,8 @@ impl World {
                     self.outputs.push_back(WorldOutput::Log { node, line });
                 }
                 Output::Ready => {
-                    if let Some(Run::Up { ready, .. }) = self.nodes.get_mut(&node).map(|slot| &mut slot.run) {
+                    if let Some(Lifecycle::Up { ready, .. }) = self.nodes.get_mut(&node).map(|slot| &mut slot.lifecycle)
+                    {
                         *ready = true;
                     }
                     self.watch.add(self.now, || EventKind::NodeReady { node });
@@ -128,7 +129,7 @@ impl World {
                 Output::BootFailed { reason } => self.fail_boot(node, reason),
                 Output::Stopped => {
                     if let Some(slot) = self.nodes.get_mut(&node) {
-                        // The node may still wait for loads. Their replies must not reach its next life.
+                        // The node may still wait for loads. Their replies must not reach its next incarnation.
                         slot.kill(&mut self.crashes, false);
                     }
                     self.watch.add(self.now, || EventKind::NodeStopped { node });
@@ -155,9 +156,9 @@ impl World {
             self.trace.note(self.now, Mark::Store, &[node.0 as u64, token.0, u64::from(ops), bytes], &[]);
             self.watch.add(self.now, || EventKind::Store { node, token, ops, bytes });
         }
-        let (life, power) = (slot.life, slot.crash_takes_power);
+        let (incarnation, power) = (slot.incarnation, slot.crash_is_power_loss);
         match slot.submit(self.now, call) {
-            Submission::DoneAt(at) => self.queue.push(at, Pending::Disk { node, life }, self.watch.cause),
+            Submission::DoneAt(at) => self.queue.push(at, Pending::Disk { node, incarnation }, self.watch.cause),
             Submission::Crash => self.kill_node(node, power),
             Submission::Outside(call) => self.outputs.push_back(WorldOutput::Store { node, call }),
         }
@@ -166,14 +167,14 @@ impl World {
     /// Delivers the host's reply to a [`WorldOutput::Store`]. Replies must be in the order of the calls.
     pub fn store_reply(&mut self, node: NodeId, reply: StoreReply) {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
-        if slot.takes_reply() {
+        if slot.accept_reply() {
             self.deliver_store_reply(node, reply);
         }
     }
 
-    /// A disk completes its oldest store call. Ignored if the node was killed since (`life`).
-    pub(super) fn complete_store_call(&mut self, node: NodeId, life: u32) {
-        let slot = self.nodes.get_mut(&node).filter(|slot| slot.life == life && !slot.is_down());
+    /// A disk completes its oldest store call. Ignored if the node was killed since (`incarnation`).
+    pub(super) fn complete_store_call(&mut self, node: NodeId, incarnation: u32) {
+        let slot = self.nodes.get_mut(&node).filter(|slot| slot.incarnation == incarnation && !slot.is_down());
         match slot.and_then(|slot| slot.complete(&mut self.crashes)) {
             Some(Completion::Reply(reply)) => self.deliver_store_reply(node, reply),
             Some(Completion::Outside(call)) => self.outputs.push_back(WorldOutput::Store { node, call }),

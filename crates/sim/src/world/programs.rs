@@ -1,4 +1,4 @@
-//! Clients of programs outside of the world. They live on its clock.
+//! Clients of programs outside of the world. They run on the world's clock.
 
 use shore_base::Duration;
 use shore_client::ClientConfig;
@@ -9,7 +9,7 @@ use crate::links::Endpoint;
 use crate::queue::Sleeper;
 
 impl World {
-    /// Adds a client for a program. [`WorldOutput::Program`] brings its events.
+    /// Adds a client for a program. [`WorldOutput::Program`] delivers its events.
     pub fn open_client(&mut self, client_id: &str, open: impl FnOnce(ClientConfig) -> ProgramClient) -> ActorId {
         let client = open(self.client_config(client_id));
         self.link_owners.entry(client_id.to_owned()).or_insert(ActorId(self.next_actor));
@@ -51,8 +51,8 @@ impl World {
         owner.map_or(endpoint, |owner| Endpoint::Actor(*owner))
     }
 
-    /// Passes the events of a client on to its program.
-    pub(super) fn tell_program(&mut self, client: ActorId) {
+    /// Forwards a client's events to its program.
+    pub(super) fn forward_program_events(&mut self, client: ActorId) {
         let Some(actor) = self.actors.get_mut(&client) else { return };
         let Role::Program(program) = &mut actor.role else { return };
         let events = program.take_events();

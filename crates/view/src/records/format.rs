@@ -33,10 +33,10 @@ pub fn line(content: &Content, format: Format) -> String {
     let mut line = match format {
         Format::Hex => shown.iter().map(|byte| format!("{byte:02x} ")).collect(),
         Format::Json if is_json(content) => text::shown(&without_spaces(shown), usize::MAX),
-        Format::Json | Format::Text => text::shown(whole_letters(shown, content), usize::MAX),
+        Format::Json | Format::Text => text::shown(whole_characters(shown, content), usize::MAX),
     };
     line.truncate(line.trim_end().len());
-    // These are frequent, and everybody knows them.
+    // Use the familiar short escapes for the common control characters.
     for (escaped, short) in [("\\u{a}", "\\n"), ("\\u{d}", "\\r"), ("\\u{9}", "\\t")] {
         if line.contains(escaped) {
             line = line.replace(escaped, short);
@@ -53,7 +53,7 @@ pub fn full(content: &Content, format: Format) -> String {
     match format {
         Format::Hex => hex(&content.bytes),
         Format::Json if is_json(content) => lines(&indented(&content.bytes)),
-        Format::Json | Format::Text => lines(whole_letters(&content.bytes, content)),
+        Format::Json | Format::Text => lines(whole_characters(&content.bytes, content)),
     }
 }
 
@@ -68,15 +68,15 @@ fn lines(bytes: &[u8]) -> String {
 fn hex(bytes: &[u8]) -> String {
     let line = |(index, bytes): (usize, &[u8])| {
         let codes: String = bytes.iter().map(|byte| format!(" {byte:02x}")).collect();
-        let letters: String =
+        let characters: String =
             bytes.iter().map(|&byte| if (0x20..0x7f).contains(&byte) { char::from(byte) } else { '.' }).collect();
-        format!("{:06x} {codes:<24}  {letters}", index * 8)
+        format!("{:06x} {codes:<24}  {characters}", index * 8)
     };
     bytes.chunks(8).enumerate().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Without the last letter if the cap has cut it. Otherwise its bytes would look invalid.
-fn whole_letters<'a>(shown: &'a [u8], content: &Content) -> &'a [u8] {
+/// Drops a trailing UTF-8 sequence that truncation has split. It would be shown as invalid bytes.
+fn whole_characters<'a>(shown: &'a [u8], content: &Content) -> &'a [u8] {
     if shown.len() == content.len {
         return shown;
     }
@@ -195,6 +195,6 @@ mod tests {
         let long = line(&content("\u{e9}".repeat(500).as_bytes()), Format::Text);
         assert_eq!(long, format!("{}…", "\u{e9}".repeat(120)));
         let cut = Content::new("a\u{e9}".as_bytes(), 2);
-        assert_eq!(line(&cut, Format::Text), "a…", "half a letter is not shown");
+        assert_eq!(line(&cut, Format::Text), "a…", "half a character is not shown");
     }
 }

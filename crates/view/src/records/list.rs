@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::{Offsets, Record, RecordPage};
 
-/// Above this number, the records at the other end are forgotten.
+/// Above this number, records are evicted from the opposite end of the list.
 const MAX_RECORDS: usize = 400;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -33,7 +33,9 @@ impl RecordList {
     pub fn add_newer(&mut self, page: RecordPage) {
         self.records.extend(page.records);
         self.to = page.to;
-        (self.starts, self.ends, self.problem) = (page.starts, page.ends, page.problem);
+        self.starts = page.starts;
+        self.ends = page.ends;
+        self.problem = page.problem;
         while self.records.len() > MAX_RECORDS {
             let Some(gone) = self.records.pop_front() else { break };
             self.from.insert(gone.partition, gone.offset + 1);
@@ -46,7 +48,9 @@ impl RecordList {
         self.removed -= page.records.len() as i64;
         page.records.into_iter().rev().for_each(|record| self.records.push_front(record));
         self.from = page.from;
-        (self.starts, self.ends, self.problem) = (page.starts, page.ends, page.problem);
+        self.starts = page.starts;
+        self.ends = page.ends;
+        self.problem = page.problem;
         while self.records.len() > MAX_RECORDS {
             let Some(gone) = self.records.pop_back() else { break };
             self.to.insert(gone.partition, gone.offset);
@@ -58,12 +62,13 @@ impl RecordList {
         self.from.iter().all(|(partition, from)| self.starts.get(partition).is_none_or(|start| from <= start))
     }
 
-    /// There were no newer records when the worker looked.
+    /// There were no newer records at the time of the last query.
     pub fn has_last(&self) -> bool {
         self.to.iter().all(|(partition, to)| self.ends.get(partition).is_none_or(|end| to >= end))
     }
 
-    /// The position in all partitions that belongs to a part of this list: 0.0 is its beginning, 1.0 its end.
+    /// Converts a fraction of this list (0.0 is its start, 1.0 its end) to a position among the offsets of all
+    /// partitions.
     pub fn position(&self, part: f64) -> i64 {
         let (from, to) = (distance(&self.starts, &self.from), distance(&self.starts, &self.to));
         from + ((to - from) as f64 * part.clamp(0.0, 1.0)).round() as i64

@@ -16,18 +16,18 @@ pub use list::RecordList;
 pub use read::{read, record_at};
 pub use source::RecoveredLogs;
 
-/// An offset in each partition. All earlier records are before this place.
+/// A position in a topic: one offset for each partition.
 pub type Offsets = BTreeMap<i32, i64>;
 
-/// Asks for the records after or before a place.
+/// A query for the records after or before a position.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordQuery {
     pub topic: Rc<str>,
     /// `None` reads all partitions, merged by timestamp.
     pub partition: Option<i32>,
-    pub from: Place,
+    pub from: SeekTarget,
     pub direction: Direction,
-    /// The most records in the answer.
+    /// The maximum number of records in the response.
     pub limit: usize,
     pub filter: RecordFilter,
 }
@@ -40,20 +40,20 @@ pub enum Direction {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Place {
+pub enum SeekTarget {
     Start,
     #[default]
     End,
     Offset(i64),
     /// The first record with at least this timestamp, in milliseconds since 1970.
     Time(i64),
-    /// The place that has this many offsets before it, counted over all partitions.
+    /// The position with this many offsets before it, summed over all partitions.
     Position(i64),
     Offsets(Offsets),
 }
 
-impl Place {
-    /// The place as a part of an address. `None` for the end, and for places that mean something else as the log grows.
+impl SeekTarget {
+    /// The target as a URL parameter. `None` for the end, and for targets whose meaning changes as the log grows.
     pub fn name(&self) -> Option<String> {
         match self {
             Self::Start => Some("start".to_owned()),
@@ -63,7 +63,7 @@ impl Place {
         }
     }
 
-    /// Reads what [`Place::name`] has written.
+    /// Parses the output of [`SeekTarget::name`].
     pub fn from_name(name: &str) -> Option<Self> {
         match name.strip_suffix("ms") {
             _ if name == "start" => Some(Self::Start),
@@ -94,9 +94,9 @@ pub enum Part {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordPage {
     pub records: Vec<Rc<Record>>,
-    /// The place before the first record. Everything between `from` and `to` was searched.
+    /// The position before the first record. Everything between `from` and `to` was searched.
     pub from: Offsets,
-    /// The place after the last record.
+    /// The position after the last record.
     pub to: Offsets,
     /// Where the partitions begin and end for consumers.
     pub starts: Offsets,

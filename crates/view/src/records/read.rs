@@ -7,7 +7,7 @@ use shore_sim::World;
 use shore_wire::batch::{self, ControlKind};
 
 use super::source::Source;
-use super::{Content, Direction, Part, Place, Record, RecordFilter, RecordPage, RecordQuery, RecoveredLogs};
+use super::{Content, Direction, Part, Record, RecordFilter, RecordPage, RecordQuery, RecoveredLogs, SeekTarget};
 use crate::model::BatchState;
 use crate::nodes::Nodes;
 
@@ -19,7 +19,8 @@ const OPENED_BYTES: usize = 200_000;
 const INFLATE_CAP: usize = 16 << 20;
 /// One read of a log.
 const READ_BYTES: usize = 64 << 10;
-/// An answer ends after this many bytes, so that a search does not stop the cluster. The page then asks for more.
+/// A query stops after reading this many bytes, so that a search does not block the cluster. The page then sends
+/// another.
 const PAGE_BYTES: i64 = 4 << 20;
 
 /// The next records of a topic. `None` if there is no such partition.
@@ -71,11 +72,11 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
         ..RecordPage::default()
     };
     let mut problem = None;
-    let places = place(&query.from, &mut sources).unwrap_or_else(|why| {
+    let offsets = start_offsets(&query.from, &mut sources).unwrap_or_else(|why| {
         problem = Some(why);
         page.ends.values().copied().collect()
     });
-    let cursors = sources.into_iter().zip(places).map(|(source, at)| {
+    let cursors = sources.into_iter().zip(offsets).map(|(source, at)| {
         let span = (READ_BYTES as i64 / source.record_bytes()).max(1);
         Cursor { at: at.clamp(source.start, source.end), source, found: VecDeque::new(), span, cap: LISTED_BYTES }
     });
@@ -85,7 +86,7 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
     let is_newer = query.direction == Direction::Newer;
     let mut records = VecDeque::new();
     'page: while records.len() < query.limit {
-        // Each partition must offer its next record before the first of them is known.
+        // The merge needs the next record of every partition before it can pick one.
         for cursor in &mut cursors {
             while cursor.found.is_empty() && !cursor.is_done(query.direction) {
                 if budget <= 0 {
@@ -106,37 +107,46 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
                 }
             }
         }
-        let offers = cursors.iter_mut().filter(|cursor| !cursor.found.is_empty());
+        let candidates = cursors.iter_mut().filter(|cursor| !cursor.found.is_empty());
         if is_newer {
-            let Some(first) = offers.min_by_key(|cursor| cursor.found.front().map(|record| record.timestamp)) else {
+            let Some(first) = candidates.min_by_key(|cursor| cursor.found.front().map(|record| record.timestamp))
+            else {
                 break;
             };
             records.extend(first.found.pop_front().map(Rc::new));
         } else {
-            let Some(last) = offers.max_by_key(|cursor| cursor.found.back().map(|record| record.timestamp)) else {
+            let Some(last) = candidates.max_by_key(|cursor| cursor.found.back().map(|record| record.timestamp)) else {
                 break;
             };
             last.found.pop_back().into_iter().for_each(|record| records.push_front(Rc::new(record)));
         }
     }
     let reached = cursors.iter().map(|cursor| (cursor.source.partition, cursor.reached(query.direction))).collect();
-    (page.from, page.to) = if is_newer { (begin, reached) } else { (reached, begin) };
+    if is_newer {
+        page.from = begin;
+        page.to = reached;
+    } else {
+        page.from = reached;
+        page.to = begin;
+    }
     page.records = records.into();
     page.problem = problem.map(Into::into);
     page
 }
 
 /// The offset in each partition at which to begin.
-fn place(place: &Place, sources: &mut [Source]) -> Result<Vec<i64>, String> {
-    Ok(match place {
-        Place::Start => sources.iter().map(|source| source.start).collect(),
-        Place::End => sources.iter().map(|source| source.end).collect(),
-        Place::Offset(offset) => sources.iter().map(|_| *offset).collect(),
-        Place::Time(millis) => sources.iter_mut().map(|source| source.offset_at(*millis)).collect::<Result<_, _>>()?,
-        Place::Offsets(offsets) => {
+fn start_offsets(target: &SeekTarget, sources: &mut [Source]) -> Result<Vec<i64>, String> {
+    Ok(match target {
+        SeekTarget::Start => sources.iter().map(|source| source.start).collect(),
+        SeekTarget::End => sources.iter().map(|source| source.end).collect(),
+        SeekTarget::Offset(offset) => sources.iter().map(|_| *offset).collect(),
+        SeekTarget::Time(millis) => {
+            sources.iter_mut().map(|source| source.offset_at(*millis)).collect::<Result<_, _>>()?
+        }
+        SeekTarget::Offsets(offsets) => {
             sources.iter().map(|source| offsets.get(&source.partition).copied().unwrap_or(source.start)).collect()
         }
-        Place::Position(position) => {
+        SeekTarget::Position(position) => {
             let len = |source: &Source| source.end - source.start;
             let total: i64 = sources.iter().map(len).sum();
             let Some(longest) = (0..sources.len()).max_by_key(|&index| len(&sources[index])) else {
@@ -160,7 +170,7 @@ fn place(place: &Place, sources: &mut [Source]) -> Result<Vec<i64>, String> {
     })
 }
 
-/// A place in a partition, and the records that were read there and are not in the page yet.
+/// A position in a partition, and the records that have been read but not yet added to the page.
 struct Cursor<'a> {
     source: Source<'a>,
     at: i64,
@@ -216,7 +226,8 @@ impl Cursor<'_> {
                 break;
             }
             found.extend(self.decode(&bytes, next, after.min(self.at), filter)?);
-            (next, total) = (after, total + bytes.len());
+            next = after;
+            total += bytes.len();
         }
         if total == 0 {
             // Compaction can leave large gaps.
@@ -325,7 +336,7 @@ mod tests {
         log.set_high_watermark(log.end_offset());
     }
 
-    fn query(from: Place, direction: Direction, limit: usize) -> RecordQuery {
+    fn query(from: SeekTarget, direction: Direction, limit: usize) -> RecordQuery {
         let (topic, filter) = ("orders".into(), RecordFilter::default());
         RecordQuery { topic, partition: None, from, direction, limit, filter }
     }
@@ -341,14 +352,14 @@ mod tests {
     #[test]
     fn pages_continue_where_the_last_one_ended() {
         let log = log(&[1, 2, 3, 4, 5, 6, 7]);
-        let first = ask(&[&log], &query(Place::Start, Direction::Newer, 3));
+        let first = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 3));
         assert_eq!(offsets(&first), [(0, 0), (0, 1), (0, 2)]);
-        let second = ask(&[&log], &query(Place::Offsets(first.to), Direction::Newer, 9));
+        let second = ask(&[&log], &query(SeekTarget::Offsets(first.to), Direction::Newer, 9));
         assert_eq!(offsets(&second), [(0, 3), (0, 4), (0, 5), (0, 6)]);
         assert_eq!(second.to, second.ends);
-        let last = ask(&[&log], &query(Place::End, Direction::Older, 2));
+        let last = ask(&[&log], &query(SeekTarget::End, Direction::Older, 2));
         assert_eq!(offsets(&last), [(0, 5), (0, 6)]);
-        let before = ask(&[&log], &query(Place::Offsets(last.from), Direction::Older, 9));
+        let before = ask(&[&log], &query(SeekTarget::Offsets(last.from), Direction::Older, 9));
         assert_eq!(offsets(&before), [(0, 0), (0, 1), (0, 2), (0, 3), (0, 4)]);
         assert_eq!(before.from, before.starts);
     }
@@ -357,17 +368,17 @@ mod tests {
     fn partitions_are_merged_by_time() {
         let (one, two) = (log(&[10, 20, 30]), log(&[15, 25, 26]));
         let merged = [(0, 0), (1, 0), (0, 1), (1, 1), (1, 2), (0, 2)];
-        let all = ask(&[&one, &two], &query(Place::Start, Direction::Newer, 9));
+        let all = ask(&[&one, &two], &query(SeekTarget::Start, Direction::Newer, 9));
         assert_eq!(offsets(&all), merged);
         let mut older = Vec::new();
-        let mut from = Place::End;
+        let mut from = SeekTarget::End;
         for _ in 0..3 {
             let page = ask(&[&one, &two], &query(from, Direction::Older, 2));
             older.splice(..0, offsets(&page));
-            from = Place::Offsets(page.from);
+            from = SeekTarget::Offsets(page.from);
         }
         assert_eq!(older, merged);
-        let since = ask(&[&one, &two], &query(Place::Time(21), Direction::Newer, 9));
+        let since = ask(&[&one, &two], &query(SeekTarget::Time(21), Direction::Newer, 9));
         assert_eq!(offsets(&since), [(1, 1), (1, 2), (0, 2)]);
     }
 
@@ -376,7 +387,7 @@ mod tests {
         let log = log(&[1, 2, 3, 4]);
         let found = |part, text: &str| {
             let filter = RecordFilter { part, text: text.into() };
-            let page = ask(&[&log], &RecordQuery { filter, ..query(Place::Start, Direction::Newer, 9) });
+            let page = ask(&[&log], &RecordQuery { filter, ..query(SeekTarget::Start, Direction::Newer, 9) });
             assert_eq!(page.to, page.ends, "the whole log was searched");
             offsets(&page).into_iter().map(|(_, offset)| offset).collect::<Vec<_>>()
         };
@@ -389,12 +400,14 @@ mod tests {
     #[test]
     fn offsets_outside_of_the_log_are_moved_into_it() {
         let log = log(&[1, 2]);
-        assert_eq!(offsets(&ask(&[&log], &query(Place::Offset(-5), Direction::Newer, 1))), [(0, 0)]);
-        assert_eq!(offsets(&ask(&[&log], &query(Place::Offset(99), Direction::Older, 1))), [(0, 1)]);
+        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(-5), Direction::Newer, 1))), [(0, 0)]);
+        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(99), Direction::Older, 1))), [(0, 1)]);
         let empty = self::log(&[]);
-        for place in [Place::Start, Place::End, Place::Offset(4), Place::Time(4), Place::Position(4)] {
+        for target in
+            [SeekTarget::Start, SeekTarget::End, SeekTarget::Offset(4), SeekTarget::Time(4), SeekTarget::Position(4)]
+        {
             for direction in [Direction::Newer, Direction::Older] {
-                let page = ask(&[&empty], &query(place.clone(), direction, 5));
+                let page = ask(&[&empty], &query(target.clone(), direction, 5));
                 assert_eq!((page.records.len(), page.problem), (0, None));
             }
         }
@@ -408,9 +421,9 @@ mod tests {
         log.mark_stored(log.end_offset());
         log.evict(0);
         let sources = vec![Source::of(0, &log, Some(&disk))];
-        let page = read_page(&query(Place::Start, Direction::Newer, 9), sources);
+        let page = read_page(&query(SeekTarget::Start, Direction::Newer, 9), sources);
         assert_eq!((offsets(&page).len(), page.problem), (6, None));
-        let page = ask(&[&log], &query(Place::Start, Direction::Newer, 9));
+        let page = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
         assert!(page.problem.is_some_and(|why| why.contains("Partition 0 cannot be read at offset 0")));
     }
 
@@ -436,7 +449,7 @@ mod tests {
             log.append(&marker, origin, Wall::from_millis(100)).expect("the marker is valid");
         }
         log.set_high_watermark(log.end_offset());
-        let page = ask(&[&log], &query(Place::Start, Direction::Newer, 9));
+        let page = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
         let states: Vec<_> = page.records.iter().map(|record| record.state).collect();
         use BatchState::*;
         assert_eq!(states, [Plain, Aborted, AbortMarker, Committed, CommitMarker]);
@@ -455,11 +468,11 @@ mod tests {
         }
         log.set_high_watermark(log.end_offset());
         let all = [0, 3, 5_000, 9_000, 9_999].map(|offset| (0, offset));
-        for (place, direction) in [(Place::Start, Direction::Newer), (Place::End, Direction::Older)] {
-            assert_eq!(offsets(&ask(&[&log], &query(place, direction, 9))), all);
+        for (target, direction) in [(SeekTarget::Start, Direction::Newer), (SeekTarget::End, Direction::Older)] {
+            assert_eq!(offsets(&ask(&[&log], &query(target, direction, 9))), all);
         }
-        assert_eq!(offsets(&ask(&[&log], &query(Place::Offset(4), Direction::Newer, 1))), [(0, 5_000)]);
-        assert_eq!(offsets(&ask(&[&log], &query(Place::Offset(8_999), Direction::Older, 1))), [(0, 5_000)]);
+        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(4), Direction::Newer, 1))), [(0, 5_000)]);
+        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(8_999), Direction::Older, 1))), [(0, 5_000)]);
     }
 
     #[test]
@@ -471,7 +484,7 @@ mod tests {
             world.advance(world.now() + shore_base::Duration::from_secs(2));
             nodes.update(&world.snapshot(), &world, true);
             let mut recovered = RecoveredLogs::default();
-            let page = read(&query(Place::Start, Direction::Newer, 100), &world, &nodes, &mut recovered);
+            let page = read(&query(SeekTarget::Start, Direction::Newer, 100), &world, &nodes, &mut recovered);
             let record = record_at("orders", 0, 4, &world, &nodes, &mut recovered);
             (page, record)
         };

@@ -1,4 +1,4 @@
-//! The log of a partition at any moment: from a running broker, or from the disk of one that is down.
+//! Reads a partition's log from a running broker, or from the disk of a broker that is down.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ impl RecoveredLogs {
     }
 }
 
-/// A log that can be read to the end that consumers see.
+/// A log that can be read up to its high watermark.
 pub(super) struct Source<'a> {
     pub partition: i32,
     log: Cow<'a, Log>,

@@ -49,7 +49,7 @@ impl Connection {
     }
 
     /// Writes a set of changes in one transaction and waits for its commit. Writes nothing if another owner has
-    /// opened the store since, which raises its epoch.
+    /// opened the store since, which increments its epoch.
     pub async fn write(&self, set: &WriteSet, epoch: u32) -> Result<(), StoreError> {
         let fenced = Rc::new(Cell::new(false));
         let written = self
@@ -70,7 +70,7 @@ impl Connection {
         .await
     }
 
-    /// Runs one transaction. `issue` makes all requests at once: a transaction without requests commits.
+    /// Runs one transaction. `issue` must make all requests at once, because an idle transaction auto-commits.
     async fn transact(
         &self,
         sync: bool,
@@ -100,14 +100,23 @@ impl Connection {
 }
 
 fn issue(transaction: &IdbTransaction, changes: &[Change]) -> Result<(), JsValue> {
-    let (names, chunks) = (transaction.object_store(NAMES)?, transaction.object_store(CHUNKS)?);
+    let names = transaction.object_store(NAMES)?;
+    let chunks = transaction.object_store(CHUNKS)?;
     for change in changes {
         match change {
-            Change::PutName { name, id } => drop(names.put_with_key(&(*id as f64).into(), &name.as_str().into())?),
-            Change::DeleteName { name } => drop(names.delete(&name.as_str().into())?),
-            Change::PutChunk { key, parts } => drop(chunks.put_with_key(&joined(parts), &js_key(*key))?),
-            Change::DeleteChunksFrom { key } => drop(chunks.delete(&rest_of_file(*key)?)?),
-            Change::CutChunk { key, len } => cut(&chunks, *key, *len)?,
+            Change::PutName { name, id } => {
+                names.put_with_key(&(*id as f64).into(), &name.as_str().into())?;
+            }
+            Change::DeleteName { name } => {
+                names.delete(&name.as_str().into())?;
+            }
+            Change::PutChunk { key, parts } => {
+                chunks.put_with_key(&joined(parts), &js_key(*key))?;
+            }
+            Change::DeleteChunksFrom { key } => {
+                chunks.delete(&rest_of_file(*key)?)?;
+            }
+            Change::TruncateChunk { key, len } => truncate_chunk(&chunks, *key, *len)?,
         }
     }
     Ok(())
@@ -128,7 +137,7 @@ fn check_epoch(transaction: &IdbTransaction, epoch: u32, fenced: &Rc<Cell<bool>>
 }
 
 /// Shortens a chunk that an earlier transaction wrote.
-fn cut(chunks: &IdbObjectStore, key: ChunkKey, len: u32) -> Result<(), JsValue> {
+fn truncate_chunk(chunks: &IdbObjectStore, key: ChunkKey, len: u32) -> Result<(), JsValue> {
     let read = chunks.get(&js_key(key))?;
     let (request, chunks) = (read.clone(), chunks.clone());
     on_success(&read, move || {
@@ -164,7 +173,7 @@ pub fn js_key(key: ChunkKey) -> JsValue {
     Array::of2(&(key.file as f64).into(), &(key.position as f64).into()).into()
 }
 
-/// The keys of the chunks of a file from this one on.
+/// The key range from this chunk to the end of its file.
 fn rest_of_file(key: ChunkKey) -> Result<JsValue, JsValue> {
     Ok(IdbKeyRange::bound(&js_key(key), &last_key(key.file))?.into())
 }

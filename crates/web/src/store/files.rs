@@ -1,46 +1,14 @@
-//! Files that the program around the core keeps: a directory, in Node.
+//! A store that JavaScript implements: a directory, in Node.
 
 use bytes::Bytes;
 use js_sys::{Array, Reflect, Uint8Array};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
 use wasm_bindgen::prelude::*;
 
-#[wasm_bindgen(typescript_custom_section)]
-const INTERFACE: &str = r#"
-/**
- * Named files outside of the core. Names are relative paths with `/` between their parts.
- * Methods without a result only queue an operation; `commit` carries out the queue in order.
- * The core never calls a method while an earlier promise is pending.
- */
-export interface Files {
-    /** Writes at `position`, which is the file's end. Creates the file at position 0. */
-    append(file: string, position: number, bytes: Uint8Array): void;
-    /** Cuts the file. No effect if it is absent or not longer than `length`. */
-    truncate(file: string, length: number): void;
-    /** Makes the file hold exactly `bytes`. After a crash it holds the old or the new bytes, never a mix. */
-    replace(file: string, bytes: Uint8Array): void;
-    /** Moves a file and overwrites the target. No effect if the file is absent. */
-    rename(from: string, to: string): void;
-    renameDirectory(from: string, to: string): void;
-    delete(file: string): void;
-    deleteDirectory(directory: string): void;
-    /** Everything queued before this survives a power loss once `commit` has resolved. */
-    sync(): void;
-    /** Fails after any prefix of the queue. An error with the code `ENOSPC`, `EDQUOT` or `EFBIG` means a full disk. */
-    commit(): Promise<void>;
-    /** Returns fewer bytes if the file ends earlier. Fails with the code `ENOENT` if the file is absent. */
-    read(file: string, position: number, length: number): Promise<Uint8Array>;
-    /** Name and length of each file below the directory, sorted by name. */
-    list(directory: string): Promise<[file: string, length: number][]>;
-    /** The cluster that the files belong to. New files belong to the cluster `fresh`. */
-    clusterId(fresh: string): Promise<string>;
-    close(): Promise<void>;
-}
-"#;
-
 #[wasm_bindgen]
 extern "C" {
-    #[wasm_bindgen(typescript_type = "Files")]
+    /// Declared and documented in `js/src/imports.ts`.
+    #[wasm_bindgen(typescript_type = "import('../imports.js').Files")]
     pub type Files;
 
     #[wasm_bindgen(method)]
@@ -75,8 +43,8 @@ extern "C" {
 const MAX_COMMIT_OPS: usize = 4096;
 
 impl Files {
-    /// Answers calls in their order. Calls that are committed together also fail together.
-    pub async fn carry_out(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
+    /// Executes calls in order. Calls that are committed together also fail together.
+    pub async fn execute(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
         let mut replies = Vec::with_capacity(calls.len());
         let mut queued = Vec::new();
         let mut queued_ops = 0;

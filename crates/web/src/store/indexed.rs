@@ -30,7 +30,7 @@ const HOLDER: &str = "opened";
 pub struct IndexedStore {
     name: String,
     cluster_id: Uuid,
-    /// Each open raises the epoch. A transaction writes nothing if the store has another epoch.
+    /// Each open increments the epoch. A transaction writes nothing if the store has another epoch.
     epoch: u32,
     /// `None` once the store is closed.
     connections: RefCell<Option<Rc<Connections>>>,
@@ -59,7 +59,7 @@ pub enum OpenError {
 /// Who has a store open.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Holder {
-    /// The address of the page.
+    /// The URL of the page.
     pub page: Option<String>,
     /// When the page opened the store, in milliseconds since 1970.
     pub since_millis: Option<i64>,
@@ -79,7 +79,7 @@ impl std::fmt::Display for OpenError {
 }
 
 impl IndexedStore {
-    /// Opens the store or creates it. A new store belongs to the cluster `fresh`. `page` is the address that other
+    /// Opens the store or creates it. A new store belongs to the cluster `fresh`. `page` is the URL that other
     /// tabs see while this one holds the store.
     pub async fn open(name: &str, fresh: Uuid, page: &str) -> Result<Self, OpenError> {
         let lock = StoreLock::take(name).await.map_err(|error| OpenError::Failed(format!("Web Lock: {error:?}")))?;
@@ -124,7 +124,7 @@ impl IndexedStore {
         Rexie::delete(name).await.map_err(|error| open_error(&error))
     }
 
-    /// Every file of a store, even of one that this release cannot run a cluster on, and its cluster id.
+    /// Returns the cluster id and all files of a store, even if this release cannot open it.
     pub async fn export(name: &str) -> Result<(Option<Uuid>, BTreeMap<String, Vec<u8>>), String> {
         let reader = Rexie::builder(name).build().await.map_err(|error| describe(&error))?;
         let read = || async {
@@ -171,9 +171,9 @@ impl IndexedStore {
         self.table.borrow().bytes()
     }
 
-    /// Answers calls in their order. Consecutive `Store` calls share one transaction, consecutive `Load` calls run at the same
-    /// time: when a cluster starts, every node reads many files.
-    pub async fn carry_out(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
+    /// Executes calls in order. Consecutive `Store` calls share one transaction. Consecutive `Load` calls run
+    /// concurrently, because every node reads many files at startup.
+    pub async fn execute(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
         let mut replies = Vec::with_capacity(calls.len());
         let mut stores: Vec<(Token, Vec<StoreOp>)> = Vec::new();
         let mut loads: Vec<(Token, Vec<ReadRange>)> = Vec::new();
@@ -207,7 +207,7 @@ impl IndexedStore {
         replies.extend(join_all(std::mem::take(loads).into_iter().map(load)).await);
     }
 
-    /// Something that the host keeps beside the cluster's files.
+    /// Reads a note: a key-value entry that the host stores next to the cluster's files.
     pub async fn get_note(&self, key: &str) -> Result<Option<Vec<u8>>, StoreError> {
         get_note(&self.connections()?.reader, key).await
     }
@@ -227,18 +227,18 @@ impl IndexedStore {
         }
         let stores = std::mem::take(stores);
         let mut results = self.store_together(&stores).await;
-        // In a full store, calls that free space must not fail because of a neighbour that needs space.
+        // In a full store, calls that free space must not fail because they share a transaction with a write.
         if stores.len() > 1 && results.iter().any(|result| matches!(result, Err(StoreError::Full(_)))) {
             results.clear();
             for store in &stores {
                 results.extend(self.store_together(std::slice::from_ref(store)).await);
             }
         }
-        let answered = stores.iter().zip(results);
-        replies.extend(answered.map(|((token, _), result)| StoreReply::Stored { token: *token, result }));
+        let completed = stores.iter().zip(results);
+        replies.extend(completed.map(|((token, _), result)| StoreReply::Stored { token: *token, result }));
     }
 
-    /// Carries out calls in one transaction. If the transaction fails, nothing is written and all calls fail.
+    /// Executes calls in one transaction. If the transaction fails, nothing is written and all calls fail.
     async fn store_together(&self, stores: &[(Token, Vec<StoreOp>)]) -> Vec<Result<(), StoreError>> {
         let mut set = WriteSet::default();
         let planned: Vec<_> = {
@@ -251,7 +251,7 @@ impl IndexedStore {
         match self.write(&set).await {
             Ok(()) => planned,
             Err(error) => {
-                // The table has the changes that were not written. Read it again.
+                // The file table already contains the failed changes, so reload it.
                 if let Ok(connections) = self.connections()
                     && let Ok(table) = read_table(&connections.reader).await
                 {
@@ -279,7 +279,7 @@ impl IndexedStore {
         Ok(connections)
     }
 
-    /// Reads all ranges at once: a transaction for each of them would take most of the time of a start.
+    /// Reads all ranges in one transaction. One transaction per range would dominate the startup time.
     async fn load(&self, reads: &[ReadRange]) -> Result<Vec<Bytes>, StoreError> {
         let located: Result<Vec<_>, _> = reads.iter().map(|range| self.table.borrow().locate(range)).collect();
         let located = located?;
@@ -290,7 +290,7 @@ impl IndexedStore {
         Ok(reads
             .iter()
             .zip(located.iter().zip(chunks))
-            .map(|(range, (keys, chunks))| cut_out(range, keys, &chunks))
+            .map(|(range, (keys, chunks))| extract_range(range, keys, &chunks))
             .collect())
     }
 }
@@ -307,7 +307,7 @@ async fn read_chunks(store: &Store, keys: &[ChunkKey]) -> Result<Vec<Uint8Array>
 }
 
 /// The bytes of a range, from the chunks that contain it.
-fn cut_out(range: &ReadRange, keys: &[ChunkKey], chunks: &[Uint8Array]) -> Bytes {
+fn extract_range(range: &ReadRange, keys: &[ChunkKey], chunks: &[Uint8Array]) -> Bytes {
     let mut bytes = BytesMut::new();
     for (key, chunk) in keys.iter().zip(chunks) {
         let from = range.position.saturating_sub(key.position) as u32;
@@ -341,7 +341,7 @@ fn open_error(error: &rexie::Error) -> OpenError {
     match exception.map(DomException::name).as_deref() {
         // The database has a higher schema version than SCHEMA.
         Some("VersionError") => OpenError::Newer { found: FORMAT + 1 },
-        // Site data is blocked, the page has no origin, or this is a private window of an older browser.
+        // Site data is blocked, the page has an opaque origin, or this is an older browser's private window.
         Some(name @ ("SecurityError" | "InvalidStateError" | "NotAllowedError")) => {
             OpenError::Missing(format!("it denies IndexedDB ({name})"))
         }
@@ -349,7 +349,7 @@ fn open_error(error: &rexie::Error) -> OpenError {
     }
 }
 
-/// Reads names and chunk keys. The next key tells a chunk's length, so only the last chunk of a file is read.
+/// Reads names and chunk keys. A chunk's length follows from the next key, so only the last chunk of a file is read.
 async fn read_table(reader: &Rexie) -> Result<FileTable, OpenError> {
     let read = || async {
         let transaction = reader.transaction(&[NAMES, CHUNKS], TransactionMode::ReadOnly)?;

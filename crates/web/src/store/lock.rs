@@ -23,8 +23,8 @@ pub struct StoreLock {
 const MAX_WAIT_MILLIS: u32 = 1_000;
 
 impl StoreLock {
-    /// `None` if another owner holds the lock for longer than a moment. Some pages have no Web Locks (old web views,
-    /// pages without an origin). They always get the lock, and the store's epoch alone keeps a second writer out.
+    /// `None` if another owner holds the lock beyond the timeout. Some pages have no Web Locks (old web views,
+    /// opaque origins). They always get the lock, and the store's epoch alone keeps a second writer out.
     pub async fn take(store: &str) -> Result<Option<Self>, JsValue> {
         let mut release = Function::default();
         let released = Promise::new(&mut |resolve, _| release = resolve);
@@ -63,7 +63,7 @@ impl Drop for StoreLock {
     }
 }
 
-/// The name contains nothing of the build: two versions that open the same store must exclude each other.
+/// The name contains no version, because two versions that open the same store must exclude each other.
 fn lock_name(store: &str) -> String {
     format!("kafka-shore store {store}")
 }

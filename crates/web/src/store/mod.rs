@@ -1,4 +1,4 @@
-//! Where a cluster keeps its files: in memory, in IndexedDB, or in a directory of the program around the core.
+//! Where a cluster keeps its files: in memory, in IndexedDB, or in a directory that JavaScript manages.
 
 mod connection;
 mod files;
@@ -22,11 +22,11 @@ pub use self::files::Files;
 pub use self::indexed::{CLUSTER_ID, Holder, IndexedStore, OpenError};
 use crate::browser;
 
-/// The files of one cluster. Carries out store calls in the background.
+/// The files of one cluster. Executes store calls in the background.
 pub struct Store {
     cluster_id: Uuid,
     backend: Backend,
-    /// Pending while calls are carried out.
+    /// Pending while calls are executing.
     work: RefCell<Option<Promise>>,
 }
 
@@ -37,7 +37,7 @@ enum Backend {
 }
 
 impl Store {
-    /// An empty store that ends with this program.
+    /// An empty store that is lost when the process ends.
     pub fn in_memory() -> Self {
         Self::in_memory_with(fresh_cluster_id(), BTreeMap::new())
     }
@@ -50,7 +50,7 @@ impl Store {
         Self::new(cluster_id, Backend::Memory(RefCell::new(memory)))
     }
 
-    /// A store in IndexedDB. `page` is the address that other tabs see while this one holds the store.
+    /// A store in IndexedDB. `page` is the URL that other tabs see while this one holds the store.
     pub async fn open_indexed(name: &str, page: &str) -> Result<Self, OpenError> {
         let store = IndexedStore::open(name, fresh_cluster_id(), page).await?;
         Ok(Self::new(store.cluster_id(), Backend::Indexed(store)))
@@ -70,20 +70,20 @@ impl Store {
         self.cluster_id
     }
 
-    /// Answers a call at once if the files are in memory. Otherwise returns the call.
-    pub fn answer(&self, call: StoreCall) -> Result<StoreReply, StoreCall> {
+    /// Executes a call synchronously if the files are in memory. Otherwise returns the call.
+    pub fn try_execute_now(&self, call: StoreCall) -> Result<StoreReply, StoreCall> {
         match &self.backend {
-            Backend::Memory(memory) => Ok(memory.borrow_mut().carry_out(call)),
+            Backend::Memory(memory) => Ok(memory.borrow_mut().execute(call)),
             Backend::Indexed(_) | Backend::Files(_) => Err(call),
         }
     }
 
-    /// Carries out calls in the background and hands their replies over, in the same order. Must not be called again
-    /// before that.
+    /// Executes calls in the background and passes their replies to `then`, in the same order. Must not be called again
+    /// before `then` has run.
     pub fn start(self: &Rc<Self>, calls: Vec<StoreCall>, then: impl FnOnce(Vec<StoreReply>) + 'static) {
         let store = self.clone();
         let work = future_to_promise(async move {
-            let replies = store.carry_out(calls).await;
+            let replies = store.execute(calls).await;
             store.work.take();
             then(replies);
             Ok(JsValue::UNDEFINED)
@@ -95,7 +95,7 @@ impl Store {
         matches!(self.backend, Backend::Memory(_))
     }
 
-    /// The size of all files. 0 if they are outside of the core.
+    /// The size of all files. 0 for a directory that JavaScript manages.
     pub fn bytes(&self) -> u64 {
         match &self.backend {
             Backend::Memory(memory) => memory.borrow().size_bytes(),
@@ -104,7 +104,7 @@ impl Store {
         }
     }
 
-    /// The files below a directory. None if they are outside of the core, where only a store call lists them.
+    /// The files below a directory. Empty for a directory that JavaScript manages, which needs a `List` call.
     pub fn list(&self, directory: &FileName) -> Vec<FileEntry> {
         match &self.backend {
             Backend::Memory(memory) => memory.borrow().list(directory),
@@ -124,7 +124,7 @@ impl Store {
         Some(memory.files().filter_map(read).collect())
     }
 
-    /// Something that the host keeps beside the files. Only IndexedDB has notes: other stores forget them.
+    /// Reads a note: a key-value entry that the host stores next to the files. Only IndexedDB persists notes.
     pub async fn get_note(&self, key: &str) -> Result<Option<Vec<u8>>, StoreError> {
         match &self.backend {
             Backend::Indexed(store) => store.get_note(key).await,
@@ -142,7 +142,7 @@ impl Store {
     /// Whether there are files of a node.
     pub async fn has_node(&self, node: NodeId) -> Result<bool, String> {
         let call = StoreCall::List { token: Token(0), directory: node_directory(node) };
-        match self.carry_out(vec![call]).await.pop() {
+        match self.execute(vec![call]).await.pop() {
             Some(StoreReply::Listed { result, .. }) => {
                 result.map(|files| !files.is_empty()).map_err(|error| error.to_string())
             }
@@ -155,7 +155,7 @@ impl Store {
         self.delete_directory(node_directory(node)).await
     }
 
-    /// Waits until no calls are being carried out.
+    /// Waits until no calls are pending.
     pub async fn wait_until_idle(&self) {
         loop {
             let Some(work) = self.work.borrow().clone() else { return };
@@ -166,17 +166,17 @@ impl Store {
     /// Deletes every file below a directory.
     pub async fn delete_directory(&self, directory: FileName) -> Result<(), StoreError> {
         let call = StoreCall::Store { token: Token(0), ops: vec![StoreOp::DeleteDirectory { directory }] };
-        match self.carry_out(vec![call]).await.pop() {
+        match self.execute(vec![call]).await.pop() {
             Some(StoreReply::Stored { result, .. }) => result,
             _ => Ok(()),
         }
     }
 
-    pub async fn carry_out(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
+    pub async fn execute(&self, calls: Vec<StoreCall>) -> Vec<StoreReply> {
         match &self.backend {
-            Backend::Memory(memory) => calls.into_iter().map(|call| memory.borrow_mut().carry_out(call)).collect(),
-            Backend::Indexed(store) => store.carry_out(calls).await,
-            Backend::Files(files) => files.carry_out(calls).await,
+            Backend::Memory(memory) => calls.into_iter().map(|call| memory.borrow_mut().execute(call)).collect(),
+            Backend::Indexed(store) => store.execute(calls).await,
+            Backend::Files(files) => files.execute(calls).await,
         }
     }
 

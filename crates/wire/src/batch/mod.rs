@@ -64,7 +64,7 @@ const MIN_LENGTH: i32 = 14;
 /// Why bytes are not a valid batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BatchError {
-    /// The batch is cut off.
+    /// The batch is truncated.
     Torn {
         needed: usize,
         remaining: usize,
@@ -98,7 +98,7 @@ pub enum BatchError {
 impl fmt::Display for BatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Torn { needed, remaining } => write!(f, "the batch is cut off: {remaining} of {needed} bytes"),
+            Self::Torn { needed, remaining } => write!(f, "the batch is truncated: {remaining} of {needed} bytes"),
             Self::BadLength { length } => write!(f, "batch length {length} is too small"),
             Self::Magic { magic } => write!(f, "record format {magic}, expected 2"),
             Self::Crc { stored, computed } => {
@@ -307,7 +307,7 @@ impl fmt::Debug for BatchView<'_> {
     }
 }
 
-/// Whose clock the timestamps of a batch come from.
+/// Whether the producer or the broker set the timestamps of a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimestampType {
     /// The producer set the timestamps.

@@ -23,15 +23,15 @@ impl<'a> RawRecord<'a> {
     #[inline(always)]
     pub fn take_from(rest: &mut &'a [u8]) -> Result<Self, &'static str> {
         let mut reader = FieldReader { rest };
-        let length = reader.varint().ok_or("the length is cut off")?;
+        let length = reader.varint().ok_or("the length is truncated")?;
         let length = usize::try_from(length).map_err(|_| "the length is negative")?;
         let mut body = FieldReader { rest: reader.take(length).ok_or("the record is longer than the batch")? };
-        let attributes = body.take(1).ok_or("the attributes are cut off")?[0] as i8;
+        let attributes = body.take(1).ok_or("the attributes are truncated")?[0] as i8;
         let timestamp_delta = body.varlong().ok_or("the timestamp is malformed")?;
         let offset_delta = body.varint().ok_or("the offset is malformed")?;
         let key = body.nullable_bytes().ok_or("the key is malformed")?;
         let value = body.nullable_bytes().ok_or("the value is malformed")?;
-        let count = body.varint().ok_or("the header count is cut off")?;
+        let count = body.varint().ok_or("the header count is truncated")?;
         if count < 0 {
             return Err("the header count is negative");
         }
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn varints_that_are_too_long_or_cut_off_are_rejected() {
+    fn varints_that_are_too_long_or_truncated_are_rejected() {
         let varint = |bytes: &[u8]| FieldReader { rest: bytes }.varint();
         let varlong = |bytes: &[u8]| FieldReader { rest: bytes }.varlong();
         assert_eq!(varint(&[0xff, 0xff, 0xff, 0xff, 0x1f]), None);

@@ -73,8 +73,8 @@ impl<'r> IntoIterator for &'r Records<'_> {
     }
 }
 
-/// Facts about all records of a batch. They are cheaper to collect than to check each [`Record`], and usually enough to
-/// accept a batch.
+/// A summary of all records of a batch. Computing it is cheaper than checking each [`Record`], and it is usually enough
+/// to accept the batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordSummary {
     /// The lowest timestamp apart from -1, which means "no timestamp". `i64::MAX` if no record has a timestamp.

@@ -102,7 +102,7 @@ fn end_transaction_markers_hold_type_and_coordinator_epoch() {
 }
 
 #[test]
-fn cut_off_batches_are_reported_as_torn() {
+fn truncated_batches_are_reported_as_torn() {
     let bytes = two_records(Codec::None);
     for end in 1..bytes.len() {
         let needed = if end < LOG_OVERHEAD { LOG_OVERHEAD } else { bytes.len() };

@@ -1,8 +1,8 @@
 //! CRC-32C for WebAssembly, which has no instruction for it.
 //!
 //! Modulo the CRC-32C polynomial, `x^(8*290) = x^(8*136) + x^(8*113) + x^(8*107) + x^(8*32) + 1`. So the checksum does
-//! not change if a byte is set to zero and XORed into the bytes 154, 177, 183, 258 and 290 places after it. Folding all
-//! but the last few hundred bytes forward in this way takes five XORs per 64-bit word. Only the remaining bytes go
+//! not change if a byte is set to zero and XORed into the bytes 154, 177, 183, 258 and 290 positions after it. Folding
+//! all but the last few hundred bytes forward in this way takes five XORs per 64-bit word. Only the remaining bytes go
 //! through lookup tables.
 
 use std::sync::LazyLock;
@@ -33,8 +33,8 @@ pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
     let (folded, tail) = bytes.split_at((bytes.len() - HISTORY) / STEP * STEP);
     // The last `HISTORY` folded bytes of the previous block, then the folded bytes of this one.
     let mut scratch = [0; HISTORY + BLOCK];
-    // To start from a state is the same as to XOR the state into the first four bytes of the message. Folding does that
-    // to a state that lies `HISTORY` bytes before them.
+    // Starting from a CRC state is equivalent to XORing the state into the first four bytes of the message. Folding
+    // does that to a state that lies `HISTORY` bytes before them.
     scratch[..4].copy_from_slice(&state.to_le_bytes());
     for block in folded.chunks(BLOCK) {
         for (index, step) in block.as_chunks::<STEP>().0.iter().enumerate() {

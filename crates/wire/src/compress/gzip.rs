@@ -72,11 +72,11 @@ impl Inflater {
                     let larger = self.output.len().saturating_mul(2).max(64);
                     self.output.resize(larger.min(self.capacity), 0);
                 }
-                TINFLStatus::FailedCannotMakeProgress => return Err(cut_off()),
+                TINFLStatus::FailedCannotMakeProgress => return Err(truncated()),
                 _ => return Err(corrupt(Codec::Gzip, "the compressed data is malformed")),
             }
         }
-        let (found, rest) = rest.split_first_chunk().ok_or_else(cut_off)?;
+        let (found, rest) = rest.split_first_chunk().ok_or_else(truncated)?;
         if *found != trailer(&self.output[start..self.filled]) {
             return Err(corrupt(Codec::Gzip, "the checksum or the size does not match"));
         }
@@ -98,24 +98,24 @@ fn skip_header(bytes: &[u8]) -> Result<&[u8], CompressError> {
     const HAS_COMMENT: u8 = 1 << 4;
     const RESERVED: u8 = 0b1110_0000;
 
-    let (fixed, mut rest) = bytes.split_first_chunk::<10>().ok_or_else(cut_off)?;
+    let (fixed, mut rest) = bytes.split_first_chunk::<10>().ok_or_else(truncated)?;
     let flags = fixed[3];
     if fixed[..2] != MAGIC || fixed[2] != DEFLATE || flags & RESERVED != 0 {
         return Err(corrupt(Codec::Gzip, "the header is malformed"));
     }
     if flags & HAS_EXTRA != 0 {
-        let (length, extra) = rest.split_first_chunk().ok_or_else(cut_off)?;
-        rest = extra.get(usize::from(u16::from_le_bytes(*length))..).ok_or_else(cut_off)?;
+        let (length, extra) = rest.split_first_chunk().ok_or_else(truncated)?;
+        rest = extra.get(usize::from(u16::from_le_bytes(*length))..).ok_or_else(truncated)?;
     }
     for zero_terminated in [HAS_NAME, HAS_COMMENT] {
         if flags & zero_terminated != 0 {
-            let end = rest.iter().position(|&byte| byte == 0).ok_or_else(cut_off)?;
+            let end = rest.iter().position(|&byte| byte == 0).ok_or_else(truncated)?;
             rest = &rest[end + 1..];
         }
     }
     if flags & HAS_CRC != 0 {
         let header = &bytes[..bytes.len() - rest.len()];
-        let (found, data) = rest.split_first_chunk().ok_or_else(cut_off)?;
+        let (found, data) = rest.split_first_chunk().ok_or_else(truncated)?;
         if u16::from_le_bytes(*found) != crc32(header) as u16 {
             return Err(corrupt(Codec::Gzip, "the checksum of the header does not match"));
         }
@@ -124,8 +124,8 @@ fn skip_header(bytes: &[u8]) -> Result<&[u8], CompressError> {
     Ok(rest)
 }
 
-fn cut_off() -> CompressError {
-    corrupt(Codec::Gzip, "the data is cut off")
+fn truncated() -> CompressError {
+    corrupt(Codec::Gzip, "the data is truncated")
 }
 
 #[cfg(test)]
@@ -160,10 +160,10 @@ mod tests {
     }
 
     #[test]
-    fn cut_off_or_altered_data_is_rejected() {
+    fn truncated_or_altered_data_is_rejected() {
         let whole = member_with_a_full_header(b"some text");
         for length in 0..whole.len() {
-            assert_eq!(decompress(&whole[..length], 100), Err(cut_off()), "{length} bytes");
+            assert_eq!(decompress(&whole[..length], 100), Err(truncated()), "{length} bytes");
         }
         let unchecked_header_fields = 4..10;
         for index in 0..whole.len() {

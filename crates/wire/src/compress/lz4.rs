@@ -122,9 +122,9 @@ fn append_block(decompressed: &mut Vec<u8>, block: &[u8], max_block_size: usize)
 
 fn read_u32(reader: &mut Reader<'_>) -> Result<u32, CompressError> {
     // LZ4 is little-endian.
-    reader.u32().map(u32::swap_bytes).map_err(|_| corrupt(Codec::Lz4, "the data is cut off"))
+    reader.u32().map(u32::swap_bytes).map_err(|_| corrupt(Codec::Lz4, "the data is truncated"))
 }
 
 fn take<'a>(reader: &mut Reader<'a>, count: usize) -> Result<&'a [u8], CompressError> {
-    reader.take(count).map_err(|_| corrupt(Codec::Lz4, "the data is cut off"))
+    reader.take(count).map_err(|_| corrupt(Codec::Lz4, "the data is truncated"))
 }

@@ -82,7 +82,7 @@ impl Codec {
         Self::ALL.into_iter().find(|codec| codec.name() == name)
     }
 
-    /// The bits that stand for this codec in the attributes of a batch.
+    /// The codec's bits in the attributes of a batch.
     pub const fn id(self) -> i16 {
         match self {
             Self::None => 0,

@@ -39,22 +39,22 @@ pub(super) fn decompress(bytes: &[u8], max_size: usize) -> Result<Vec<u8>, Compr
         return Ok(decompressed);
     };
     let mut reader = Reader::new(blocks);
-    let cut_off = |_| corrupt(Codec::Snappy, "the data is cut off");
-    let _version = reader.i32().map_err(cut_off)?;
-    let min_compatible = reader.i32().map_err(cut_off)?;
+    let truncated = |_| corrupt(Codec::Snappy, "the data is truncated");
+    let _version = reader.i32().map_err(truncated)?;
+    let min_compatible = reader.i32().map_err(truncated)?;
     if min_compatible > VERSION {
         return Err(corrupt(Codec::Snappy, "the framing requires a newer version"));
     }
     while !reader.is_empty() {
         // Concatenated streams each begin with a header.
         if reader.rest().starts_with(&MAGIC) {
-            reader.take(MAGIC.len() + 8).map_err(cut_off)?;
+            reader.take(MAGIC.len() + 8).map_err(truncated)?;
             continue;
         }
-        let length = reader.i32().map_err(cut_off)?;
+        let length = reader.i32().map_err(truncated)?;
         let length =
             usize::try_from(length).map_err(|_| corrupt(Codec::Snappy, "the length of a block is negative"))?;
-        append_block(&mut decompressed, reader.take(length).map_err(cut_off)?, max_size)?;
+        append_block(&mut decompressed, reader.take(length).map_err(truncated)?, max_size)?;
     }
     Ok(decompressed)
 }

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn other_requests_and_cut_off_ones_are_not_fire_and_forget() {
+    fn other_requests_and_truncated_ones_are_not_fire_and_forget() {
         let heartbeat =
             encode_request(7, None, 4, &HeartbeatRequest::default()).expect("the request is valid in this version");
         assert!(!is_fire_and_forget(&heartbeat.body()));

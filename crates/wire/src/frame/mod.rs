@@ -91,7 +91,7 @@ pub fn decode_request_head(frame: &Bytes) -> Result<(RequestHead, Bytes), Decode
     let api_version = reader.i16()?;
     let correlation_id = reader.i32()?;
     let api = ApiKey::from_key(api_key).ok_or(DecodeError::UnknownApiKey(api_key))?;
-    // ApiVersions is answered in any version, with an error if it is not supported.
+    // ApiVersions gets a response in any version, with an error if the version is not supported.
     if api_version < 0 && api != ApiKey::ApiVersions {
         return Err(DecodeError::UnsupportedVersion { api: api.name(), version: api_version });
     }

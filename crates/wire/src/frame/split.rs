@@ -13,7 +13,7 @@ const MIN_FRAME_SIZE: i32 = 4;
 /// Splits a stream of chunks into frames.
 ///
 /// A frame within one chunk is a slice of that chunk. A frame that spans several chunks is copied once all of it has
-/// arrived, so a false length prefix does not cause a large allocation.
+/// arrived, so a bogus length prefix does not cause a large allocation.
 #[derive(Clone, Debug)]
 pub struct FrameSplitter {
     max_frame_bytes: i32,
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_length_prefix_fails_the_stream_for_good() {
+    fn a_bad_length_prefix_fails_the_stream_permanently() {
         let max = 1_000_000;
         let cases: [(&[u8], FrameError); 8] = [
             (&[0xff, 0xff, 0xff, 0xff], FrameError::Negative { length: -1 }),

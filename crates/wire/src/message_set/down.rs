@@ -23,7 +23,7 @@ impl From<BatchError> for DownConvertError {
 /// records of uncompressed batches before `first_offset`.
 ///
 /// The result is at most as long as `bytes`, or as the messages of the first batch if they are longer. To respect that
-/// limit, the last message may be cut off; clients ignore it then. Conversion stops at the first batch that cannot be
+/// limit, the last message may be truncated; clients ignore it then. Conversion stops at the first batch that cannot be
 /// converted, and fails if that is the first one.
 pub fn down_convert(bytes: &[u8], magic: i8, first_offset: i64) -> Result<Vec<u8>, DownConvertError> {
     let mut out = Writer::new();
@@ -54,16 +54,16 @@ pub fn down_convert(bytes: &[u8], magic: i8, first_offset: i64) -> Result<Vec<u8
         }
     }
     if out.is_empty() && has_batches {
-        return Ok(CUT_OFF_MESSAGE.to_vec());
+        return Ok(TRUNCATED_MESSAGE.to_vec());
     }
     let mut messages = out.into_vec();
     messages.truncate(limit);
     Ok(messages)
 }
 
-/// Offset and size of a message that is cut off. Sent if none of the records can be delivered, because an empty
+/// Offset and size of a message that is truncated. Sent if none of the records can be delivered, because an empty
 /// response would mean that the client has reached the end of the log.
-const CUT_OFF_MESSAGE: [u8; 12] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 61];
+const TRUNCATED_MESSAGE: [u8; 12] = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 61];
 
 fn write_batch(out: &mut Writer, view: &BatchView<'_>, magic: i8, first_offset: i64) -> Result<(), DownConvertError> {
     let codec = view.codec().unwrap_or_default();
@@ -85,7 +85,8 @@ fn write_batch(out: &mut Writer, view: &BatchView<'_>, magic: i8, first_offset: 
         let (timestamp, key, value) = (record.timestamp, record.key, record.value);
         let target = if codec == Codec::None { &mut *out } else { &mut inner };
         write_message(target, &Message { offset, magic, attributes, timestamp, key, value });
-        (last, max_timestamp) = (record.offset, timestamp.max(max_timestamp));
+        last = record.offset;
+        max_timestamp = timestamp.max(max_timestamp);
     }
     if !inner.is_empty() {
         let compressed = match magic {

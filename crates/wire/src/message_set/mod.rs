@@ -13,7 +13,7 @@
 //!
 //! Messages are compressed together and stored as the value of another message, the wrapper, which has the offset of
 //! the last of them. The inner offsets are absolute in format 0 and relative to the first message in format 1. The last
-//! message of a set may be cut off.
+//! message of a set may be truncated.
 
 mod down;
 
@@ -32,12 +32,12 @@ const CRC_AT: usize = 12;
 const MAGIC_AT: usize = 16;
 const LOG_APPEND_TIME: i8 = 0x08;
 
-/// The format of the first message or batch, or `None` if it is cut off before the magic.
+/// The format of the first message or batch, or `None` if it is truncated before the magic.
 pub fn first_magic(bytes: &[u8]) -> Option<i8> {
     bytes.get(MAGIC_AT).map(|&magic| magic as i8)
 }
 
-/// Whether the first message or batch is cut off.
+/// Whether the first message or batch is truncated.
 pub fn is_torn(bytes: &[u8]) -> bool {
     let size = Reader::new(bytes.get(8..LOG_OVERHEAD).unwrap_or_default()).i32();
     size.map_or(true, |size| size >= MIN_SIZE && bytes.len() - LOG_OVERHEAD < size as usize)
@@ -79,7 +79,7 @@ impl Message<'_> {
 }
 
 /// Iterates over the consecutive messages in `bytes` and checks their CRC. Returns wrappers as they are. Ends after the
-/// first error and before a message that is cut off.
+/// first error and before a message that is truncated.
 pub fn messages(bytes: &[u8]) -> Messages<'_> {
     Messages { rest: Reader::new(bytes), index: 0 }
 }
@@ -126,7 +126,7 @@ fn parse(offset: i64, body: &[u8], index: i32) -> Result<Message<'_>, BatchError
         let (key, value) = (reader.nullable_bytes()?, reader.nullable_bytes()?);
         Ok(Message { offset, magic, attributes, timestamp, key, value })
     };
-    fields().map_err(|_: crate::codec::DecodeError| BatchError::BadRecord { index, problem: "a field is cut off" })
+    fields().map_err(|_: crate::codec::DecodeError| BatchError::BadRecord { index, problem: "a field is truncated" })
 }
 
 fn write_message(out: &mut Writer, message: &Message<'_>) {

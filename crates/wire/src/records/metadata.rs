@@ -615,7 +615,7 @@ mod tests {
     }
 
     #[test]
-    fn records_survive_encoding_and_cut_off_ones_are_rejected() {
+    fn records_survive_encoding_and_truncated_ones_are_rejected() {
         let id = Uuid([7; 16]);
         let records = [
             MetadataRecord::RegisterBroker(RegisterBrokerRecord {

@@ -34,9 +34,9 @@ fn recorded_responses_of_apache_kafka_are_encoded_the_same() {
     let mut count = 0;
     for recorded in frames().into_iter().filter(|recorded| recorded.api == ApiKey::Fetch && !recorded.is_request) {
         let (correlation_id, response): (_, FetchResponse) =
-            decode_response(recorded.frame.clone(), recorded.version).expect(&recorded.place);
+            decode_response(recorded.frame.clone(), recorded.version).expect(&recorded.location);
         let encoded = from_message(response).finish(correlation_id, recorded.version);
-        assert_eq!(encoded.body(), recorded.frame, "{}", recorded.place);
+        assert_eq!(encoded.body(), recorded.frame, "{}", recorded.location);
         count += 1;
     }
     assert!(count >= 6, "only {count} Fetch responses in tests/wire");

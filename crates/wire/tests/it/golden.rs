@@ -24,26 +24,26 @@ struct RoundTrip {
 impl Visitor for RoundTrip {
     fn api<Q: KafkaRequest, S: KafkaResponse>(&mut self, api: ApiKey, _: Versions) {
         for recorded in self.frames.iter().filter(|recorded| recorded.api == api) {
-            let RecordedFrame { place, version, frame, .. } = recorded;
+            let RecordedFrame { location, version, frame, .. } = recorded;
             let encoded = if recorded.is_request {
-                let (head, body) = decode_request_head(frame).expect(place);
-                assert_eq!((head.api_key, head.api_version), (api.key(), *version), "{place}");
-                let request: Q = decode_request(body, *version).expect(place);
+                let (head, body) = decode_request_head(frame).expect(location);
+                assert_eq!((head.api_key, head.api_version), (api.key(), *version), "{location}");
+                let request: Q = decode_request(body, *version).expect(location);
                 encode_request(head.correlation_id, head.client_id.as_deref(), *version, &request)
             } else {
                 let version = response_version(recorded);
-                let (correlation_id, response): (i32, S) = decode_response(frame.clone(), version).expect(place);
-                assert_eq!(Some(correlation_id), response_correlation_id(frame), "{place}");
+                let (correlation_id, response): (i32, S) = decode_response(frame.clone(), version).expect(location);
+                assert_eq!(Some(correlation_id), response_correlation_id(frame), "{location}");
                 encode_response(correlation_id, version, &response)
             };
-            assert_eq!(encoded.expect(place).body(), frame, "{place}");
+            assert_eq!(encoded.expect(location).body(), frame, "{location}");
             self.checked += 1;
         }
     }
 }
 
-/// The version of a response is that of its request, with one exception: Kafka answers ApiVersions requests in an
-/// unsupported version with version 0.
+/// The version of a response is that of its request, with one exception: Kafka responds in version 0 to an ApiVersions
+/// request with an unsupported version.
 fn response_version(recorded: &RecordedFrame) -> i16 {
     let unsupported = ErrorCode::UnsupportedVersion.code().to_be_bytes();
     let is_unsupported = recorded.api == ApiKey::ApiVersions && recorded.frame.get(4..6) == Some(&unsupported);
@@ -63,14 +63,14 @@ fn recorded_batches_are_valid() {
     let mut codecs = [BTreeSet::new(), BTreeSet::new()];
     let mut count = 0;
     for recorded in frames() {
-        for (place, records) in record_sets(&recorded) {
+        for (location, records) in record_sets(&recorded) {
             for batch in batches(&records) {
-                let batch = batch.expect(&place);
-                assert!(batch.crc_matches(), "{place}");
-                codecs[usize::from(recorded.is_request)].insert(batch.codec().expect(&place));
-                let records = batch.records(MAX_DECOMPRESSED).expect(&place);
-                let offsets = records.iter().map(|record| record.expect(&place).offset);
-                assert!(offsets.eq(batch.base_offset()..batch.next_offset()), "{place}");
+                let batch = batch.expect(&location);
+                assert!(batch.crc_matches(), "{location}");
+                codecs[usize::from(recorded.is_request)].insert(batch.codec().expect(&location));
+                let records = batch.records(MAX_DECOMPRESSED).expect(&location);
+                let offsets = records.iter().map(|record| record.expect(&location).offset);
+                assert!(offsets.eq(batch.base_offset()..batch.next_offset()), "{location}");
                 count += 1;
             }
         }
@@ -84,18 +84,18 @@ fn recorded_batches_are_valid() {
 fn record_sets(recorded: &RecordedFrame) -> Vec<(String, Bytes)> {
     let sets: Vec<Bytes> = match (recorded.api, recorded.is_request) {
         (ApiKey::Produce, true) => {
-            let (head, body) = decode_request_head(&recorded.frame).expect(&recorded.place);
-            let request: ProduceRequest = decode_request(body, head.api_version).expect(&recorded.place);
+            let (head, body) = decode_request_head(&recorded.frame).expect(&recorded.location);
+            let request: ProduceRequest = decode_request(body, head.api_version).expect(&recorded.location);
             let partitions = request.topic_data.into_iter().flat_map(|topic| topic.partition_data);
             partitions.filter_map(|partition| partition.records).collect()
         }
         (ApiKey::Fetch, false) => {
             let (_, response): (_, FetchResponse) =
-                decode_response(recorded.frame.clone(), recorded.version).expect(&recorded.place);
+                decode_response(recorded.frame.clone(), recorded.version).expect(&recorded.location);
             let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
             partitions.filter_map(|partition| partition.records).collect()
         }
         _ => Vec::new(),
     };
-    sets.into_iter().map(|set| (recorded.place.clone(), set)).collect()
+    sets.into_iter().map(|set| (recorded.location.clone(), set)).collect()
 }

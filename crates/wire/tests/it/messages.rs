@@ -81,28 +81,28 @@ fn compare_request<M: KafkaRequest + PartialEq + std::fmt::Debug>(
     version: i16,
     request: &M,
 ) {
-    let place = format!("{api} v{version} {request:?}");
-    let ours = encode_request(5, Some("client"), version, request).expect(&place).body();
+    let label = format!("{api} v{version} {request:?}");
+    let ours = encode_request(5, Some("client"), version, request).expect(&label).body();
 
     // The other codec reads our request and encodes it the same way.
     let header_version = key.request_header_version(version);
-    assert_eq!(header_version, request_header_version(api, version), "{place}");
+    assert_eq!(header_version, request_header_version(api, version), "{label}");
     let mut rest = ours.clone();
-    let header = RequestHeader::decode(&mut rest, header_version).expect(&place);
-    let body = RequestKind::decode(key, &mut rest, version).expect(&place);
-    assert!(rest.is_empty(), "{place}");
+    let header = RequestHeader::decode(&mut rest, header_version).expect(&label);
+    let body = RequestKind::decode(key, &mut rest, version).expect(&label);
+    assert!(rest.is_empty(), "{label}");
     let mut theirs = BytesMut::new();
-    header.encode(&mut theirs, header_version).expect(&place);
-    body.encode(&mut theirs, version).expect(&place);
-    assert_eq!(theirs, ours, "{place}");
+    header.encode(&mut theirs, header_version).expect(&label);
+    body.encode(&mut theirs, version).expect(&label);
+    assert_eq!(theirs, ours, "{label}");
 
     // We read the request of the other codec.
-    let (head, body) = decode_request_head(&theirs.freeze()).expect(&place);
-    assert_eq!((head.api_key, head.api_version, head.correlation_id), (api.key(), version, 5), "{place}");
-    assert_eq!(head.client_id.as_deref(), Some("client"), "{place}");
+    let (head, body) = decode_request_head(&theirs.freeze()).expect(&label);
+    assert_eq!((head.api_key, head.api_version, head.correlation_id), (api.key(), version, 5), "{label}");
+    assert_eq!(head.client_id.as_deref(), Some("client"), "{label}");
     let longer = Bytes::from([&body[..], &[1]].concat());
-    assert_eq!(decode_request::<M>(body, version).as_ref(), Ok(request), "{place}");
-    assert_eq!(decode_request::<M>(longer, version).as_ref(), Ok(request), "{place}: bytes after the end are ignored");
+    assert_eq!(decode_request::<M>(body, version).as_ref(), Ok(request), "{label}");
+    assert_eq!(decode_request::<M>(longer, version).as_ref(), Ok(request), "{label}: bytes after the end are ignored");
 }
 
 fn compare_response<M: KafkaResponse + PartialEq + std::fmt::Debug>(
@@ -111,24 +111,24 @@ fn compare_response<M: KafkaResponse + PartialEq + std::fmt::Debug>(
     version: i16,
     response: &M,
 ) {
-    let place = format!("{api} v{version} {response:?}");
-    let frame = encode_response(5, version, response).expect(&place).into_bytes();
+    let label = format!("{api} v{version} {response:?}");
+    let frame = encode_response(5, version, response).expect(&label).into_bytes();
     let length = i32::from_be_bytes(*frame.first_chunk().expect("a length prefix"));
-    assert_eq!(length as usize, frame.len() - LENGTH_PREFIX, "{place}");
+    assert_eq!(length as usize, frame.len() - LENGTH_PREFIX, "{label}");
     let ours = frame.slice(LENGTH_PREFIX..);
 
     let header_version = key.response_header_version(version);
-    assert_eq!(header_version, response_header_version(api, version), "{place}");
+    assert_eq!(header_version, response_header_version(api, version), "{label}");
     let mut rest = ours.clone();
-    let header = ResponseHeader::decode(&mut rest, header_version).expect(&place);
-    let body = ResponseKind::decode(key, &mut rest, version).expect(&place);
-    assert!(rest.is_empty(), "{place}");
+    let header = ResponseHeader::decode(&mut rest, header_version).expect(&label);
+    let body = ResponseKind::decode(key, &mut rest, version).expect(&label);
+    assert!(rest.is_empty(), "{label}");
     let mut theirs = BytesMut::new();
-    header.encode(&mut theirs, header_version).expect(&place);
-    body.encode(&mut theirs, version).expect(&place);
-    assert_eq!(theirs, ours, "{place}");
+    header.encode(&mut theirs, header_version).expect(&label);
+    body.encode(&mut theirs, version).expect(&label);
+    assert_eq!(theirs, ours, "{label}");
 
-    assert_eq!(decode_response::<M>(theirs.freeze(), version), Ok((5, copy(response, version))), "{place}");
+    assert_eq!(decode_response::<M>(theirs.freeze(), version), Ok((5, copy(response, version))), "{label}");
 }
 
 /// Copies a message by encoding and decoding it, because the trait does not require `Clone`.

@@ -7,7 +7,7 @@ use shore_wire::api::ApiKey;
 
 pub struct RecordedFrame {
     /// File and line, for example `kafkajs.hex:3`.
-    pub place: String,
+    pub location: String,
     pub api: ApiKey,
     pub version: i16,
     pub is_request: bool,
@@ -28,8 +28,9 @@ pub fn frames() -> Vec<RecordedFrame> {
         let name = file.file_name().expect("a file's name").to_string_lossy().into_owned();
         let text = std::fs::read_to_string(&file).expect("a readable file");
         for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.starts_with('#')) {
-            let place = format!("{name}:{}", number + 1);
-            frames.push(parse(line).map(|frame| RecordedFrame { place: place.clone(), ..frame }).expect(&place));
+            let location = format!("{name}:{}", number + 1);
+            frames
+                .push(parse(line).map(|frame| RecordedFrame { location: location.clone(), ..frame }).expect(&location));
         }
     }
     assert!(frames.len() >= 200, "only {} frames in tests/wire", frames.len());
@@ -47,7 +48,7 @@ fn parse(line: &str) -> Option<RecordedFrame> {
         _ => return None,
     };
     let frame = parse_hex(words.next()?)?;
-    Some(RecordedFrame { place: String::new(), api, version, is_request, frame })
+    Some(RecordedFrame { location: String::new(), api, version, is_request, frame })
 }
 
 pub fn parse_hex(digits: &str) -> Option<Bytes> {

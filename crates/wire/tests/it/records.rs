@@ -37,22 +37,22 @@ fn metadata_records_match_apache_kafkas_encoding() {
     for (file, name) in files(|name| name.ends_with("Record") && !CONTROL_RECORDS.contains(&name)) {
         let key: u32 = file[..2].parse().expect("a key");
         for ((version, _, content), bytes) in vectors(&format!("records/{file}")) {
-            let place = format!("{name} v{version} {content:?}");
+            let label = format!("{name} v{version} {content:?}");
             let value = [&[1], &[key as u8], &[version as u8], &*bytes].concat();
             let Ok(record) = MetadataRecord::decode(&value) else {
                 unsupported.insert(name.clone());
                 continue;
             };
-            assert!((0..value.len()).all(|end| MetadataRecord::decode(&value[..end]).is_err()), "{place} cut short");
+            assert!((0..value.len()).all(|end| MetadataRecord::decode(&value[..end]).is_err()), "{label} cut short");
             let encoded = record.encode();
-            assert_eq!(MetadataRecord::decode(&encoded).as_ref(), Ok(&record), "{place}");
+            assert_eq!(MetadataRecord::decode(&encoded).as_ref(), Ok(&record), "{label}");
             if content != Content::Default {
-                fields += named_values(&format!("{record:?}"), &place);
+                fields += named_values(&format!("{record:?}"), &label);
             }
             let is_complete =
                 content == Content::Default || !WITH_IGNORED_FIELDS.iter().any(|(ignored, _)| *ignored == name);
             if encoded[2] == version as u8 && is_complete {
-                assert_eq!(encoded, value, "{place}");
+                assert_eq!(encoded, value, "{label}");
                 written += 1;
             }
         }
@@ -104,17 +104,17 @@ fn compare<R: PartialEq + std::fmt::Debug>(
 
     let (mut written, mut only_read) = (0, BTreeSet::new());
     for ((version, _, content), bytes) in values {
-        let place = format!("{name} v{version} {content:?}");
+        let label = format!("{name} v{version} {content:?}");
         let value = [&version.to_be_bytes(), &*bytes].concat();
         let record = decode(&key, Some(&value));
-        let named = named_values(&format!("{record:?}"), &place);
-        assert!(content == Content::Default || named >= 4, "{place}: {record:?}");
+        let named = named_values(&format!("{record:?}"), &label);
+        assert!(content == Content::Default || named >= 4, "{label}: {record:?}");
         let (encoded_key, encoded) = encode(&record);
         let encoded = encoded.expect("a value");
-        assert_eq!(encoded_key, key, "{place}");
+        assert_eq!(encoded_key, key, "{label}");
         if encoded[..2] == value[..2] {
-            assert_eq!(encoded, value, "{place}");
-            assert!(written_versions.contains(&version), "{place}");
+            assert_eq!(encoded, value, "{label}");
+            assert!(written_versions.contains(&version), "{label}");
             written += 1;
         } else {
             only_read.insert(version);

@@ -55,24 +55,24 @@ impl Visitor for Comparison {
             }
         }
         for ((version, direction, content), bytes) in vectors.clone() {
-            let place = format!("{api} v{version} {direction} {content:?}");
+            let label = format!("{api} v{version} {direction} {content:?}");
             if version < versions.min && !NOT_CONVERTED.contains(&api) {
                 match &*direction {
-                    "request" => self.fields += check_dropped_request::<Q>(&place, version, content, bytes.clone()),
+                    "request" => self.fields += check_dropped_request::<Q>(&label, version, content, bytes.clone()),
                     _ => {
                         // Messages without nullable fields have no `Nulls` vector.
                         let kept = [content, Content::Filled]
                             .into_iter()
                             .find_map(|content| vectors.get(&(versions.min, direction.clone(), content)).cloned());
-                        check_dropped_response::<S>(&place, version, versions.min, kept.expect(&place), &bytes);
+                        check_dropped_response::<S>(&label, version, versions.min, kept.expect(&label), &bytes);
                     }
                 }
                 self.dropped += 1;
             }
             if versions.contains(version) {
                 self.fields += match &*direction {
-                    "request" => check::<Q>(&place, version, content, bytes),
-                    _ => check::<S>(&place, version, content, bytes),
+                    "request" => check::<Q>(&label, version, content, bytes),
+                    _ => check::<S>(&label, version, content, bytes),
                 };
                 self.checked += 1;
             }
@@ -92,11 +92,11 @@ pub enum Content {
 }
 
 /// Decodes and encodes a message. Returns the number of fields whose value was checked.
-fn check<M: KafkaMessage + PartialEq + Debug>(place: &str, version: i16, content: Content, bytes: Bytes) -> usize {
+fn check<M: KafkaMessage + PartialEq + Debug>(label: &str, version: i16, content: Content, bytes: Bytes) -> usize {
     let version = ApiVersion::new(version);
-    let message = M::decode_from_bytes(bytes.clone(), version, DecodeLimits::default()).expect(place);
-    assert_eq!(message.encode_to_bytes(version).expect(place), bytes, "{place}");
-    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), place) }
+    let message = M::decode_from_bytes(bytes.clone(), version, DecodeLimits::default()).expect(label);
+    assert_eq!(message.encode_to_bytes(version).expect(label), bytes, "{label}");
+    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), label) }
 }
 
 /// Fields whose name here differs from the one in Messages.java: the name here, then the name there.
@@ -120,32 +120,32 @@ const RENAMED: [(&str, &str); 12] = [
 const NOT_CONVERTED: [ApiKey; 2] = [ApiKey::ListOffsets, ApiKey::WriteTxnMarkers];
 
 /// Decodes a request in a version that Apache Kafka 4 dropped. Returns the number of fields whose value was checked.
-fn check_dropped_request<M: KafkaRequest + Debug>(place: &str, version: i16, content: Content, bytes: Bytes) -> usize {
+fn check_dropped_request<M: KafkaRequest + Debug>(label: &str, version: i16, content: Content, bytes: Bytes) -> usize {
     for end in 0..bytes.len() {
-        assert!(decode_request::<M>(bytes.slice(..end), version).is_err(), "{place} of {end} bytes");
+        assert!(decode_request::<M>(bytes.slice(..end), version).is_err(), "{label} of {end} bytes");
     }
-    let message: M = decode_request(bytes, version).expect(place);
-    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), place) }
+    let message: M = decode_request(bytes, version).expect(label);
+    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), label) }
 }
 
 /// Decodes the response `kept` in version `min` and encodes it in `version`, which Apache Kafka 4 dropped. The values
 /// are derived from the field names in both versions, so the result must equal `bytes`.
-fn check_dropped_response<M: KafkaResponse>(place: &str, version: i16, min: i16, kept: Bytes, bytes: &[u8]) {
-    let message = M::decode_from_bytes(kept, ApiVersion::new(min), DecodeLimits::default()).expect(place);
-    let frame = encode_response(7, version, &message).expect(place).body();
+fn check_dropped_response<M: KafkaResponse>(label: &str, version: i16, min: i16, kept: Bytes, bytes: &[u8]) {
+    let message = M::decode_from_bytes(kept, ApiVersion::new(min), DecodeLimits::default()).expect(label);
+    let frame = encode_response(7, version, &message).expect(label).body();
     let (head, body) = frame.split_at(4);
     let mut expected = bytes.to_vec();
-    if place == "DescribeConfigs v0 response Filled" || place == "DescribeConfigs v0 response Nulls" {
-        // Apache Kafka 3.9 always answers is_default = false, see dropped.rs.
+    if label == "DescribeConfigs v0 response Filled" || label == "DescribeConfigs v0 response Nulls" {
+        // Apache Kafka 3.9 always returns is_default = false, see dropped.rs.
         let at = expected.len() - 2;
-        assert_eq!(std::mem::take(&mut expected[at]), 1, "{place}");
+        assert_eq!(std::mem::take(&mut expected[at]), 1, "{label}");
     }
-    assert_eq!((head, body), (&[0, 0, 0, 7][..], &expected[..]), "{place}");
+    assert_eq!((head, body), (&[0, 0, 0, 7][..], &expected[..]), "{label}");
 }
 
 /// Checks that the values in the debug output of a message are derived from the field names, or defaults. Returns the
 /// number of checked values.
-pub fn named_values(text: &str, place: &str) -> usize {
+pub fn named_values(text: &str, label: &str) -> usize {
     let mut count = 0;
     let pieces: Vec<&str> = text.split(": ").collect();
     for pair in pieces.windows(2) {
@@ -157,7 +157,7 @@ pub fn named_values(text: &str, place: &str) -> usize {
             Some(true) => count += 1,
             Some(false) => {
                 let is_renamed = other_name.is_some_and(|name| is_derived_from(value, name) == Some(true));
-                assert!(is_renamed, "{place}: {name} holds {value:.40}");
+                assert!(is_renamed, "{label}: {name} holds {value:.40}");
             }
             None => {}
         }

@@ -16,13 +16,16 @@ export interface Admin extends KafkaClient<AdminEvents> {
   fetchTopicOffsets(topic: string): Promise<(PartitionOffset & { high: string; low: string })[]>;
   /** The offsets of the first records at or after this time. Without such a record, the end of the partition. */
   fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number): Promise<PartitionOffset[]>;
-  /** Deletes the records before these offsets. -1 stands for the end. */
+  /** Deletes the records before these offsets. -1 means the high watermark. */
   deleteTopicRecords(options: TopicOffsets): Promise<void>;
-  /** The committed offsets of a group, by default in all topics. `resolveOffsets` replaces those that `resetOffsets` has set. */
+  /**
+   * The committed offsets of a group, by default in all topics. `resolveOffsets` replaces those that `resetOffsets` has
+   * set.
+   */
   fetchOffsets(options: { groupId: string; topics?: string[]; resolveOffsets?: boolean }): Promise<GroupOffsets[]>;
   /** Sets the offsets of a group without members. */
   setOffsets(options: TopicOffsets & { groupId: string }): Promise<void>;
-  /** Lets a group without members start at the end or the beginning of a topic. */
+  /** Resets the offsets of an empty group to the end or the beginning of a topic. */
   resetOffsets(options: { groupId: string; topic: string; earliest: boolean }): Promise<void>;
   /** The groups of all brokers. */
   listGroups(): Promise<{ groups: GroupOverview[] }>;
@@ -47,7 +50,7 @@ export interface ITopicConfig {
   topic: string;
   numPartitions?: number;
   replicationFactor?: number;
-  /** Instead of the two numbers. */
+  /** An alternative to `numPartitions` and `replicationFactor`. */
   replicaAssignment?: ReplicaAssignment[];
   configEntries?: IResourceConfigEntry[];
 }

@@ -51,7 +51,7 @@ export interface BrokerMetadata {
   topicMetadata: { topic: string; topicErrorCode: number; partitionMetadata: PartitionMetadata[] }[];
 }
 
-/** A connection of kafkajs. These clients hand out none. */
+/** A kafkajs broker connection. These clients never return one. */
 export type Broker = any;
 export type CoordinatorMetadata = { errorCode: number; coordinator: Node };
 export type ConsumerGroup = { groupId: string; generationId: number; memberId: string; coordinator: Broker };

@@ -27,10 +27,10 @@ export type BrokersFunction = () => string[] | Promise<string[]>;
 export interface RetryOptions {
   retries?: number;
   initialRetryTime?: number;
-  /** Each wait is this many times as long as the one before, up to `maxRetryTime`. */
+  /** The growth factor of the backoff, up to `maxRetryTime`. */
   multiplier?: number;
   maxRetryTime?: number;
-  /** A wait varies by up to this share, at random. */
+  /** The jitter, as a fraction of the backoff. */
   factor?: number;
   /** Decides whether a consumer starts again after its last retry. */
   restartOnFailure?: (error: Error) => Promise<boolean>;

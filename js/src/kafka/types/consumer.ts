@@ -14,8 +14,8 @@ export interface Consumer extends KafkaClient<ConsumerEvents> {
   pause(topics: { topic: string; partitions?: number[] }[]): void;
   resume(topics: { topic: string; partitions?: number[] }[]): void;
   paused(): TopicPartitions[];
-  /** Continues to read a partition at an offset, as soon as this member has the partition. */
-  seek(place: TopicPartitionOffset): void;
+  /** Seeks to an offset, as soon as the partition is assigned to this member. */
+  seek(target: TopicPartitionOffset): void;
   commitOffsets(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void>;
   describeGroup(): Promise<GroupDescription>;
 }

@@ -5,7 +5,7 @@ import type { Logger } from '../logger.js';
 export interface KafkaClient<Names> {
   readonly events: Names;
   connect(): Promise<void>;
-  /** Finishes the calls that have begun, and closes the connections. */
+  /** Waits for pending calls, and closes the connections. */
   disconnect(): Promise<void>;
   /** Returns a function that removes the listener. */
   on<Name extends ValueOf<Names>>(event: Name, listener: (event: InstrumentationEvent<PayloadOf<Names, Name>>) => void): () => void;

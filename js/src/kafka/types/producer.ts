@@ -18,7 +18,7 @@ export interface Transaction extends Sender {
   isActive(): boolean;
 }
 
-/** Each call sends one batch to each partition, and returns where the batches went. */
+/** Each call sends one batch to each partition, and returns the partition and offset of each batch. */
 export interface Sender {
   send(record: ProducerRecord): Promise<RecordMetadata[]>;
   sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]>;

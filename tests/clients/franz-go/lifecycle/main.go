@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-type place struct {
+type position struct {
 	partition int32
 	offset    int64
 }
@@ -33,8 +33,8 @@ var (
 	topic  = "franz-" + run
 	group  = "franz-group-" + run
 	seeds  = kgo.SeedBrokers(os.Getenv("BOOTSTRAP"))
-	acked  = map[place]*kgo.Record{}
-	seen   = map[place]string{}
+	acked  = map[position]*kgo.Record{}
+	seen   = map[position]string{}
 	ends   = map[int32]int64{}
 	codecs = []struct {
 		name  string
@@ -146,7 +146,7 @@ func produce(ctx context.Context, phase string) {
 			record := result.Record
 			check(record.Partition == keys.Of[string(record.Key)], "%s went to partition %d", record.Key, record.Partition)
 			check(record.Offset == ends[record.Partition], "acknowledged at %d", record.Offset)
-			acked[place{record.Partition, record.Offset}] = record
+			acked[position{record.Partition, record.Offset}] = record
 			ends[record.Partition]++
 		}
 		client.Close()
@@ -198,7 +198,7 @@ func (m *member) poll() {
 		check(err.Err == context.DeadlineExceeded, "%v", err.Err)
 	}
 	fetches.EachRecord(func(got *kgo.Record) {
-		at := place{got.Partition, got.Offset}
+		at := position{got.Partition, got.Offset}
 		sent, other := acked[at], seen[at]
 		check(sent != nil, "%v was not acknowledged", at)
 		check(other == "", "%v was read by %s and %s", at, other, m.name)

@@ -1,10 +1,10 @@
-//! Tests of the group coordinator: transcripts, a large group, and random runs.
+//! Tests of the group coordinator: transcripts, a large group, and randomized tests.
 
 mod large;
 mod names;
 mod requests;
 mod show;
-mod swarm;
+mod simulation;
 
 use std::collections::BTreeMap;
 

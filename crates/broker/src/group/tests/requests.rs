@@ -1,8 +1,8 @@
 //! The requests of the transcripts.
 //!
 //! `join c1 g - client=a` sends JoinGroup for group `g` as request `c1`. `a#1` is the first member id that the
-//! coordinator created, for client `a`. Requests are encoded in the newest version of their API, or in the version given
-//! with `v=`.
+//! coordinator created, for client `a`. Requests are encoded in the newest version of their API, or in the version
+//! given with `v=`.
 
 use bytes::Bytes;
 use shore_wire::api::ApiKey;
@@ -225,7 +225,8 @@ fn fetch(line: &Line<'_>, version: i16) -> OffsetFetchRequest {
         request.topics = topics.map(|topics| {
             let old = |topic: OffsetFetchRequestTopics| {
                 let mut old = OffsetFetchRequestTopic::default();
-                (old.name, old.partition_indexes) = (topic.name, topic.partition_indexes);
+                old.name = topic.name;
+                old.partition_indexes = topic.partition_indexes;
                 old
             };
             topics.into_iter().map(old).collect()

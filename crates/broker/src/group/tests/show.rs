@@ -322,7 +322,9 @@ pub fn show_event(event: &GroupEvent, names: &mut Names) -> String {
         GroupEvent::MemberReplaced { group, instance, old, new } => {
             format!("* {group} {instance}: {} replaced {}", names.alias(new), names.alias(old))
         }
-        GroupEvent::MemberGone { group, member, why } => format!("* {group} {} gone: {why:?}", names.alias(member)),
+        GroupEvent::MemberRemoved { group, member, why } => {
+            format!("* {group} {} removed: {why:?}", names.alias(member))
+        }
         GroupEvent::GenerationStarted { group, generation, protocol, leader, members } => {
             let leader = names.alias(&show(leader));
             format!("* {group} generation {generation}, {}, led by {leader}, {members} members", show(protocol))

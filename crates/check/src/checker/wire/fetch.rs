@@ -85,19 +85,20 @@ impl WireChecker {
         let records = response.records.as_deref().unwrap_or_default();
         let mut broken = Vec::new();
         let name = self.topics.name(at.0).unwrap_or_default();
-        let place = format!("{name}-{}", at.1);
+        let partition_name = format!("{name}-{}", at.1);
         if let Some(offset) = request.too_low_offsets.get(&at).filter(|_| response.error_code == 0) {
-            broken.push((LOG_START, format!("a fetch of {place} from {offset} did not fail")));
+            broken.push((LOG_START, format!("a fetch of {partition_name} from {offset} did not fail")));
         }
         if let Some((requested, newest)) = request.stale_epochs.get(&at).filter(|_| !records.is_empty()) {
-            let what = format!("{place} is in epoch {newest} and returned records for epoch {requested}");
+            let what = format!("{partition_name} is in epoch {newest} and returned records for epoch {requested}");
             broken.push((STALE_EPOCH, what));
         }
         let Ok(first) = BatchView::parse(records) else { return broken };
         let deleted = self.deleted_up_to.get(&at).copied().unwrap_or(0);
         let start = request.log_starts.get(&at).copied().unwrap_or(0).max(deleted);
         if first.last_offset() < start {
-            broken.push((LOG_START, format!("{place} starts at {start} and returned {}", first.last_offset())));
+            broken
+                .push((LOG_START, format!("{partition_name} starts at {start} and returned {}", first.last_offset())));
         }
         // Compaction rewrites batches, but not their records.
         let is_compacted = self.topics.changes(name).compacted;
@@ -107,8 +108,10 @@ impl WireChecker {
             let before = known.insert(batch.base_offset(), batch.crc());
             if before != Some(batch.crc()) {
                 if before.is_some() && !is_compacted {
-                    let what =
-                        format!("the batch at {} of {place} has another checksum than before", batch.base_offset());
+                    let what = format!(
+                        "the batch at {} of {partition_name} has another checksum than before",
+                        batch.base_offset()
+                    );
                     broken.push(("8: records that were read never change", what));
                 }
                 for record in self::records(&batch).iter().filter(|_| !batch.is_control()) {

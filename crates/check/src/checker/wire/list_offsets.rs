@@ -2,14 +2,14 @@
 
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-use super::{BrokenRule, Place, WireChecker};
+use super::{BrokenRule, TopicAndPartition, WireChecker};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
 /// An offset that a client asked for, and the state of the log when the request arrived.
-pub(super) struct AskedOffset {
-    place: Place,
+pub(super) struct RequestedOffset {
+    topic_partition: TopicAndPartition,
     timestamp: i64,
     read_committed: bool,
     log_start: i64,
@@ -17,41 +17,48 @@ pub(super) struct AskedOffset {
 }
 
 impl WireChecker {
-    pub(super) fn read_list_offsets(&self, request: &ListOffsetsRequest) -> Vec<AskedOffset> {
-        let mut asked = Vec::new();
+    pub(super) fn read_list_offsets(&self, request: &ListOffsetsRequest) -> Vec<RequestedOffset> {
+        let mut requested = Vec::new();
         for topic in &request.topics {
             for partition in &topic.partitions {
-                let place = (topic.name.as_str().to_owned(), partition.partition_index);
-                asked.push(AskedOffset {
+                let topic_partition = (topic.name.as_str().to_owned(), partition.partition_index);
+                requested.push(RequestedOffset {
                     timestamp: partition.timestamp,
                     read_committed: request.isolation_level == 1,
-                    log_start: self.log_start(&place.0, place.1),
-                    high_watermark: self.high_watermarks.get(&place).copied().unwrap_or(0),
-                    place,
+                    log_start: self.log_start(&topic_partition.0, topic_partition.1),
+                    high_watermark: self.high_watermarks.get(&topic_partition).copied().unwrap_or(0),
+                    topic_partition,
                 });
             }
         }
-        asked
+        requested
     }
 
-    pub(super) fn check_list_offsets(&self, asked: &[AskedOffset], response: &ListOffsetsResponse) -> Vec<BrokenRule> {
+    pub(super) fn check_list_offsets(
+        &self,
+        requested: &[RequestedOffset],
+        response: &ListOffsetsResponse,
+    ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         for topic in response.topics.iter().filter(|topic| !self.topics.changes(topic.name.as_str()).deleted) {
             for found in topic.partitions.iter().filter(|found| found.error_code == 0) {
-                let place = (topic.name.as_str().to_owned(), found.partition_index);
-                let Some(asked) = asked.iter().find(|asked| asked.place == place) else { continue };
-                let end = self.high_watermarks.get(&place).copied().unwrap_or(0);
-                let range = match asked.timestamp {
+                let topic_partition = (topic.name.as_str().to_owned(), found.partition_index);
+                let Some(requested) = requested.iter().find(|requested| requested.topic_partition == topic_partition)
+                else {
+                    continue;
+                };
+                let end = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
+                let range = match requested.timestamp {
                     // Open transactions end earlier.
-                    LATEST if asked.read_committed => asked.log_start..=end,
-                    LATEST => asked.high_watermark..=end,
-                    EARLIEST => asked.log_start..=end,
+                    LATEST if requested.read_committed => requested.log_start..=end,
+                    LATEST => requested.high_watermark..=end,
+                    EARLIEST => requested.log_start..=end,
                     _ => continue,
                 };
                 if !range.contains(&found.offset) {
                     let what = format!(
                         "{}-{} returned offset {} for {}, which is not in {range:?}",
-                        place.0, place.1, found.offset, asked.timestamp
+                        topic_partition.0, topic_partition.1, found.offset, requested.timestamp
                     );
                     broken.push(("ListOffsets returns the ends of the log", what));
                 }

@@ -25,11 +25,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenRule;
 use super::groups::{Claim, GroupChecker};
-use super::topics::{OffsetKey, Place, Topics};
+use super::topics::{OffsetKey, TopicAndPartition, Topics};
 use super::transaction_logs::TransactionLogChecker;
 use commits::{CommitRequest, Commits};
 use fetch::FetchRequestState;
-use list_offsets::AskedOffset;
+use list_offsets::RequestedOffset;
 use produce::ProducedBatches;
 
 #[derive(Default)]
@@ -54,14 +54,14 @@ pub(crate) struct WireChecker {
     deleted_up_to: BTreeMap<(Uuid, i32), i64>,
     /// The checksums of all fetched batches, by topic id, partition and base offset.
     fetched_batches: BTreeMap<(Uuid, i32), BTreeMap<i64, u32>>,
-    high_watermarks: BTreeMap<Place, i64>,
-    log_starts: BTreeMap<Place, i64>,
-    log_ends: BTreeMap<Place, i64>,
+    high_watermarks: BTreeMap<TopicAndPartition, i64>,
+    log_starts: BTreeMap<TopicAndPartition, i64>,
+    log_ends: BTreeMap<TopicAndPartition, i64>,
     /// The request that the node is serving, and the event that delivered it.
     serving: Option<(ConnId, i32, Option<EventId>)>,
     /// The log ends after the appends of each request. If a request waits and continues under another event, its later
     /// appends are missing here.
-    appended: BTreeMap<(ConnId, i32), BTreeMap<Place, i64>>,
+    appended: BTreeMap<(ConnId, i32), BTreeMap<TopicAndPartition, i64>>,
     pub groups: GroupChecker,
     pub transaction_logs: TransactionLogChecker,
     /// How many partitions in Produce responses had the error KAFKA_STORAGE_ERROR.
@@ -96,7 +96,7 @@ enum RequestDetails {
         rebalance_timeout: Duration,
         claim: Claim,
     },
-    ListOffsets(Vec<AskedOffset>),
+    ListOffsets(Vec<RequestedOffset>),
     Metadata,
     OffsetCommit(CommitRequest),
     OffsetFetch {
@@ -155,7 +155,7 @@ impl WireChecker {
                 }
                 return None;
             }
-            // Version 0 has other answers.
+            // Version 0 has a different response format.
             ApiKey::ListOffsets if version > 0 => {
                 RequestDetails::ListOffsets(self.read_list_offsets(&decode_request(body, version).ok()?))
             }
@@ -197,7 +197,7 @@ impl WireChecker {
         at: Instant,
         request: PendingRequest,
         frame: &Bytes,
-        appended: &BTreeMap<Place, i64>,
+        appended: &BTreeMap<TopicAndPartition, i64>,
     ) -> Result<Vec<BrokenRule>, BrokenRule> {
         let PendingRequest { api, version, details } = request;
         let encoded = Encoded { api, version, frame };
@@ -233,7 +233,7 @@ impl WireChecker {
                 self.groups.note_join(at, &group, &response.member_id, session_timeout, rebalance_timeout);
                 self.check_join(group, &response)
             }
-            RequestDetails::ListOffsets(asked) => self.check_list_offsets(&asked, &encoded.decode()?),
+            RequestDetails::ListOffsets(requested) => self.check_list_offsets(&requested, &encoded.decode()?),
             RequestDetails::Metadata => self.check_metadata(encoded.decode()?),
             RequestDetails::OffsetCommit(request) => self.check_commit(&request, &encoded.decode()?),
             RequestDetails::OffsetFetch { group } => self.check_committed_offsets(&group, &encoded.decode()?),
@@ -251,11 +251,11 @@ impl WireChecker {
     }
 
     pub fn note_append(&mut self, topic: &str, partition: i32, last_offset: i64, cause: Option<EventId>) {
-        let (place, end) = ((topic.to_owned(), partition), last_offset + 1);
-        let log_end = self.log_ends.entry(place.clone()).or_default();
+        let (topic_partition, end) = ((topic.to_owned(), partition), last_offset + 1);
+        let log_end = self.log_ends.entry(topic_partition.clone()).or_default();
         *log_end = end.max(*log_end);
         if let Some((conn, id, _)) = self.serving.filter(|(.., event)| *event == cause) {
-            self.appended.entry((conn, id)).or_default().insert(place, end);
+            self.appended.entry((conn, id)).or_default().insert(topic_partition, end);
         }
     }
 
@@ -280,7 +280,7 @@ impl WireChecker {
     }
 
     /// The acknowledged records of all existing topics.
-    pub fn acknowledged(&self) -> impl Iterator<Item = (Place, &BTreeMap<i64, Bytes>)> {
+    pub fn acknowledged(&self) -> impl Iterator<Item = (TopicAndPartition, &BTreeMap<i64, Bytes>)> {
         self.acknowledged.iter().filter_map(|((id, partition), records)| {
             let name = self.topics.name(*id).filter(|name| self.topics.id(name) == Some(*id))?;
             Some(((name.to_owned(), *partition), records))

@@ -9,13 +9,13 @@ use shore_wire::messages::{ProduceRequest, ProduceResponse};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::{BrokenRule, Place, WireChecker};
+use super::{BrokenRule, TopicAndPartition, WireChecker};
 
 /// The largest decompressed batch that the rules look into.
 const MAX_BATCH_BYTES: usize = 64 << 20;
 
 pub(super) struct ProducedBatches {
-    records: BTreeMap<Place, Vec<Content>>,
+    records: BTreeMap<TopicAndPartition, Vec<Content>>,
     acks: i16,
     /// The request waits until its partitions are in the transaction, so its appends are not known.
     is_transactional: bool,
@@ -41,7 +41,7 @@ impl WireChecker {
     pub(super) fn check_produce(
         &mut self,
         request: &ProducedBatches,
-        appended: &BTreeMap<Place, i64>,
+        appended: &BTreeMap<TopicAndPartition, i64>,
         response: &ProduceResponse,
     ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
@@ -51,28 +51,31 @@ impl WireChecker {
             let id = self.topic_id(topic.name.as_str(), topic.topic_id.to_bytes());
             let id = id.filter(|id| self.topics.name(*id).is_some_and(|name| self.topics.id(name) == Some(*id)));
             for partition in &topic.partition_responses {
-                let place = (name.clone(), partition.index);
+                let topic_partition = (name.clone(), partition.index);
                 self.storage_errors += u64::from(partition.error_code == ErrorCode::KafkaStorageError.code());
                 if !request.is_transactional {
                     broken.extend(self.check_produce_error(
-                        &place,
+                        &topic_partition,
                         partition.error_code,
-                        appended.get(&place).copied(),
+                        appended.get(&topic_partition).copied(),
                     ));
                 }
                 // A duplicate that the log no longer remembers is acknowledged without an offset.
                 if request.acks == 0 || partition.error_code != 0 || partition.base_offset < 0 {
                     continue;
                 }
-                let records = request.records.get(&place).map_or(&[][..], Vec::as_slice);
+                let records = request.records.get(&topic_partition).map_or(&[][..], Vec::as_slice);
                 let end = partition.base_offset + records.len() as i64;
-                let committed = self.high_watermarks.get(&place).copied().unwrap_or(0);
+                let committed = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
                 if request.acks == -1 && committed < end {
-                    let what = format!("{name}-{} acknowledged records up to {end} and committed {committed}", place.1);
+                    let what = format!(
+                        "{name}-{} acknowledged records up to {end} and committed {committed}",
+                        topic_partition.1
+                    );
                     broken.push(("10: acks=all waits until the records are committed", what));
                 }
                 if let Some(id) = id {
-                    broken.extend(self.note_acknowledged(id, &place, partition.base_offset, records));
+                    broken.extend(self.note_acknowledged(id, &topic_partition, partition.base_offset, records));
                 }
             }
         }
@@ -82,18 +85,21 @@ impl WireChecker {
     fn note_acknowledged(
         &mut self,
         id: Uuid,
-        place: &Place,
+        topic_partition: &TopicAndPartition,
         base_offset: i64,
         records: &[Content],
     ) -> Option<BrokenRule> {
         for (offset, Content { value, hash, .. }) in (base_offset..).zip(records) {
-            let acknowledged = self.acknowledged.entry((id, place.1)).or_default();
+            let acknowledged = self.acknowledged.entry((id, topic_partition.1)).or_default();
             let before = acknowledged.entry(offset).or_insert_with(|| value.clone());
             if before != value {
-                let what = format!("offset {offset} of {}-{} belongs to {before:?} and {value:?}", place.0, place.1);
+                let what = format!(
+                    "offset {offset} of {}-{} belongs to {before:?} and {value:?}",
+                    topic_partition.0, topic_partition.1
+                );
                 return Some(("2: each offset is used once", what));
             }
-            if let Some(broken) = self.check_content((id, place.1), offset, *hash) {
+            if let Some(broken) = self.check_content((id, topic_partition.1), offset, *hash) {
                 return Some(broken);
             }
         }
@@ -111,19 +117,27 @@ impl WireChecker {
         })
     }
 
-    fn check_produce_error(&self, place: &Place, code: i16, appended: Option<i64>) -> Option<BrokenRule> {
-        let (name, partition) = place;
+    fn check_produce_error(
+        &self,
+        topic_partition: &TopicAndPartition,
+        code: i16,
+        appended: Option<i64>,
+    ) -> Option<BrokenRule> {
+        let (name, partition) = topic_partition;
         let error = ErrorCode::from_code(code)?;
         match (error, appended) {
             (ErrorCode::RequestTimedOut | ErrorCode::NotEnoughReplicasAfterAppend, end) => {
-                let is_in_log = end.is_some_and(|end| self.log_ends.get(place).is_some_and(|log_end| *log_end >= end));
-                let what = format!("{name}-{partition} answered {}, but its log has no such records", error.name());
+                let is_in_log =
+                    end.is_some_and(|end| self.log_ends.get(topic_partition).is_some_and(|log_end| *log_end >= end));
+                let what =
+                    format!("{name}-{partition} responded with {}, but its log has no such records", error.name());
                 (!is_in_log).then_some(("11: after a timeout the records are in the log", what))
             }
             // The records may have been appended and then removed: with the topic, or because the store failed.
             (ErrorCode::None | ErrorCode::KafkaStorageError | ErrorCode::NotLeaderOrFollower, _) | (_, None) => None,
             (error, Some(end)) => {
-                let what = format!("{name}-{partition} answered {}, but its log has records up to {end}", error.name());
+                let what =
+                    format!("{name}-{partition} responded with {}, but its log has records up to {end}", error.name());
                 Some(("11: rejected records are not in the log", what))
             }
         }

@@ -124,19 +124,19 @@ fn range(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &mut A
     }
 }
 
-/// Assigns the partitions of all topics to the members in turn.
+/// Assigns the partitions of all topics round-robin.
 fn round_robin(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &mut Assignment) {
-    let mut turn = 0;
+    let mut cursor = 0;
     for (topic, &count) in counts {
         if !members.iter().any(|member| member.subscribes_to(topic)) {
             continue;
         }
         for partition in 0..count {
-            while !members[turn % members.len()].subscribes_to(topic) {
-                turn += 1;
+            while !members[cursor % members.len()].subscribes_to(topic) {
+                cursor += 1;
             }
-            assign_to(assignment, members[turn % members.len()], TopicPartition::new(topic.clone(), partition));
-            turn += 1;
+            assign_to(assignment, members[cursor % members.len()], TopicPartition::new(topic.clone(), partition));
+            cursor += 1;
         }
     }
 }
@@ -273,7 +273,10 @@ mod tests {
                 owned.map(|(topic, index)| TopicPartition::new(topic, index.parse().expect("a partition"))).collect();
             let generation = generation.parse().expect("a generation");
             match assignor.is_cooperative() {
-                true => (member.owned, member.generation) = (owned, generation),
+                true => {
+                    member.owned = owned;
+                    member.generation = generation;
+                }
                 false => member.user_data = Some(protocol::encode_sticky(&owned, generation)),
             }
         }

@@ -22,7 +22,7 @@ const ADD_PARTITIONS_BACKOFF: Duration = Duration::from_millis(20);
 
 /// How to continue after an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
+enum ErrorAction {
     /// Retry after `retry.backoff.ms`.
     Retry,
     /// Find the coordinator again, then retry.
@@ -36,21 +36,23 @@ enum Verdict {
     Fatal,
 }
 
-fn verdict(step: &Step, code: ErrorCode) -> Verdict {
+fn error_action(step: &Step, code: ErrorCode) -> ErrorAction {
     use ErrorCode::*;
     use Step::*;
     let is_init = matches!(step, InitProducerId | BumpEpoch(..));
     match (code, step) {
-        (CoordinatorNotAvailable | NotCoordinator, step) if !step.finds_coordinator() => Verdict::FindCoordinator,
-        (RequestTimedOut, CommitOffsets(_)) => Verdict::FindCoordinator,
-        _ if code.is_retriable() => Verdict::Retry,
-        (TransactionalIdAuthorizationFailed | ClusterAuthorizationFailed, _) if is_init => Verdict::NotAuthorized,
-        (UnknownProducerId, AddPartitions | AddOffsets(_) | End { .. }) => Verdict::Recoverable,
+        (CoordinatorNotAvailable | NotCoordinator, step) if !step.finds_coordinator() => ErrorAction::FindCoordinator,
+        (RequestTimedOut, CommitOffsets(_)) => ErrorAction::FindCoordinator,
+        _ if code.is_retriable() => ErrorAction::Retry,
+        (TransactionalIdAuthorizationFailed | ClusterAuthorizationFailed, _) if is_init => ErrorAction::NotAuthorized,
+        (UnknownProducerId, AddPartitions | AddOffsets(_) | End { .. }) => ErrorAction::Recoverable,
         // Another abort would fail in the same way.
-        (TransactionAbortable, End { commit: false, .. }) => Verdict::Fatal,
-        (TransactionAbortable, _) => Verdict::Abortable,
-        (GroupAuthorizationFailed, FindGroupCoordinator(_) | AddOffsets(_) | CommitOffsets(_)) => Verdict::Abortable,
-        (FencedInstanceId | UnknownMemberId | IllegalGeneration, CommitOffsets(_)) => Verdict::Abortable,
+        (TransactionAbortable, End { commit: false, .. }) => ErrorAction::Fatal,
+        (TransactionAbortable, _) => ErrorAction::Abortable,
+        (GroupAuthorizationFailed, FindGroupCoordinator(_) | AddOffsets(_) | CommitOffsets(_)) => {
+            ErrorAction::Abortable
+        }
+        (FencedInstanceId | UnknownMemberId | IllegalGeneration, CommitOffsets(_)) => ErrorAction::Abortable,
         (
             InvalidProducerEpoch
             | ProducerFenced
@@ -58,10 +60,10 @@ fn verdict(step: &Step, code: ErrorCode) -> Verdict {
             | InvalidTxnState
             | InvalidProducerIdMapping,
             AddPartitions,
-        ) => Verdict::Fatal,
+        ) => ErrorAction::Fatal,
         // A partition could not be added.
-        (_, AddPartitions) => Verdict::Abortable,
-        _ => Verdict::Fatal,
+        (_, AddPartitions) => ErrorAction::Abortable,
+        _ => ErrorAction::Fatal,
     }
 }
 
@@ -144,7 +146,7 @@ impl Producer {
         let mut failed = None;
         for code in codes.filter(|code| *code != 0) {
             let decides = ErrorCode::from_code(code).is_none_or(|code| {
-                !matches!(verdict(&Step::AddPartitions, code), Verdict::Abortable)
+                !matches!(error_action(&Step::AddPartitions, code), ErrorAction::Abortable)
                     || code == ErrorCode::TransactionAbortable
             });
             if decides {
@@ -193,8 +195,10 @@ impl Producer {
                     Some(ErrorCode::None) => {
                         transactions.offsets.remove(&at);
                     }
-                    Some(code) if verdict(step, code) == Verdict::FindCoordinator => retry_code = Some(code),
-                    Some(code) if verdict(step, code) == Verdict::Retry => retry_code = retry_code.or(Some(code)),
+                    Some(code) if error_action(step, code) == ErrorAction::FindCoordinator => retry_code = Some(code),
+                    Some(code) if error_action(step, code) == ErrorAction::Retry => {
+                        retry_code = retry_code.or(Some(code))
+                    }
                     _ => {
                         transactions.offsets.clear();
                         self.handle_error(step, partition.error_code);
@@ -230,30 +234,30 @@ impl Producer {
         let Some(code) = ErrorCode::from_code(code) else { return self.fail_fatally(error) };
         let mut backoff = self.config.client.retry_backoff.initial;
         let Some(transactions) = &mut self.transactions else { return };
-        let verdict = verdict(step, code);
-        match verdict {
-            Verdict::Retry | Verdict::FindCoordinator => {
+        let action = error_action(step, code);
+        match action {
+            ErrorAction::Retry | ErrorAction::FindCoordinator => {
                 let is_first = transactions.partitions.values().all(|status| *status != PartitionStatus::Added);
                 if code == ErrorCode::ConcurrentTransactions && *step == Step::AddPartitions && is_first {
                     backoff = backoff.min(ADD_PARTITIONS_BACKOFF);
                 }
-                if verdict == Verdict::FindCoordinator {
+                if action == ErrorAction::FindCoordinator {
                     transactions.find_coordinator_of(step, Instant::ZERO);
                 }
                 transactions.enqueue(step.clone(), self.now + backoff);
             }
-            Verdict::Abortable => self.fail_step(step, error),
-            Verdict::Recoverable => {
+            ErrorAction::Abortable => self.fail_step(step, error),
+            ErrorAction::Recoverable => {
                 self.require_abort_or_fail(error.clone());
                 self.end_failed_call(step, error);
             }
-            Verdict::NotAuthorized => {
+            ErrorAction::NotAuthorized => {
                 self.fail_step(step, error);
                 if let Some(transactions) = &mut self.transactions {
                     transactions.transition_to(TransactionState::Uninitialized);
                 }
             }
-            Verdict::Fatal => self.fail_fatally(match code {
+            ErrorAction::Fatal => self.fail_fatally(match code {
                 // Old coordinators send INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED.
                 ErrorCode::InvalidProducerEpoch => ClientError::Broker(ErrorCode::ProducerFenced),
                 _ => error,

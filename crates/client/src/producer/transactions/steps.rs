@@ -68,8 +68,8 @@ impl Step {
 impl Transactions {
     pub(super) fn enqueue(&mut self, step: Step, not_before: Instant) {
         let rank = step.rank();
-        let place = self.steps.iter().position(|pending| pending.step.rank() > rank);
-        self.steps.insert(place.unwrap_or(self.steps.len()), PendingStep { step, not_before });
+        let index = self.steps.iter().position(|pending| pending.step.rank() > rank);
+        self.steps.insert(index.unwrap_or(self.steps.len()), PendingStep { step, not_before });
     }
 
     /// Marks the partitions that are not part of the transaction yet as requested, and returns them by topic.
@@ -162,7 +162,8 @@ impl Producer {
                 request.transactional_id = Some(id);
                 request.transaction_timeout_ms = transactions.timeout.as_millis() as i32;
                 if let Step::BumpEpoch(producer_id, epoch) = *step {
-                    (request.producer_id, request.producer_epoch) = (producer_id, epoch);
+                    request.producer_id = producer_id;
+                    request.producer_epoch = epoch;
                 }
                 self.send_request(target, step, &request, 5)
             }
@@ -178,14 +179,16 @@ impl Producer {
             Step::AddOffsets(group) => {
                 let mut request = AddOffsetsToTxnRequest::default();
                 request.transactional_id = id;
-                (request.producer_id, request.producer_epoch) = (producer_id, producer_epoch);
+                request.producer_id = producer_id;
+                request.producer_epoch = producer_epoch;
                 request.group_id = StrBytes::from(group.group_id.as_str());
                 self.send_request(target, step, &request, 4)
             }
             Step::CommitOffsets(group) => {
                 let mut request = TxnOffsetCommitRequest::default();
                 request.transactional_id = id;
-                (request.producer_id, request.producer_epoch) = (producer_id, producer_epoch);
+                request.producer_id = producer_id;
+                request.producer_epoch = producer_epoch;
                 request.group_id = StrBytes::from(group.group_id.as_str());
                 request.generation_id_or_member_epoch = group.generation;
                 request.member_id = StrBytes::from(group.member_id.as_str());
@@ -197,7 +200,8 @@ impl Producer {
             Step::End { commit, version_2 } => {
                 let mut request = EndTxnRequest::default();
                 request.transactional_id = id;
-                (request.producer_id, request.producer_epoch) = (producer_id, producer_epoch);
+                request.producer_id = producer_id;
+                request.producer_epoch = producer_epoch;
                 request.committed = *commit;
                 self.send_request(target, step, &request, if *version_2 { 5 } else { 4 })
             }

@@ -54,7 +54,7 @@ impl<'a> Constrained<'a> {
         for member in self.group.in_hash_map_order() {
             let mut owned = self.group.owned[member].clone();
             owned.retain(|partition| !self.group.disputed.contains(partition));
-            // Sort by number before topic, so that a member does not keep a single topic only.
+            // Sort by partition number, then by topic, so that a member keeps partitions of several topics.
             let key = |partition: &usize| {
                 let at = &self.group.partitions[*partition];
                 (at.partition, &at.topic)
@@ -82,22 +82,22 @@ impl<'a> Constrained<'a> {
     }
 
     fn distribute(&mut self, free: &[usize]) {
-        let mut turn = 0;
+        let mut cursor = 0;
         for &partition in free {
-            if turn >= self.below.len() && !self.below.is_empty() {
-                turn = 0;
+            if cursor >= self.below.len() && !self.below.is_empty() {
+                cursor = 0;
             }
             if self.below.is_empty() {
                 self.shares[self.at_least.remove(0)].push(partition);
                 continue;
             }
-            let member = self.below[turn];
+            let member = self.below[cursor];
             self.shares[member].push(partition);
             if self.shares[member].len() == self.min_share {
-                self.below.remove(turn);
+                self.below.remove(cursor);
                 self.at_least.push(member);
             } else {
-                turn += 1;
+                cursor += 1;
             }
         }
     }

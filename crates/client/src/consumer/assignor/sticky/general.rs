@@ -177,8 +177,12 @@ impl<'a> General<'a> {
         }
         match self.moves.remove(&partition) {
             Some((from, _)) if from == receiver => {}
-            Some((from, _)) => drop(self.moves.insert(partition, (from, receiver))),
-            None => drop(self.moves.insert(partition, (owner, receiver))),
+            Some((from, _)) => {
+                self.moves.insert(partition, (from, receiver));
+            }
+            None => {
+                self.moves.insert(partition, (owner, receiver));
+            }
         }
         self.shares[owner].retain(|owned| *owned != partition);
         self.shares[receiver].push(partition);

@@ -1,7 +1,7 @@
 //! The sticky assignors: they balance the partitions, and then move as few as possible.
 //!
 //! If all members subscribe to the same topics ([`Constrained`]), each member keeps its partitions up to its share, and
-//! the rest is distributed in turn. If not ([`General`]), free partitions go to the members with the fewest, and
+//! the rest is distributed round-robin. If not ([`General`]), free partitions go to the members with the fewest, and
 //! partitions move between members as long as that improves the balance.
 //!
 //! The result equals that of Java's assignor. Otherwise, partitions would move each time that the leadership of a group
@@ -75,10 +75,12 @@ impl<'a> Group<'a> {
         let partitions: Vec<TopicPartition> = counts.iter().flat_map(of_topic).collect();
         let previous_partitions = if cooperative { previous_cooperative } else { previous_eager };
         let previous = members.iter().map(|member| previous_partitions(member)).collect();
-        let (owned, disputed) = (Vec::new(), BTreeSet::new());
-        let mut group = Self { members, partitions, counts, previous, owned, disputed };
-        (group.owned, group.disputed) =
-            if cooperative { group.cooperative_owners() } else { (group.eager_owners(), BTreeSet::new()) };
+        let mut group = Self { members, partitions, counts, previous, owned: Vec::new(), disputed: BTreeSet::new() };
+        if cooperative {
+            (group.owned, group.disputed) = group.cooperative_owners();
+        } else {
+            group.owned = group.eager_owners();
+        }
         group
     }
 

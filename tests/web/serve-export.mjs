@@ -10,7 +10,7 @@ const RETRIABLE_ERRORS = [6, 78];
 const SHORE = fileURLToPath(new URL('../../target/sim/shore', import.meta.url));
 
 /** Returns the cluster id, and the log end offset of each partition of `topic`. */
-export async function serveCopy(directory, topic, partitions) {
+export async function serveExport(directory, topic, partitions) {
   const shore = spawn(SHORE, ['serve', '--port', '0', '--data', directory], { stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(shore, 'exit');
   try {

@@ -1,4 +1,4 @@
-//! Follows the world for the page.
+//! The page's timeline watcher.
 
 use shore_base::Instant;
 use shore_lesson::Progress;
@@ -6,17 +6,17 @@ use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Event, World};
 use shore_view::observer::Observer;
 
-/// What belongs to each moment beside the world.
+/// The state that the timeline saves and restores together with the world.
 #[derive(Clone)]
-pub struct Watch {
+pub struct PageWatcher {
     pub observer: Observer,
     /// Set if this is the cluster of a lesson.
     pub progress: Option<Progress>,
-    /// When the learner came to the current step.
+    /// When the learner reached the current step.
     pub step_began: Instant,
 }
 
-impl Watcher for Watch {
+impl Watcher for PageWatcher {
     fn prepare(&mut self, world: &World, input: &Input) {
         self.observer.prepare(world, input);
     }

@@ -1,11 +1,13 @@
-//! The cluster's side: actors that repeat what the clients of a program report.
+//! The cluster's side: proxies, which are actors that replay the reports of a program's clients.
 
 use bytes::{BufMut, Bytes};
 use shore_base::{ConnId, NodeId};
 use shore_client::{Input, Output};
 use shore_wire::api::ApiKey;
 
-use super::{Arrival, MAX_RECORDS, MAX_REPORTS, ProgramId, Reading, Report, Status, Tick};
+use super::{
+    Arrival, MAX_RECORDS, MAX_REPORTS, Partition, PartitionStatus, ProgramId, RecordNumber, Report, Status, Tick,
+};
 use crate::action::Rate;
 use crate::actor::{ActorId, Role};
 use crate::event::{ActorEvent, EventKind};
@@ -18,17 +20,18 @@ use crate::world::{ADMIN, CONSOLE, World};
 const MAX_CLIENTS: usize = 64;
 const MAX_CONNECTIONS: usize = 64;
 const MAX_PARTITIONS: usize = 1_000;
-/// The responses that a program gets between two answers. A few small Fetch requests could ask for all memory otherwise.
+/// The limit for the Kafka responses to a program per tick. Without it, a few small Fetch requests could exhaust the
+/// memory.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
-/// Shorter than a member id, which is the name of a member without an actor.
+/// Shorter than a member id, to avoid collisions: the page names a member without an actor by its id.
 const MAX_NAME_BYTES: usize = 32;
 
 const MALFORMED: &str = "the program sent a malformed message";
 
 #[derive(Clone)]
-pub(crate) struct StandIn {
+pub(crate) struct Proxy {
     pub program: ProgramId,
-    /// The program's number for the client.
+    /// The program's id for the client.
     client: u32,
     status: Status,
     /// The topic of the last acknowledged records.
@@ -38,7 +41,7 @@ pub(crate) struct StandIn {
     failed: u64,
     /// The broker that got the last JoinGroup request.
     coordinator: Option<NodeId>,
-    /// The size of the responses since the last answer of the program.
+    /// The size of the responses since the program's last reports.
     response_bytes: u64,
     /// The world polls after each input, so there is never more than one.
     arrival: Option<Arrival>,
@@ -51,23 +54,23 @@ impl World {
         Tick { now_micros: self.now.as_micros(), wall_millis: self.wall().as_millis(), brokers, arrivals }
     }
 
-    /// Repeats what the clients of a program have done. After an error, the host must end the program.
-    pub fn repeat_reports(&mut self, program: ProgramId, reports: &[(u32, Report)]) -> Result<(), String> {
-        if reports.len() > MAX_REPORTS || !reports.iter().all(|(_, report)| is_plausible(report)) {
+    /// Replays the reports of a program's clients. After an error, the host must end the program.
+    pub fn apply_reports(&mut self, program: ProgramId, reports: &[(u32, Report)]) -> Result<(), String> {
+        if reports.len() > MAX_REPORTS || !reports.iter().all(|(_, report)| is_within_limits(report)) {
             return Err(MALFORMED.into());
         }
         for id in self.clients_of(program) {
-            if let Some(Role::StandIn(stand_in)) = self.role_mut(id) {
-                stand_in.response_bytes = 0;
+            if let Some(Role::Proxy(proxy)) = self.role_mut(id) {
+                proxy.response_bytes = 0;
             }
         }
         for (client, report) in reports {
             let Some(report) = self.without_unknown_partitions(report.clone()) else { continue };
-            let known = self.stand_ins().find(|(_, known)| (known.program, known.client) == (program, *client));
+            let known = self.proxies().find(|(_, known)| (known.program, known.client) == (program, *client));
             match (known.map(|(id, _)| id), report) {
-                (Some(id), report) => self.repeat_report(id, report)?,
+                (Some(id), report) => self.apply_report(id, report)?,
                 (None, Report::Opened { client_id, status }) => {
-                    self.add_stand_in(program, *client, &client_id, &status)?
+                    self.add_proxy(program, *client, &client_id, &status)?
                 }
                 (None, _) => return Err("a client of the program has crashed".into()),
             }
@@ -83,30 +86,32 @@ impl World {
         match &mut report {
             Report::Opened { status: Status::Consumer { partitions, .. }, .. }
             | Report::Changed { status: Status::Consumer { partitions, .. } } => {
-                partitions.retain(|reading| exists(&reading.topic, reading.partition));
+                partitions.retain(|assigned| exists(&assigned.topic, assigned.partition));
             }
-            Report::Assigned { partitions, .. } => partitions.retain(|(topic, partition)| exists(topic, *partition)),
+            Report::Assigned { partitions, .. } => {
+                partitions.retain(|assigned| exists(&assigned.topic, assigned.partition))
+            }
             Report::Consumed { topic, partition, .. } if !exists(topic, *partition) => return None,
             _ => {}
         }
         Some(report)
     }
 
-    /// Counts a response if it is for a program. Returns false if that program has got too much.
-    pub(crate) fn admit_response(&mut self, conn: ConnId, len: usize) -> bool {
-        let Some(Role::StandIn(stand_in)) = self.actor_at(conn).and_then(|id| self.role_mut(id)) else { return true };
-        stand_in.response_bytes += len as u64;
-        let program = stand_in.program;
-        let of_program = self.stand_ins().filter(|(_, stand_in)| stand_in.program == program);
-        of_program.map(|(_, stand_in)| stand_in.response_bytes).sum::<u64>() <= MAX_RESPONSE_BYTES
+    /// Counts a response if it is for a program. Returns false if that program exceeds its limit.
+    pub(crate) fn count_response(&mut self, conn: ConnId, len: usize) -> bool {
+        let Some(Role::Proxy(proxy)) = self.actor_at(conn).and_then(|id| self.role_mut(id)) else { return true };
+        proxy.response_bytes += len as u64;
+        let program = proxy.program;
+        let of_program = self.proxies().filter(|(_, proxy)| proxy.program == program);
+        of_program.map(|(_, proxy)| proxy.response_bytes).sum::<u64>() <= MAX_RESPONSE_BYTES
     }
 
-    /// Removes the clients of a program. Its consumers leave their groups, so that the next run of the program does not wait
-    /// for their sessions to expire.
+    /// Removes the clients of a program. Its consumers leave their groups, so that the next run of the program does not
+    /// wait for their sessions to expire.
     pub fn end_program(&mut self, program: ProgramId) {
         for id in self.clients_of(program) {
-            if let Some(Role::StandIn(stand_in)) = self.role_mut(id)
-                && let Some((coordinator, request)) = stand_in.leave_request()
+            if let Some(Role::Proxy(proxy)) = self.role_mut(id)
+                && let Some((coordinator, request)) = proxy.leave_request()
             {
                 // The client's own connection may be waiting for the response to a JoinGroup request.
                 let conn = self.connect(coordinator);
@@ -123,16 +128,17 @@ impl World {
         self.watch.add(self.now, || EventKind::ProgramCrashed { program });
     }
 
-    /// The program of each stand-in.
+    /// The program of each proxy.
     pub fn programs(&self) -> impl Iterator<Item = ProgramId> {
-        self.stand_ins().map(|(_, stand_in)| stand_in.program)
+        self.proxies().map(|(_, proxy)| proxy.program)
     }
 
-    /// The name of the producer or consumer of a program that has this connection. Several of them can share a client id.
-    pub fn stand_in_name(&self, conn: ConnId) -> Option<&str> {
+    /// The name of the producer or consumer of a program that has this connection. Several of them can share a client
+    /// id.
+    pub fn proxy_name(&self, conn: ConnId) -> Option<&str> {
         let actor = self.actors.get(&self.actor_at(conn)?)?;
-        let Role::StandIn(stand_in) = &actor.role else { return None };
-        (!matches!(stand_in.status, Status::Admin {})).then_some(&actor.name)
+        let Role::Proxy(proxy) = &actor.role else { return None };
+        (!matches!(proxy.status, Status::Admin)).then_some(&actor.name)
     }
 
     fn actor_at(&self, conn: ConnId) -> Option<ActorId> {
@@ -142,29 +148,23 @@ impl World {
         }
     }
 
-    fn stand_ins(&self) -> impl Iterator<Item = (ActorId, &StandIn)> {
+    fn proxies(&self) -> impl Iterator<Item = (ActorId, &Proxy)> {
         self.actors.iter().filter_map(|(id, actor)| match &actor.role {
-            Role::StandIn(stand_in) => Some((*id, &**stand_in)),
+            Role::Proxy(proxy) => Some((*id, &**proxy)),
             _ => None,
         })
     }
 
     fn clients_of(&self, program: ProgramId) -> Vec<ActorId> {
-        self.stand_ins().filter(|(_, stand_in)| stand_in.program == program).map(|(id, _)| id).collect()
+        self.proxies().filter(|(_, proxy)| proxy.program == program).map(|(id, _)| id).collect()
     }
 
-    fn add_stand_in(
-        &mut self,
-        program: ProgramId,
-        client: u32,
-        client_id: &str,
-        status: &Status,
-    ) -> Result<(), String> {
+    fn add_proxy(&mut self, program: ProgramId, client: u32, client_id: &str, status: &Status) -> Result<(), String> {
         if self.clients_of(program).len() >= MAX_CLIENTS {
             return Err("the program has too many clients; disconnect those that it no longer needs".into());
         }
         let mut base = client_id[..client_id.floor_char_boundary(MAX_NAME_BYTES)].to_owned();
-        if matches!(status, Status::Admin {}) {
+        if matches!(status, Status::Admin) {
             // An admin client has no card, so it leaves the plain name to a client that has one.
             base.push_str("-admin");
         }
@@ -173,7 +173,7 @@ impl World {
             number += 1;
             name = format!("{base}-{number}");
         }
-        let stand_in = StandIn {
+        let proxy = Proxy {
             program,
             client,
             status: status.clone(),
@@ -184,24 +184,24 @@ impl World {
             response_bytes: 0,
             arrival: None,
         };
-        self.add_actor(name.clone(), Role::StandIn(Box::new(stand_in)));
+        self.add_actor(name.clone(), Role::Proxy(Box::new(proxy)));
         if let Status::Consumer { group, .. } = status {
             self.watch.add(self.now, || EventKind::ProgramConsumerAdded { name, group: group.clone() });
         }
         Ok(())
     }
 
-    fn repeat_report(&mut self, id: ActorId, report: Report) -> Result<(), String> {
+    fn apply_report(&mut self, id: ActorId, report: Report) -> Result<(), String> {
         let endpoint = Endpoint::Actor(id);
         let Some(actor) = self.actors.get_mut(&id) else { return Ok(()) };
-        let Role::StandIn(stand_in) = &mut actor.role else { return Ok(()) };
+        let Role::Proxy(proxy) = &mut actor.role else { return Ok(()) };
         let mut emit = |event| {
             self.watch.add(self.now, || EventKind::Actor { actor: id, event });
         };
         match report {
             Report::Opened { .. } => return Err(MALFORMED.into()),
-            Report::Changed { status } => stand_in.status = status,
-            Report::Closed {} => self.remove_actor(id),
+            Report::Changed { status } => proxy.status = status,
+            Report::Closed => self.remove_actor(id),
             Report::Dial { conn, host, port } => {
                 if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn)) {
                     return Err(MALFORMED.into());
@@ -211,38 +211,50 @@ impl World {
             Report::Send { conn, frame } => {
                 if frame.starts_with(&ApiKey::JoinGroup.key().to_be_bytes()) {
                     let connection = actor.conns.get(&ConnId(conn)).and_then(|conn| self.links.get(*conn));
-                    stand_in.coordinator = connection.map(|connection| connection.node);
+                    proxy.coordinator = connection.map(|connection| connection.node);
                 }
                 self.send_request(endpoint, ConnId(conn), frame);
             }
             Report::Hangup { conn } => self.hang_up(endpoint, ConnId(conn)),
             Report::Acknowledged { topic, partition, base_offset, numbers } => {
-                stand_in.finished += numbers.len() as u64;
-                stand_in.topic.clone_from(&topic);
-                emit(ActorEvent::Acknowledged { topic, partition, base_offset, numbers });
+                proxy.finished += numbers.len() as u64;
+                proxy.topic.clone_from(&topic);
+                emit(ActorEvent::Acknowledged { topic, partition, base_offset, numbers: plain_numbers(numbers) });
             }
             Report::Failed { topic, partition, error, numbers } => {
-                stand_in.failed += numbers.len() as u64;
-                emit(ActorEvent::Failed { topic, partition, error, numbers });
+                proxy.failed += numbers.len() as u64;
+                emit(ActorEvent::Failed { topic, partition, error, numbers: plain_numbers(numbers) });
             }
             Report::Consumed { topic, partition, offsets } => {
-                stand_in.finished += offsets.len() as u64;
-                let records = offsets.into_iter().map(|offset| (offset, None)).collect();
+                proxy.finished += offsets.len() as u64;
+                let records = offsets.into_iter().map(|offset| (offset.0, None)).collect();
                 emit(ActorEvent::Consumed { topic, partition, records });
             }
-            Report::Assigned { generation, partitions } => emit(ActorEvent::Assigned { generation, partitions }),
-            Report::Revoked { partitions } => emit(ActorEvent::Revoked { partitions }),
+            Report::Assigned { generation, partitions } => {
+                emit(ActorEvent::Assigned { generation, partitions: pairs(partitions) })
+            }
+            Report::Revoked { partitions } => emit(ActorEvent::Revoked { partitions: pairs(partitions) }),
         }
         Ok(())
     }
 }
 
-fn is_plausible(report: &Report) -> bool {
+fn plain_numbers(numbers: Vec<RecordNumber>) -> Vec<u64> {
+    numbers.into_iter().map(|number| number.0).collect()
+}
+
+fn pairs(partitions: Vec<Partition>) -> Vec<(String, i32)> {
+    partitions.into_iter().map(|Partition { topic, partition }| (topic, partition)).collect()
+}
+
+fn is_within_limits(report: &Report) -> bool {
     match report {
         Report::Opened { status: Status::Consumer { partitions, .. }, .. }
         | Report::Changed { status: Status::Consumer { partitions, .. } } => {
-            // The page needs each partition to be there only once.
-            let is_before = |one: &Reading, next: &Reading| (&one.topic, one.partition) < (&next.topic, next.partition);
+            // The page requires unique partitions, which a strict order guarantees.
+            let is_before = |one: &PartitionStatus, next: &PartitionStatus| {
+                (&one.topic, one.partition) < (&next.topic, next.partition)
+            };
             partitions.len() <= MAX_PARTITIONS && partitions.is_sorted_by(is_before)
         }
         Report::Assigned { partitions, .. } | Report::Revoked { partitions } => partitions.len() <= MAX_PARTITIONS,
@@ -251,7 +263,7 @@ fn is_plausible(report: &Report) -> bool {
     }
 }
 
-impl StandIn {
+impl Proxy {
     pub fn handle(&mut self, input: Input) {
         self.arrival = match input {
             Input::Connected { conn } => Some(Arrival::Connected { conn: conn.0 }),
@@ -268,7 +280,7 @@ impl StandIn {
 
     pub fn state(&self) -> ActorState {
         match &self.status {
-            Status::Admin {} => ActorState::Program,
+            Status::Admin => ActorState::Program,
             Status::Producer { unfinished } => ActorState::Producer {
                 topic: self.topic.clone(),
                 rate: Rate::default(),
@@ -281,11 +293,11 @@ impl StandIn {
             },
             Status::Consumer { group, member_id, is_stable, partitions } => {
                 let known = |number: i64| (number >= 0).then_some(number);
-                let partition = |reading: &Reading| PartitionSnapshot {
-                    topic: reading.topic.clone(),
-                    partition: reading.partition,
-                    position: known(reading.position),
-                    lag: known(reading.lag),
+                let partition = |assigned: &PartitionStatus| PartitionSnapshot {
+                    topic: assigned.topic.clone(),
+                    partition: assigned.partition,
+                    position: known(assigned.position),
+                    lag: known(assigned.lag),
                 };
                 ActorState::Consumer {
                     group: group.clone(),
@@ -294,7 +306,7 @@ impl StandIn {
                     state: if *is_stable { "stable" } else { "joining" },
                     member_id: member_id.clone(),
                     consumed: self.finished,
-                    paused: !partitions.is_empty() && partitions.iter().all(|reading| reading.is_paused),
+                    paused: !partitions.is_empty() && partitions.iter().all(|assigned| assigned.is_paused),
                     partitions: partitions.iter().map(partition).collect(),
                 }
             }

@@ -1,4 +1,5 @@
-// What visitors do, each in a new browser profile. Journeys wait for what they expect to see; they measure no time.
+// End-to-end tests of the page's basic functions. Each test has a new browser profile. Tests wait for what they expect
+// to see, and do not measure time.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
@@ -6,7 +7,7 @@ import {
   pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTopic, speedUpShop, topic, until,
 } from './page.mjs';
 
-export const journeys = {
+export const basics = {
   'a new cluster runs at once': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await growing(page);

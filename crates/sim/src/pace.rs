@@ -1,13 +1,13 @@
-//! Measures how much real time passes for a cluster.
+//! Converts real time to a cluster's virtual time, and skips the time during which the host was frozen.
 
 use shore_base::Duration;
 
-/// Real time beyond the planned sleep that still passes for the cluster. If more has passed, the program did not run:
-/// a breakpoint, a suspended laptop or a frozen tab. That time is lost, so that no session expires.
+/// How far a step may exceed the planned sleep. A longer delay means that the host was frozen, for example by
+/// a breakpoint, a suspended laptop or a background tab. The cluster skips that time, so that no session expires.
 const MAX_DELAY: Duration = Duration::from_millis(250);
-/// The longest sleep while clients are connected. After a longer one, a program that did not run could not be told
-/// from one that slept.
-const MAX_ATTENTIVE_SLEEP: Duration = Duration::from_millis(200);
+/// The longest sleep while clients are connected. A freeze during a planned sleep goes unnoticed, so the sleep
+/// must be short.
+const MAX_SLEEP_WITH_CLIENTS: Duration = Duration::from_millis(200);
 /// The longest sleep that `setTimeout` accepts.
 const MAX_SLEEP: Duration = Duration::from_millis(i32::MAX as u64);
 
@@ -21,9 +21,9 @@ pub struct Pace {
 /// The real time since the last step.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Step {
-    /// Passes for the cluster.
+    /// The part by which the virtual clock advances.
     pub passed: Duration,
-    /// Does not, because the program did not run.
+    /// The part that is skipped, because the host was frozen.
     pub lost: Duration,
 }
 
@@ -48,7 +48,7 @@ impl Pace {
 
     /// Plans a sleep until something is due in `wait`. Returns how long to sleep.
     pub fn sleep(&mut self, wait: Duration, has_clients: bool) -> Duration {
-        self.planned_sleep = wait.min(if has_clients { MAX_ATTENTIVE_SLEEP } else { MAX_SLEEP });
+        self.planned_sleep = wait.min(if has_clients { MAX_SLEEP_WITH_CLIENTS } else { MAX_SLEEP });
         self.planned_sleep
     }
 }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_did_not_run_loses_the_time() {
+    fn a_frozen_host_skips_the_missed_time() {
         let mut pace = Pace::new(0);
         assert_eq!(pace.step(60_000_000), millis(250, 59_750));
         assert_eq!(pace.step(60_010_000), millis(10, 0));
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn sleeps_are_short_while_clients_are_connected() {
         let mut pace = Pace::new(0);
-        assert_eq!(pace.sleep(Duration::MAX, true), MAX_ATTENTIVE_SLEEP);
+        assert_eq!(pace.sleep(Duration::MAX, true), MAX_SLEEP_WITH_CLIENTS);
         assert_eq!(pace.step(60_000_000), millis(450, 59_550));
         assert_eq!(pace.sleep(Duration::MAX, false), MAX_SLEEP);
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use shore_base::NodeId;
 use shore_broker::view::PartitionView;
 use shore_broker::{CONTROLLERS, Durability};
-use shore_check::cluster::cluster_config;
+use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
 
 /// Three brokers, 1 to 3, and controllers with the ids 101 and up.

@@ -1,4 +1,4 @@
-// What the broker can do, from the page.
+// End-to-end tests of broker features: configs, groups, compaction and transactions.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
@@ -9,7 +9,7 @@ import {
 /** What the labels of batches say about transactions. */
 const TRANSACTION_STATES = ['in an open transaction', 'aborted', 'committed', 'commit marker', 'abort marker'];
 
-export const abilities = {
+export const features = {
   'topics can be created, configured, extended and truncated': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await growing(page);

@@ -1,4 +1,4 @@
-//! Random runs: members join, sync, send heartbeats, commit, leave, disappear and come back, writes fail, and the
+//! Randomized tests: members join, sync, send heartbeats, commit, leave, disappear and come back, writes fail, and the
 //! coordinator restarts. The invariants of a group hold in every run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,20 +32,20 @@ const REBALANCE_MS: u64 = 20_000;
 #[test]
 fn group_invariants_hold_in_random_runs() {
     for seed in 0..SEEDS {
-        let mut swarm = Swarm::new(seed);
+        let mut simulation = Simulation::new(seed);
         for _ in 0..STEPS {
-            swarm.step();
+            simulation.step();
         }
-        swarm.settle();
+        simulation.settle();
     }
 }
 
 #[test]
 fn the_same_seed_repeats_the_same_run() {
     let run = |seed| {
-        let mut swarm = Swarm::new(seed);
-        (0..STEPS).for_each(|_| swarm.step());
-        (format!("{:?}", swarm.groups.view()), swarm.log)
+        let mut simulation = Simulation::new(seed);
+        (0..STEPS).for_each(|_| simulation.step());
+        (format!("{:?}", simulation.groups.view()), simulation.log)
     };
     assert_eq!(run(7), run(7));
     assert_ne!(run(7), run(8));
@@ -64,7 +64,7 @@ struct Client {
     has_assignment: bool,
 }
 
-struct Swarm {
+struct Simulation {
     seed: u64,
     random: Random,
     groups: GroupCoordinator,
@@ -93,13 +93,13 @@ enum Purpose {
     Commit { partition: i32, offset: i64 },
 }
 
-impl Swarm {
+impl Simulation {
     fn new(seed: u64) -> Self {
         let mut random = Random::stream(seed, "swarm");
         let clients = (0..6)
             .map(|index| Client { instance: random.percent(30).then(|| format!("i{index}")), ..Client::default() })
             .collect();
-        let mut swarm = Self {
+        let mut simulation = Self {
             seed,
             groups: coordinator(seed),
             random,
@@ -114,8 +114,8 @@ impl Swarm {
             next_offset: 0,
             generations: BTreeMap::new(),
         };
-        swarm.load();
-        swarm
+        simulation.load();
+        simulation
     }
 
     fn wall(&self) -> Wall {

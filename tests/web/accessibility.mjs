@@ -6,7 +6,7 @@ import {
   seesFocus, showGroup, showTopic, tabTo, topic, until,
 } from './page.mjs';
 
-export const access = {
+export const accessibility = {
   'everything works by keyboard': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     const { keyboard } = page;
@@ -191,7 +191,7 @@ export const access = {
     await announcements.getByText(/billing: Generation \d+.*3 members/).waitFor();
   },
 
-  'nothing moves for visitors who prefer less motion': async ({ browser, url, watch }) => {
+  'nothing moves for visitors who prefer reduced motion': async ({ browser, url, watch }) => {
     const page = watch(await browser.newPage());
     await page.emulateMedia({ reducedMotion: 'reduce' });
     await page.goto(url);
@@ -209,7 +209,7 @@ export const access = {
   },
 };
 
-/** Runs in the page. Returns what axe objects to. */
+/** Runs in the page. Returns the violations that axe finds. */
 export async function findings() {
   const { violations } = await axe.run();
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 160)}`));
@@ -244,7 +244,8 @@ export function faintTexts() {
     if (isSvg) colors.unshift(getComputedStyle(element.parentElement.querySelector('rect') ?? element).fill);
     for (; box; box = box.parentElement) colors.unshift(getComputedStyle(box).backgroundColor);
     const color = isSvg ? style.fill : style.color;
-    const [back, front] = [luminance(over(colors)), luminance(over([...colors, color]))];
+    const back = luminance(over(colors));
+    const front = luminance(over([...colors, color]));
     const ratio = (Math.max(back, front) + 0.05) / (Math.min(back, front) + 0.05);
     const size = Number.parseFloat(style.fontSize);
     const large = size >= 24 || (size >= 18.66 && Number(style.fontWeight) >= 700);

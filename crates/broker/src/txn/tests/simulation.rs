@@ -1,4 +1,4 @@
-//! Random runs with producers that fence each other, failed writes, late markers and restarts. In every run each
+//! Randomized tests with producers that fence each other, failed writes, late markers and restarts. In every run each
 //! transaction has one outcome, and a fenced producer stays fenced.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ enum Request {
     End(Identity, Option<Identity>),
 }
 
-struct Swarm {
+struct Simulation {
     seed: u64,
     random: Random,
     transactions: TxnCoordinator,
@@ -53,9 +53,9 @@ fn coordinator() -> TxnCoordinator {
     TxnCoordinator::new(TxnConfig { partitions: 1, ..TxnConfig::default() })
 }
 
-impl Swarm {
+impl Simulation {
     fn new(seed: u64) -> Self {
-        let mut swarm = Self {
+        let mut simulation = Self {
             seed,
             random: Random::stream(seed, "transactions"),
             transactions: coordinator(),
@@ -71,8 +71,8 @@ impl Swarm {
             newest: [None; IDS.len()],
             outcomes: BTreeMap::default(),
         };
-        swarm.load();
-        swarm
+        simulation.load();
+        simulation
     }
 
     fn wall(&self) -> Wall {
@@ -111,7 +111,8 @@ impl Swarm {
         let mut request = InitProducerIdRequest::default();
         request.transactional_id = Some(IDS[client % IDS.len()].into());
         request.transaction_timeout_ms = 30_000;
-        (request.producer_id, request.producer_epoch) = (-1, -1);
+        request.producer_id = -1;
+        request.producer_epoch = -1;
         self.transactions.init_producer_id(self.now, self.wall(), (id, 5), &request, &mut self.ids);
     }
 
@@ -268,21 +269,21 @@ impl Swarm {
 fn each_transaction_has_one_outcome_and_fenced_producers_stay_fenced() {
     let mut outcomes = BTreeSet::default();
     for seed in 0..SEEDS {
-        let mut swarm = Swarm::new(seed);
+        let mut simulation = Simulation::new(seed);
         for _ in 0..STEPS {
-            swarm.step();
+            simulation.step();
         }
-        swarm.settle();
-        let settled = swarm.transactions.view();
+        simulation.settle();
+        let settled = simulation.transactions.view();
         for view in &settled {
             // Transactions that no client ended have timed out.
             assert!(view.pending.is_none() && view.state.is_idle(), "seed {seed}: {view:?}");
         }
-        swarm.restart();
+        simulation.restart();
         // Transactional ids whose first write failed are not in the log.
         let known: Vec<_> = settled.into_iter().filter(|view| view.producer_epoch >= 0).collect();
-        assert_eq!(swarm.transactions.view(), known, "seed {seed}: a restart is a replay");
-        outcomes.extend(swarm.outcomes.values().copied());
+        assert_eq!(simulation.transactions.view(), known, "seed {seed}: a restart is a replay");
+        outcomes.extend(simulation.outcomes.values().copied());
     }
     assert_eq!(outcomes.len(), 2, "some are committed and some aborted");
 }

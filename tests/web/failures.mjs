@@ -4,13 +4,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { serveCopy } from './copy.mjs';
+import { serveExport } from './serve-export.mjs';
 import { caughtUp, download, growing, highWatermarks, open, reset, rows, sendRecord } from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
 const saveCopy = (page) => page.getByRole('button', { name: 'Save a copy' });
 
-export const troubles = {
+export const browserFailures = {
   'a second tab says that the cluster is open in another one': async ({ browser, url, watch }) => {
     const first = watch(await open(browser, url));
     await growing(first);
@@ -154,7 +154,7 @@ export const troubles = {
     try {
       const log = readdirSync(join(copy, 'n1/d0/orders-0')).find((name) => name.endsWith('.log'));
       assert.ok(readFileSync(join(copy, 'n1/d0/orders-0', log)).includes('take me along'));
-      const found = await serveCopy(copy, 'orders', seen.length);
+      const found = await serveExport(copy, 'orders', seen.length);
       assert.equal(found.clusterId, readFileSync(join(copy, 'cluster.id'), 'utf8').trim());
       seen.forEach((end, index) => assert.ok(found.ends[index] >= end, `partition ${index} ends at ${found.ends[index]}, not at ${end}`));
     } finally {
@@ -185,7 +185,7 @@ export const troubles = {
   },
 };
 
-/** Makes timers call back at once, before the cluster has finished its turn. That breaks an invariant. */
+/** Makes timers fire synchronously, before the cluster has finished its iteration. That breaks an invariant. */
 async function crashWorker(page) {
   const worker = page.workers().at(-1);
   await worker.evaluate(() => {

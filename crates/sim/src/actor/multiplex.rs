@@ -1,13 +1,13 @@
-//! A consumer and a producer in one process.
+//! Multiplexes the connections of a consumer and a producer that share one actor.
 //!
-//! Both number their connections from 1. The process gives even numbers to those of the consumer and odd ones to those of
-//! the producer.
+//! Both number their connections from 1. The actor maps the consumer's connections to even ids, and
+//! the producer's to odd ids.
 
 use shore_base::{ConnId, Instant};
 use shore_client::{Consumer, Input, Output, Producer};
 
-/// Passes an input on to the client that it is for.
-pub(super) fn handle_by_two(consumer: &mut Consumer, producer: Option<&mut Producer>, now: Instant, input: Input) {
+/// Routes an input to the client that owns its connection.
+pub(super) fn route_input(consumer: &mut Consumer, producer: Option<&mut Producer>, now: Instant, input: Input) {
     let own = |conn: ConnId| ConnId(conn.0 / 2);
     let (conn, input) = match input {
         Input::Connected { conn } => (conn, Input::Connected { conn: own(conn) }),
@@ -27,12 +27,12 @@ pub(super) fn handle_by_two(consumer: &mut Consumer, producer: Option<&mut Produ
     }
 }
 
-/// An output of the consumer, with the process's number of the connection.
+/// An output of the consumer, with the actor's connection id.
 pub(super) fn from_consumer<E>(output: Output<E>) -> Output<E> {
     renumber(output, |conn| ConnId(conn.0 * 2))
 }
 
-/// An output of the producer, with the process's number of the connection.
+/// An output of the producer, with the actor's connection id.
 pub(super) fn from_producer<E>(output: Output<E>) -> Output<E> {
     renumber(output, |conn| ConnId(conn.0 * 2 + 1))
 }

@@ -1,4 +1,4 @@
-//! The facts that goals can ask for, and a cluster at one moment, which answers them.
+//! The facts that goals can ask for, and the cluster state that they are computed from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +11,8 @@ use shore_sim::World;
 use shore_sim::snapshot::NodeState;
 use shore_wire::error::ErrorCode;
 
-use super::{Question, Value};
-use crate::facts::{Facts, Handled, Place, Sent};
+use super::{Query, Value};
+use crate::facts::{Facts, Handled, RecordPosition, Sent};
 use crate::records::{self, Record};
 
 /// Something that a goal can ask for, such as the number of records in a topic.
@@ -22,7 +22,7 @@ pub struct Fact {
     pub subject: &'static str,
     /// For docs/LESSONS.md.
     pub about: &'static str,
-    pub(super) answer: fn(&Moment, &Question) -> Value,
+    pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
 }
 
 impl PartialEq for Fact {
@@ -37,42 +37,40 @@ impl std::fmt::Debug for Fact {
     }
 }
 
-/// All facts. `t` is a topic, `p` a partition, `g` a group, `c` a client. `t-*` asks for the worst partition, and `name*` means
-/// all clients or nodes whose names begin so.
+/// All facts. `t` is a topic, `p` a partition, `g` a group, `c` a client. `t-*` asks for the worst partition, and
+/// `name*` means all clients or nodes with this prefix.
 pub const FACTS: &[Fact] = &[
     Fact {
         name: "partitions",
         subject: "Partitions of {}",
         about: "`partitions(t)`: how many there are; 0 without the topic",
-        answer: |moment, question| {
-            Value::count(moment.topic(&question.about).map_or(0, |topic| topic.partitions.len()))
-        },
+        evaluate: |cluster, query| Value::count(cluster.topic(&query.about).map_or(0, |topic| topic.partitions.len())),
     },
     Fact {
         name: "start",
         subject: "First offset of {}",
         about: "`start(t-p)`: the first offset that can be read",
-        answer: |moment, question| moment.least(question, |_, log| log.start_offset),
+        evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.start_offset),
     },
     Fact {
         name: "end",
         subject: "Next offset of {}",
-        about: "`end(t-p)`: the offset after the last committed record",
-        answer: |moment, question| moment.least(question, |_, log| log.high_watermark),
+        about: "`end(t-p)`: the high watermark",
+        evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.high_watermark),
     },
     Fact {
         name: "records",
         subject: "Records in {}",
         about: "`records(t)`: what a consumer with `read_committed` finds. `value=v` and `key=k` count only some records, `keyed` those with a key",
-        answer: |moment, question| {
-            moment.least(question, |records, _| {
+        evaluate: |cluster, query| {
+            cluster.aggregate(query, |records, _| {
                 let text = |bytes: &Option<Bytes>| {
                     bytes.as_ref().map(|bytes| String::from_utf8_lossy(bytes).into_owned()).unwrap_or_default()
                 };
                 let counts = |record: &&Record| {
-                    question.option("value").is_none_or(|value| text(&record.value) == value)
-                        && question.option("key").is_none_or(|key| text(&record.key) == key)
-                        && (question.option("keyed").is_none() || record.key.is_some())
+                    query.option("value").is_none_or(|value| text(&record.value) == value)
+                        && query.option("key").is_none_or(|key| text(&record.key) == key)
+                        && (query.option("keyed").is_none() || record.key.is_some())
                 };
                 records().iter().filter(counts).count() as i64
             })
@@ -82,8 +80,8 @@ pub const FACTS: &[Fact] = &[
         name: "home",
         subject: "Partition of the newest record in {}",
         about: "`home(t, key=k, by=c)`: the partition of the key's newest record, or `none`; `by` looks only at the records of one client",
-        answer: |moment, question| {
-            let newest = moment.newest(question);
+        evaluate: |cluster, query| {
+            let newest = cluster.newest(query);
             newest.map_or(Value::text("none"), |(partition, _)| Value::count(partition))
         },
     },
@@ -91,36 +89,36 @@ pub const FACTS: &[Fact] = &[
         name: "latest",
         subject: "Newest value in {}",
         about: "`latest(t, key=k)`: the key's newest value, or `none` after a tombstone",
-        answer: |moment, question| {
-            let value = moment.newest(question).and_then(|(_, record)| record.value);
+        evaluate: |cluster, query| {
+            let value = cluster.newest(query).and_then(|(_, record)| record.value);
             value.map_or(Value::text("none"), |value| Value::text(String::from_utf8_lossy(&value)))
         },
     },
     Fact {
         name: "lost",
         subject: "Lost records of {}",
-        about: "`lost(t)`: records that a producer took for stored for at least 5 s, but that the leader does not have",
-        answer: |moment, question| {
+        about: "`lost(t)`: records that were acknowledged at least 5 s ago, but that the leader does not have",
+        evaluate: |cluster, query| {
             let stored: BTreeSet<Bytes> =
-                moment.records_of(&question.about).into_iter().filter_map(|(_, record)| record.value).collect();
+                cluster.records_of(&query.about).into_iter().filter_map(|(_, record)| record.value).collect();
             // Newer records may be on their way to the leader, or to its followers.
-            let is_settled = |at: Instant| at + SETTLED <= moment.now();
+            let is_settled = |at: Instant| at + LOST_AFTER <= cluster.now();
             let is_lost = |sent: &&Sent| sent.acknowledged_at.is_some_and(is_settled) && !stored.contains(&sent.value);
-            Value::count(moment.facts.sent_to(&question.about).filter(is_lost).count())
+            Value::count(cluster.facts.sent_to(&query.about).filter(is_lost).count())
         },
     },
     Fact {
         name: "doubled",
         subject: "Repeated records in {}",
-        about: "`doubled(t, by=c)`: records that a retry has stored again",
-        answer: |moment, question| {
+        about: "`doubled(t, by=c)`: records that a retry has duplicated",
+        evaluate: |cluster, query| {
             let mut stored: BTreeMap<Bytes, i64> = BTreeMap::new();
-            for (_, record) in moment.records_of(&question.about) {
+            for (_, record) in cluster.records_of(&query.about) {
                 *stored.entry(record.value.unwrap_or_default()).or_default() += 1;
             }
-            let by = question.option("by");
+            let by = query.option("by");
             let mut sent: BTreeMap<&Bytes, i64> = BTreeMap::new();
-            for record in moment.facts.sent_to(&question.about).filter(|sent| by.is_none_or(|by| sent.client == by)) {
+            for record in cluster.facts.sent_to(&query.about).filter(|sent| by.is_none_or(|by| sent.client == by)) {
                 *sent.entry(&record.value).or_default() += 1;
             }
             let repeated =
@@ -132,43 +130,43 @@ pub const FACTS: &[Fact] = &[
         name: "rate",
         subject: "Records per second of {}",
         about: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
-        answer: |moment, question| Value::Number(moment.facts.rate(&question.about, moment.now())),
+        evaluate: |cluster, query| Value::Number(cluster.facts.rate(&query.about, cluster.now())),
     },
     Fact {
         name: "batch",
         subject: "Records per batch of {}",
         about: "`batch(c)`: the average size of a producer's batches, in the last 10 s",
-        answer: |moment, question| Value::Number(moment.facts.records_per_batch(&question.about, moment.now())),
+        evaluate: |cluster, query| Value::Number(cluster.facts.records_per_batch(&query.about, cluster.now())),
     },
     Fact {
         name: "retried",
         subject: "Batches that {} has sent again",
         about: "`retried(c)`: batches that a producer has sent again",
-        answer: |moment, question| Value::count(moment.facts.retried.get(&question.about).copied().unwrap_or_default()),
+        evaluate: |cluster, query| Value::count(cluster.facts.retried.get(&query.about).copied().unwrap_or_default()),
     },
     Fact {
         name: "refused",
-        subject: "Answers with {}",
+        subject: "Responses with {}",
         about: "`refused(NOT_ENOUGH_REPLICAS)`: how often producers got this error",
-        answer: |moment, question| {
+        evaluate: |cluster, query| {
             let of_code = |(code, _): &(&i16, &u64)| {
-                ErrorCode::from_code(**code).is_some_and(|error| error.name() == question.about)
+                ErrorCode::from_code(**code).is_some_and(|error| error.name() == query.about)
             };
-            Value::count(moment.facts.refused.iter().filter(of_code).map(|(_, count)| *count).sum::<u64>())
+            Value::count(cluster.facts.refused.iter().filter(of_code).map(|(_, count)| *count).sum::<u64>())
         },
     },
     Fact {
         name: "members",
         subject: "Members of {}",
         about: "`members(g)`: how many a group has",
-        answer: |moment, question| Value::count(moment.group(&question.about).map_or(0, |group| group.members.len())),
+        evaluate: |cluster, query| Value::count(cluster.group(&query.about).map_or(0, |group| group.members.len())),
     },
     Fact {
         name: "owned",
         subject: "Partitions of each member of {}",
         about: "`owned(g)`: the partitions of each member, largest first, such as `2+1`; `none` during a rebalance",
-        answer: |moment, question| {
-            let Some(group) = moment.group(&question.about).filter(|group| group.state == StateName::Stable) else {
+        evaluate: |cluster, query| {
+            let Some(group) = cluster.group(&query.about).filter(|group| group.state == StateName::Stable) else {
                 return Value::text("none");
             };
             let mut owned: Vec<usize> = group.members.iter().map(|member| member.assignment.len()).collect();
@@ -181,17 +179,17 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "moved",
         subject: "Partitions that {} has given back",
-        about: "`moved(g)`: partitions that members have given back since a member last came or went",
-        answer: |moment, question| Value::count(moment.facts.moved.get(&question.about).copied().unwrap_or_default()),
+        about: "`moved(g)`: partitions that were revoked since a member last joined or left",
+        evaluate: |cluster, query| Value::count(cluster.facts.moved.get(&query.about).copied().unwrap_or_default()),
     },
     Fact {
         name: "lag",
         subject: "Lag of {}",
         about: "`lag(g)`: records that the group has not committed yet, as kafka-consumer-groups.sh counts them",
-        answer: |moment, question| {
-            let offsets = moment.group(&question.about).map_or(&[][..], |group| &group.offsets);
+        evaluate: |cluster, query| {
+            let offsets = cluster.group(&query.about).map_or(&[][..], |group| &group.offsets);
             let lag = offsets.iter().filter_map(|committed| {
-                let (_, log) = moment.log(&committed.topic, committed.partition)?;
+                let (_, log) = cluster.log(&committed.topic, committed.partition)?;
                 Some((log.high_watermark - committed.offset).max(0))
             });
             Value::count(lag.sum::<i64>())
@@ -201,39 +199,39 @@ pub const FACTS: &[Fact] = &[
         name: "handled",
         subject: "Records that {} has read",
         about: "`handled(g)`: records that the group has handled, each counted once",
-        answer: |moment, question| Value::count(moment.facts.handled.get(&question.about).map_or(0, Handled::count)),
+        evaluate: |cluster, query| Value::count(cluster.facts.handled.get(&query.about).map_or(0, Handled::count)),
     },
     Fact {
         name: "repeated",
         subject: "Records that {} has read again",
         about: "`repeated(g)`: how often the group has handled a record again",
-        answer: |moment, question| {
-            Value::count(moment.facts.handled.get(&question.about).map_or(0, |handled| handled.repeated))
+        evaluate: |cluster, query| {
+            Value::count(cluster.facts.handled.get(&query.about).map_or(0, |handled| handled.repeated))
         },
     },
     Fact {
         name: "missed",
         subject: "Records that {} has skipped",
         about: "`missed(g)`: records that the group has committed, but whose consumer crashed before it had handled them",
-        answer: |moment, question| {
-            let offsets = moment.group(&question.about).map_or(&[][..], |group| &group.offsets);
-            let undone = moment.facts.handled.get(&question.about).into_iter().flat_map(|handled| &handled.undone);
-            let is_committed = |(topic, partition, offset): &&Place| {
+        evaluate: |cluster, query| {
+            let offsets = cluster.group(&query.about).map_or(&[][..], |group| &group.offsets);
+            let unhandled = cluster.facts.handled.get(&query.about).into_iter().flat_map(|handled| &handled.unhandled);
+            let is_committed = |(topic, partition, offset): &&RecordPosition| {
                 let committed = offsets.iter().find(|known| *known.topic == **topic && known.partition == *partition);
                 committed.is_some_and(|committed| *offset < committed.offset)
             };
-            Value::count(undone.filter(is_committed).count())
+            Value::count(unhandled.filter(is_committed).count())
         },
     },
     Fact {
         name: "among",
         subject: "Records among the last 50 of {}",
         about: "`among(g, swapped)` and `among(g, aborted)`: of the last 50 records that the group has handled, those that came after a later step of their order, and those from aborted transactions",
-        answer: |moment, question| {
-            let group = &question.about;
-            Value::count(match question.option("aborted") {
-                Some(_) => moment.facts.aborted_among(group),
-                None => moment.facts.handled.get(group).map_or(0, Handled::swapped),
+        evaluate: |cluster, query| {
+            let group = &query.about;
+            Value::count(match query.option("aborted") {
+                Some(_) => cluster.facts.aborted_among(group),
+                None => cluster.facts.handled.get(group).map_or(0, Handled::swapped),
             })
         },
     },
@@ -241,20 +239,20 @@ pub const FACTS: &[Fact] = &[
         name: "crashes",
         subject: "Crashes of {}",
         about: "`crashes(c)`: how often a client has crashed",
-        answer: |moment, question| {
-            let of_client = |(name, _): &(&String, &u64)| matches(&question.about, name);
-            Value::count(moment.facts.crashes.iter().filter(of_client).map(|(_, count)| *count).sum::<u64>())
+        evaluate: |cluster, query| {
+            let of_client = |(name, _): &(&String, &u64)| matches(&query.about, name);
+            Value::count(cluster.facts.crashes.iter().filter(of_client).map(|(_, count)| *count).sum::<u64>())
         },
     },
     Fact {
         name: "starts",
         subject: "Starts of {}",
         about: "`starts(n)`: how often a node has started since the lesson began; `starts(*)` is the least of all brokers",
-        answer: |moment, question| {
-            let snapshot = moment.world.snapshot();
+        evaluate: |cluster, query| {
+            let snapshot = cluster.world.snapshot();
             let brokers = snapshot.nodes.iter().filter(|node| node.is_broker).map(|node| node.id.0);
-            let chosen = brokers.filter(|id| matches(&question.about, &id.to_string()));
-            let starts = chosen.map(|id| moment.facts.starts.get(&id).copied().unwrap_or_default());
+            let chosen = brokers.filter(|id| matches(&query.about, &id.to_string()));
+            let starts = chosen.map(|id| cluster.facts.starts.get(&id).copied().unwrap_or_default());
             Value::count(starts.min().unwrap_or_default())
         },
     },
@@ -262,8 +260,8 @@ pub const FACTS: &[Fact] = &[
         name: "brokers",
         subject: "Running brokers",
         about: "`brokers()`: how many are running",
-        answer: |moment, _| {
-            let nodes = moment.world.snapshot().nodes;
+        evaluate: |cluster, _| {
+            let nodes = cluster.world.snapshot().nodes;
             Value::count(nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).count())
         },
     },
@@ -271,19 +269,19 @@ pub const FACTS: &[Fact] = &[
         name: "controller",
         subject: "Active controller",
         about: "`controller()`: the id of the active controller, or `none`",
-        answer: |moment, _| {
+        evaluate: |cluster, _| {
             let leads = |view: &&NodeView| view.controller.leader == Some(view.node_id.0);
-            let active = moment.views.iter().filter(leads).max_by_key(|view| view.controller.epoch);
+            let active = cluster.views.iter().filter(leads).max_by_key(|view| view.controller.epoch);
             active.map_or(Value::text("none"), |view| Value::count(view.node_id.0))
         },
     },
     Fact {
         name: "isr",
         subject: "Brokers in sync for {}",
-        about: "`isr(t-p)`: the brokers with a copy in sync, such as `1,2,3`",
-        answer: |moment, question| {
-            let (topic, partition) = question.about.rsplit_once('-').unwrap_or((&question.about, "0"));
-            let found = partition.parse().ok().and_then(|partition| moment.partition(topic, partition));
+        about: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
+        evaluate: |cluster, query| {
+            let (topic, partition) = query.about.rsplit_once('-').unwrap_or((&query.about, "0"));
+            let found = partition.parse().ok().and_then(|partition| cluster.partition(topic, partition));
             let mut isr = found.map(|partition| partition.isr.clone()).unwrap_or_default();
             isr.sort_unstable();
             let text = isr.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
@@ -292,10 +290,10 @@ pub const FACTS: &[Fact] = &[
     },
     Fact {
         name: "insync",
-        subject: "Copies of {} in sync",
-        about: "`insync(t)`: how many copies are in sync, in the worst partition",
-        answer: |moment, question| {
-            let partitions = moment.topic(&question.about).map_or(&[][..], |topic| &topic.partitions);
+        subject: "In-sync replicas of {}",
+        about: "`insync(t)`: how many replicas are in sync, in the worst partition",
+        evaluate: |cluster, query| {
+            let partitions = cluster.topic(&query.about).map_or(&[][..], |topic| &topic.partitions);
             Value::count(partitions.iter().map(|partition| partition.isr.len()).min().unwrap_or_default())
         },
     },
@@ -303,30 +301,30 @@ pub const FACTS: &[Fact] = &[
         name: "offline",
         subject: "Partitions of {} without a leader",
         about: "`offline(t)`: how many partitions have no running leader",
-        answer: |moment, question| {
-            let partitions = moment.topic(&question.about).map_or(&[][..], |topic| &topic.partitions);
-            let is_offline = |partition: &&PartitionView| moment.log(&question.about, partition.partition).is_none();
+        evaluate: |cluster, query| {
+            let partitions = cluster.topic(&query.about).map_or(&[][..], |topic| &topic.partitions);
+            let is_offline = |partition: &&PartitionView| cluster.log(&query.about, partition.partition).is_none();
             Value::count(partitions.iter().filter(is_offline).count())
         },
     },
 ];
 
 /// After this time, an acknowledged record that cannot be found is lost.
-const SETTLED: Duration = Duration::from_secs(5);
+const LOST_AFTER: Duration = Duration::from_secs(5);
 
 /// Whether a name is `pattern`, or begins with it if the pattern ends with `*`.
 fn matches(pattern: &str, name: &str) -> bool {
     pattern.strip_suffix('*').map_or(pattern == name, |beginning| name.starts_with(beginning))
 }
 
-/// A cluster at one moment.
-pub(crate) struct Moment<'a> {
+/// The state of a cluster at one point in time.
+pub(crate) struct ClusterState<'a> {
     world: &'a World,
     facts: &'a Facts,
     views: Vec<NodeView>,
 }
 
-impl<'a> Moment<'a> {
+impl<'a> ClusterState<'a> {
     pub fn new(world: &'a World, facts: &'a Facts) -> Self {
         let nodes = world.snapshot().nodes.into_iter();
         Self { world, facts, views: nodes.filter_map(|node| Some(world.node(node.id)?.view())).collect() }
@@ -374,20 +372,20 @@ impl<'a> Moment<'a> {
         partitions.iter().flat_map(of).collect()
     }
 
-    /// The newest record with the key of a question.
-    fn newest(&self, question: &Question) -> Option<(i32, Record)> {
-        let key = question.option("key")?;
-        let by = question.option("by");
+    /// The newest record with the key of a query.
+    fn newest(&self, query: &Query) -> Option<(i32, Record)> {
+        let key = query.option("key")?;
+        let by = query.option("by");
         let of_client = |record: &Record| by.is_none_or(|by| self.facts.has_sent(by, record.batch_crc));
-        let mut records = self.records_of(&question.about);
+        let mut records = self.records_of(&query.about);
         records.retain(|(_, record)| record.key.as_deref() == Some(key.as_bytes()) && of_client(record));
         records.into_iter().max_by_key(|(_, record)| record.at)
     }
 
-    /// Adds up a number over the partitions of a topic (`orders`), or returns that of one (`orders-0`) or the least of all
-    /// (`orders-*`).
-    fn least(&self, question: &Question, number: impl Fn(&dyn Fn() -> Vec<Record>, &LogView) -> i64) -> Value {
-        let about = &*question.about;
+    /// Adds up a number over the partitions of a topic (`orders`), or returns that of one (`orders-0`) or the least of
+    /// all (`orders-*`).
+    fn aggregate(&self, query: &Query, number: impl Fn(&dyn Fn() -> Vec<Record>, &LogView) -> i64) -> Value {
+        let about = &*query.about;
         let (name, only) = match about.strip_suffix("-*") {
             Some(name) => (name, None),
             None if self.topic(about).is_some() => (about, None),

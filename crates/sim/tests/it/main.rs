@@ -1,0 +1,4 @@
+//! Tests of whole simulated clusters. They share one binary, because each binary costs link time.
+
+mod replication;
+mod timeline;

@@ -1,0 +1,53 @@
+// The JavaScript objects that the wasm core calls. Keep them in step with the `extern` blocks in
+// crates/js/src/cluster.rs and crates/web/src/store/files.rs.
+import type { ClientEvent } from './wasm/kafka_shore.js';
+
+/** Receives the outputs of a cluster. The methods must not throw. */
+export interface ClusterCallbacks {
+  /** The store has replied, so `runIteration` must be called soon. */
+  wake(): void;
+  /** A whole response frame for a client. */
+  respond(connection: number, frame: Uint8Array): void;
+  /** The cluster has closed the connection. */
+  close(connection: number, reason: string): void;
+  /** Stop or resume reading from a client that sends faster than the cluster responds. */
+  mute(connection: number, isMuted: boolean): void;
+  /** One of the package's own clients has emitted an event. */
+  clientEvent(client: number, event: ClientEvent): void;
+  timerExpired(timer: number): void;
+  log(line: string): void;
+  /** The boot has ended. `failure` says why a node cannot start, and is undefined if all nodes are ready. */
+  booted(failure: string | undefined): void;
+  stopped(): void;
+  fastForwarded(): void;
+}
+
+/**
+ * A file store that JavaScript implements. Names are relative paths with `/` between their parts.
+ * Methods without a result only queue an operation; `commit` executes the queue in order.
+ * The core never calls a method while an earlier promise is pending.
+ */
+export interface Files {
+  /** Writes at `position`, which is the file's end. Creates the file at position 0. */
+  append(file: string, position: number, bytes: Uint8Array): void;
+  /** Has no effect if it is absent or not longer than `length`. */
+  truncate(file: string, length: number): void;
+  /** Replaces the contents atomically: after a crash the file has either the old or the new bytes. */
+  replace(file: string, bytes: Uint8Array): void;
+  /** Moves a file and overwrites the target. No effect if the file is absent. */
+  rename(from: string, to: string): void;
+  renameDirectory(from: string, to: string): void;
+  delete(file: string): void;
+  deleteDirectory(directory: string): void;
+  /** Everything queued before this survives a power loss once `commit` has resolved. */
+  sync(): void;
+  /** May fail after any prefix of the queue. The error codes `ENOSPC`, `EDQUOT` and `EFBIG` mean a full disk. */
+  commit(): Promise<void>;
+  /** Returns fewer bytes if the file ends earlier. Fails with the code `ENOENT` if the file is absent. */
+  read(file: string, position: number, length: number): Promise<Uint8Array>;
+  /** Name and length of each file below the directory, sorted by name. */
+  list(directory: string): Promise<[file: string, length: number][]>;
+  /** Returns the stored cluster id. A new store saves and returns `fresh`. */
+  clusterId(fresh: string): Promise<string>;
+  close(): Promise<void>;
+}
