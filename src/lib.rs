@@ -5,10 +5,3 @@
 pub mod ui;
 #[cfg(target_arch = "wasm32")]
 pub mod worker;
-
-/// The version of this build, a hash of the sources. The page refuses a worker of another build.
-#[cfg(target_arch = "wasm32")]
-const BUILD: &str = match option_env!("SHORE_BUILD") {
-    Some(version) => version,
-    None => "unknown",
-};

@@ -1,4 +1,2 @@
-// Starts the page's program. Its URL carries the version of this build, so that no cache mixes two builds.
-const version = new URL(document.currentScript.src).search;
-
-wasm_bindgen({ module_or_path: `./app_bg.wasm${version}` });
+// Starts the UI (src/bin/app.rs).
+wasm_bindgen({ module_or_path: new URL('app_bg.wasm', document.currentScript.src) });

@@ -1,6 +1,5 @@
 // Loads the Code tab when it is first shown, so that a first visit does not download it.
 {
-  const version = new URL(document.currentScript.src).search;
   let tab;
   let cluster;
   globalThis.codeTab = {
@@ -12,7 +11,7 @@
       const say = (textContent) => place.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
       say('Loading the editor');
       try {
-        tab = await import(`./code/tab.js${version}`);
+        tab = await import('./code/tab.js');
       } catch {
         return say('The editor cannot be loaded. Check the connection, and reload the page.');
       }

@@ -13,6 +13,6 @@ await producer.disconnect()
 
 // The old shop takes this number modulo the number of partitions.
 function oldHash(key: string): number {
-  const codes = key.split('').map((letter) => letter.charCodeAt(0))
+  const codes = key.split('').map((ch) => ch.charCodeAt(0))
   return codes.reduce((sum, code) => (sum * 31 + code) % 2 ** 31, 0) || 1
 }

@@ -78,7 +78,7 @@ const theme = EditorView.theme({
   '.cm-gutters': { border: 'none', background: 'var(--paper)', color: 'var(--ink-3)' },
   '.cm-lineNumbers .cm-gutterElement': { minWidth: '44px', padding: '0 8px' },
   '&.cm-focused .cm-matchingBracket': { background: 'var(--sea-tint)' },
-  '.has-error': { background: 'var(--bad-tint)', boxShadow: 'inset 2px 0 var(--bad)' },
+  '.has-error': { background: 'var(--error-tint)', boxShadow: 'inset 2px 0 var(--error)' },
 });
 
 const colors = HighlightStyle.define([

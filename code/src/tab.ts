@@ -68,10 +68,10 @@ class Tab {
     return menu;
   }
 
-  #add(wantedName: string, source = SAMPLE_SOURCES[wantedName] ?? ''): Program {
-    const taken = [...this.#programs.keys()].map(({ name }) => name);
-    let name = wantedName;
-    for (let number = 2; taken.includes(name); number += 1) name = wantedName.replace(/(\.ts)?$/, `-${number}.ts`);
+  #add(baseName: string, source = SAMPLE_SOURCES[baseName] ?? ''): Program {
+    const usedNames = [...this.#programs.keys()].map(({ name }) => name);
+    let name = baseName;
+    for (let number = 2; usedNames.includes(name); number += 1) name = baseName.replace(/(\.ts)?$/, `-${number}.ts`);
     const program = new Program(name, source, { edit: () => this.#save(), state: () => this.#update() });
     const chip = element('button', { className: 'chip', onclick: () => this.#show(program) }, element('i', {}), name);
     this.#programs.set(program, chip);
@@ -104,7 +104,7 @@ class Tab {
 
   #update(): void {
     for (const [program, chip] of this.#programs) {
-      const [dot, state] = program.isRunning ? ['on', 'Running'] : program.hasFailed ? ['bad', 'Failed'] : ['off', 'Not running'];
+      const [dot, state] = program.isRunning ? ['on', 'Running'] : program.hasFailed ? ['dot-error', 'Failed'] : ['off', 'Not running'];
       chip.firstElementChild!.className = `dot ${dot}`;
       chip.title = state;
       chip.ariaPressed = String(program === this.#shown);

@@ -1,28 +1,6 @@
-//! Code that several fuzz targets share.
+//! Fuzz targets. `cargo xtask fuzz` runs them under libFuzzer, and `cargo xtask test --long fuzz` replays their corpus.
 
-pub mod server;
+mod server;
+mod targets;
 
-use shore_wire::compress::Codec;
-
-/// The size limit for decompression. Small, so that each input is fast.
-const MAX_BYTES: usize = 1 << 20;
-
-/// Decompresses the bytes, compresses them and decompresses the result, also with one damaged byte. The first three
-/// bytes choose the damage.
-pub fn test_codec(codec: Codec, bytes: &[u8]) {
-    decompress_untrusted(codec, bytes);
-    let compressed = codec.compress(bytes, None).expect("every codec compresses any bytes");
-    assert_eq!(codec.decompress(&compressed, bytes.len()).as_deref(), Ok(bytes));
-    if let [high, low, flip, ..] = *bytes {
-        let mut damaged = compressed;
-        let at = usize::from(u16::from_be_bytes([high, low])) % damaged.len();
-        damaged[at] ^= flip;
-        decompress_untrusted(codec, &damaged);
-    }
-}
-
-fn decompress_untrusted(codec: Codec, bytes: &[u8]) {
-    if let Ok(decompressed) = codec.decompress(bytes, MAX_BYTES) {
-        assert!(decompressed.len() <= MAX_BYTES);
-    }
-}
+pub use targets::{TARGETS, Target};

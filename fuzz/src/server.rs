@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, NodeId, Uuid, Wall};
+use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::node::{Durability, Input, Node, NodeConfig, Output, Role};
 use shore_log::memory::MemoryStore;
 use shore_wire::error::ErrorCode;
@@ -43,7 +43,7 @@ impl Server {
             seed: 7,
         };
         let now = Instant::from_millis(1_000);
-        let node = Node::new(config, now, Wall::from_millis(1_700_000_000_000)).expect("the config is valid");
+        let node = Node::new(config, now, WallTime::from_millis(1_700_000_000_000)).expect("the config is valid");
         let mut server = Self { now, node, store: MemoryStore::new(), last_connection: 0, responses: BTreeMap::new() };
         server.handle_outputs();
         server.advance(Duration::from_secs(5));
@@ -140,7 +140,9 @@ impl Server {
                 Output::Respond { conn, frame, .. } => {
                     self.responses.entry(conn).and_modify(|responses| responses.push(frame.body()));
                 }
-                Output::Close { conn, .. } => drop(self.responses.remove(&conn)),
+                Output::Close { conn, .. } => {
+                    self.responses.remove(&conn);
+                }
                 Output::Store(request) => {
                     let reply = self.store.execute(request);
                     self.node.handle(self.now, Input::Store(reply));
@@ -148,7 +150,7 @@ impl Server {
                 Output::BootFailed { reason } => panic!("the node does not start: {reason}"),
                 Output::Event(_) | Output::Log(_) | Output::Ready | Output::Stopped => {}
                 // A node that is alone has nobody to talk to.
-                Output::Dial { .. } | Output::Send { .. } | Output::HangUp { .. } => {}
+                Output::Dial { .. } | Output::Send { .. } | Output::Disconnect { .. } => {}
             }
         }
     }

@@ -2,11 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { EXECUTABLE } from '../../tests/web/chromium.mjs';
 import { bundleForPage } from './bundle.mjs';
 import { inChromium } from './chromium.mjs';
 import { checkContents } from './contents.mjs';
@@ -16,30 +15,25 @@ const js = join(here, '..');
 const tools = join(js, 'node_modules');
 const workDirectory = join(js, '..', 'target', 'npm');
 
-/** Runs all packaging tests, or only the ESM one. Returns the reasons why some tests were skipped. */
+/** Runs all packaging tests, or only the ESM one. */
 export async function packaging({ all }) {
   rmSync(workDirectory, { recursive: true, force: true });
   mkdirSync(workDirectory, { recursive: true });
   const tarball = pack();
-  const skipped = [];
 
+  await step('publint', () => quietly(join(tools, '.bin', 'publint'), ['run', '--strict', tarball], js));
+  // The wasm is an asset, so it has no types.
+  await step('attw', () => quietly(join(tools, '.bin', 'attw'), [tarball, '--exclude-entrypoints', 'kafka-shore.wasm'], js));
   await step('node, ESM', () => node(project('esm', tarball, ['kafkajs']), 'esm.mjs'));
-  if (!all) return ['the other packaging tests: --strict runs them'];
+  if (!all) return;
   await step('node, CommonJS', () => node(project('cjs', tarball, ['kafkajs']), 'cjs.cjs'));
   await step('TypeScript, node16 and bundler', () => typescript(project('types', tarball, ['kafkajs', '@types'])));
   await step('Jest, with open handle detection', () => jest(project('jest', tarball, ['kafkajs'])));
-
-  const why = noChromium();
-  if (why) {
-    skipped.push(`the packaging tests in a browser: ${why}`);
-    return skipped;
-  }
   await step('a plain module script, in Chromium', () => inChromium(page('plain', tarball)));
   await step('a worker, in Chromium', () => inChromium(page('worker', tarball)));
   await step('Vite, in Chromium', () => inChromium(vite(page('vite', tarball))));
   await step('webpack, in Chromium', async () => inChromium(await webpack(page('webpack', tarball))));
   await step('unmodified kafkajs in a page, in Chromium', async () => inChromium(await kafkajs(project('kafkajs', tarball))));
-  return skipped;
 }
 
 async function step(name, use) {
@@ -121,10 +115,6 @@ async function kafkajs(directory) {
     cpSync(join(directory, file), join(directory, 'dist', file.split('/').at(-1)));
   }
   return join(directory, 'dist');
-}
-
-function noChromium() {
-  return existsSync(EXECUTABLE) && statSync(EXECUTABLE).isFile() ? undefined : `Chromium is missing at ${EXECUTABLE} (set CHROMIUM to its path)`;
 }
 
 /** Runs a command and returns its output. Prints the output only if the command fails. */

@@ -1,14 +1,14 @@
 // Builds the package into dist/: the core as WebAssembly, the JavaScript around it for both module systems, and types.
 //
-//   npm run build [-- --fast]
+//   node build.mjs [--dev]
 //
-// With --fast, a change to the core is built within seconds, but the WebAssembly is larger and slower.
+// Needs `wasm-bindgen` on PATH; `cargo xtask package` installs it and runs this script. With --dev, a change to the core
+// is built within seconds, but the WebAssembly is larger and slower.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { brotliCompressSync, constants } from 'node:zlib';
 
 import { build as bundle } from 'esbuild';
 
@@ -19,22 +19,24 @@ const core = join(dist, 'kafka-shore.wasm');
 const glue = join(js, 'src', 'wasm');
 const target = process.env.CARGO_TARGET_DIR ?? join(root, 'target');
 
-export async function build({ fast = false } = {}) {
+async function build({ isDev }) {
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
-  buildCore(fast ? 'serve' : 'wasm');
+  buildCore(isDev);
   cpSync(join(glue, 'kafka_shore_bg.wasm'), core);
   await buildHost();
   buildTypes();
   cpSync(join(root, 'LICENSE'), join(js, 'LICENSE'));
-  if (!fast) checkSizes();
 }
 
 /** Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them. */
-function buildCore(profile) {
+function buildCore(isDev) {
+  const [profile, folder] = isDev ? ['dev', 'debug'] : ['wasm', 'wasm'];
   run('cargo', ['build', '--locked', '--package', 'shore-js', '--target', 'wasm32-unknown-unknown', '--profile', profile], root);
-  const built = join(target, 'wasm32-unknown-unknown', profile, 'shore_js.wasm');
-  run('cargo', ['run', '--locked', '--quiet', '--package', 'shore-bindgen', '--', 'web', built, glue, 'kafka_shore'], root);
+  const built = join(target, 'wasm32-unknown-unknown', folder, 'shore_js.wasm');
+  // Bundlers would try to resolve the default module path.
+  const options = ['--target', 'web', '--remove-name-section', '--omit-default-module-path'];
+  run('wasm-bindgen', [...options, '--out-dir', glue, '--out-name', 'kafka_shore', built], root);
 }
 
 async function buildHost() {
@@ -83,26 +85,8 @@ function buildTypes() {
   writeFileSync(join(dist, 'types-cjs', 'package.json'), '{ "type": "commonjs" }\n');
 }
 
-/** The largest size of the compressed WebAssembly, in bytes. */
-const MAX_CORE_BYTES = 1536 * 1024;
-
-function checkSizes() {
-  const [wasm, host] = [readFileSync(core), readFileSync(join(dist, 'node.cjs'))];
-  const [wasmBytes, hostBytes] = [brotli(wasm), brotli(host)];
-  console.log(`wasm ${kib(wasm.length)}, brotli ${kib(wasmBytes)}; JavaScript (CommonJS) ${kib(host.length)}, brotli ${kib(hostBytes)}`);
-  if (wasmBytes > MAX_CORE_BYTES) throw new Error(`the wasm has ${kib(wasmBytes)} in brotli; its budget is ${kib(MAX_CORE_BYTES)}`);
-}
-
-function brotli(bytes) {
-  return brotliCompressSync(bytes, { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } }).length;
-}
-
-function kib(bytes) {
-  return `${(bytes / 1024).toFixed(0)} KiB`;
-}
-
 function run(command, args, cwd) {
   execFileSync(command, args, { cwd, stdio: 'inherit' });
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await build({ fast: process.argv.includes('--fast') });
+await build({ isDev: process.argv.includes('--dev') });

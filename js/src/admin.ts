@@ -37,12 +37,12 @@ export async function findLeaders(socket: FrameSocket, topic: string): Promise<n
 
 /** Reads a partition from its leader, up to its current end. */
 export async function readRecords(socket: FrameSocket, topic: string, partition: number, readUncommitted: boolean): Promise<StoredRecord[]> {
-  const what = `read ${topic}-${partition}`;
+  const operation = `read ${topic}-${partition}`;
   const records: StoredRecord[] = [];
-  let from = await request(socket, what, () => core.firstOffsetRequest(topic, partition), core.firstOffsetOutcome);
+  let from = await request(socket, operation, () => core.firstOffsetRequest(topic, partition), core.firstOffsetOutcome);
   for (let end = Infinity; from < end; ) {
     const encode = (): Uint8Array => core.fetchRequest(topic, partition, from, readUncommitted);
-    const { messages, position, highWatermark } = decodeRecords(await request(socket, what, encode, (frame) => core.fetchOutcome(frame, from)))[0]!;
+    const { messages, position, highWatermark } = decodeRecords(await request(socket, operation, encode, (frame) => core.fetchOutcome(frame, from)))[0]!;
     for (const { offset, timestamp, key, value, headers } of messages) records.push({ partition, offset, timestamp, key, value, headers });
     // An open transaction stops the read before the high watermark.
     end = position === from ? from : Math.min(end, highWatermark);
@@ -53,7 +53,7 @@ export async function readRecords(socket: FrameSocket, topic: string, partition:
 
 async function request<T>(
   socket: FrameSocket,
-  what: string,
+  operation: string,
   encode: () => Uint8Array,
   decode: (frame: Uint8Array) => core.Outcome<T>,
 ): Promise<T> {
@@ -69,7 +69,7 @@ async function request<T>(
     throw new InvalidOptionError(String(error));
   }
   const { errorCode, errorMessage, result } = decode(await response);
-  if (errorCode !== 0) throw new BrokerError(errorCode, `The broker cannot ${what}: ${errorMessage ?? `error code ${errorCode}`}`);
+  if (errorCode !== 0) throw new BrokerError(errorCode, `The broker cannot ${operation}: ${errorMessage ?? `error code ${errorCode}`}`);
   return result;
 }
 

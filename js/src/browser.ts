@@ -1,6 +1,6 @@
 import { StoreFailedError, StoreLockedError, StoreVersionError, UnsupportedError } from './errors.js';
 import type { Platform, Sleep } from './platform.js';
-import { Store, type OpenFailure } from './wasm/kafka_shore.js';
+import init, { Store, type OpenFailure } from './wasm/kafka_shore.js';
 
 /** A `MessageChannel` message arrives sooner than a timer fires, and hidden tabs do not throttle it. */
 const { port1, port2 } = new MessageChannel();
@@ -8,6 +8,8 @@ const callbacks: (() => void)[] = [];
 port1.onmessage = () => callbacks.shift()?.();
 
 export const browser: Platform = {
+  // On the main thread, Chromium refuses to instantiate more than 8 MB synchronously.
+  instantiate: (module) => init({ module_or_path: module }),
   async openStore(uri) {
     if (uri.kind !== 'idb') {
       throw new UnsupportedError(`${uri.text} needs Node's file system. In a browser use 'idb://name' or 'memory://'.`);

@@ -163,9 +163,9 @@ function parseTopic(text: string): { name: string; partitions: number } {
 }
 
 function parseConfig(text: string): [key: string, value: string] {
-  const at = text.indexOf('=');
-  if (at < 1) throw new InvalidOptionError(`--config takes key=value, not \`${text}\``);
-  return [text.slice(0, at), text.slice(at + 1)];
+  const separator = text.indexOf('=');
+  if (separator < 1) throw new InvalidOptionError(`--config takes key=value, not \`${text}\``);
+  return [text.slice(0, separator), text.slice(separator + 1)];
 }
 
 function version(): string {

@@ -31,7 +31,7 @@ export class UnsupportedError extends KafkaShoreError {
   }
 }
 
-/** Who has a store open. */
+/** The process or page that holds a store's lock. */
 export interface StoreHolder {
   /** For messages: `process 4242 on build-7`, or `the page https://...`. */
   readonly description: string;

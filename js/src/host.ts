@@ -89,7 +89,7 @@ export class ClusterHost implements ClusterCallbacks {
     this.#outage = undefined;
   }
 
-  /** Waits for a restart that is under way. */
+  /** Waits until a restart in progress has finished. */
   async whenRunning(): Promise<void> {
     while (this.#outage && !this.#terminalError) await this.#outage.promise;
     if (this.#terminalError) throw this.#terminalError;
@@ -216,9 +216,9 @@ export class ClusterHost implements ClusterCallbacks {
     const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => this.#platform.soon(resolve));
     // Calls that the program has just made come first.
     await yieldToEventLoop();
-    const what = this.use((cluster) => cluster.step());
+    const description = this.use((cluster) => cluster.step());
     await yieldToEventLoop();
-    return what;
+    return description;
   }
 
   stopFastForward(error: ClosedError): void {
@@ -406,7 +406,7 @@ function panicError(error: unknown): CoreFailedError {
   return new CoreFailedError(`The broker failed, which is a bug in kafka-shore: ${takePanicMessage() ?? messageOf(error)}`, error);
 }
 
-/** Calls a user's listener. An error that it throws is reported as uncaught and does not disturb the core. */
+/** Calls a user's listener. An error that it throws is reported as uncaught and does not affect the core. */
 function callListener(listener: () => void): void {
   try {
     listener();

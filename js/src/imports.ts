@@ -1,4 +1,4 @@
-// The JavaScript objects that the wasm core calls. Keep them in step with the `extern` blocks in
+// The JavaScript objects that the wasm core calls. Keep them in sync with the `extern` blocks in
 // crates/js/src/cluster.rs and crates/web/src/store/files.rs.
 import type { ClientEvent } from './wasm/kafka_shore.js';
 

@@ -4,9 +4,11 @@ import { StoreFailedError, UnsupportedError, messageOf } from './errors.js';
 import { listen } from './listener.js';
 import type { Platform, Sleep } from './platform.js';
 import { FileStore } from './store/file.js';
-import { Store } from './wasm/kafka_shore.js';
+import { initSync, Store } from './wasm/kafka_shore.js';
 
 export const node: Platform = {
+  // The asynchronous variant touches `Response`, which makes Node load its whole HTTP client.
+  instantiate: (module) => initSync({ module }),
   async openStore(uri) {
     if (uri.kind !== 'file') {
       throw new UnsupportedError(`${uri.text} needs a browser's IndexedDB. In Node use 'file://directory' or 'memory://'.`);

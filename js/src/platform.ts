@@ -2,10 +2,12 @@ import { InvalidOptionError } from './errors.js';
 import type { ClusterHost } from './host.js';
 import type { Listener, ListenOptions, WasmSource } from './types.js';
 import type { StoreUri } from './uri.js';
-import { initSync, type Store } from './wasm/kafka_shore.js';
+import type { Store } from './wasm/kafka_shore.js';
 
 /** The differences between Node and a browser. */
 export interface Platform {
+  /** Instantiates the wasm core. */
+  instantiate(module: WebAssembly.Module): unknown;
   openStore(uri: StoreUri): Promise<Store>;
   /** Listens on a port for the clients of one broker. */
   listen(host: ClusterHost, broker: number, options: ListenOptions): Promise<Listener>;
@@ -38,31 +40,31 @@ export function currentPlatform(): Platform {
 }
 
 /** Loads the core at the first call. Later calls may pass the same code again, but no other. */
-export async function loadCore(given: WasmSource | undefined): Promise<void> {
+export async function loadCore(wasmOption: WasmSource | undefined): Promise<void> {
   if (!loading) {
-    loading = load(given).catch((error: unknown) => {
+    loading = load(wasmOption).catch((error: unknown) => {
       loading = undefined;
       throw error;
     });
     await loading;
-  } else if (given === undefined) {
+  } else if (wasmOption === undefined) {
     await loading;
-  } else if (identityOf(await readCode(given)) !== (await loading)) {
+  } else if (identityOf(await readCode(wasmOption)) !== (await loading)) {
     throw new InvalidOptionError(
       "the option 'wasm' is not the code that the first call of create() loaded; all clusters of a process share that one",
     );
   }
 }
 
-async function load(given: WasmSource | undefined): Promise<unknown> {
-  const source = given ?? (await packagedWasm?.());
+async function load(wasmOption: WasmSource | undefined): Promise<unknown> {
+  const source = wasmOption ?? (await packagedWasm?.());
   if (source === undefined) {
     throw new InvalidOptionError("kafka-shore/slim needs the option 'wasm': the bytes of kafka-shore/kafka-shore.wasm");
   }
   const code = await readCode(source);
   const module = code instanceof WebAssembly.Module ? code : WebAssembly.compile(code);
   const identity = identityOf(code);
-  initSync({ module: await module });
+  await currentPlatform().instantiate(await module);
   return identity;
 }
 

@@ -31,7 +31,7 @@ interface Address {
   readonly port: number;
 }
 
-/** The advertised address of the first broker before `listen`. The others have the next ports. */
+/** The advertised address of the first broker before `listen`. The others use consecutive ports. */
 const IN_PROCESS: Address = { host: 'kafka-shore', port: 9092 };
 /** A broker that has crashed more often than this is not started again. */
 const MAX_CRASHES = 3;
@@ -69,7 +69,7 @@ export class KafkaShore implements AsyncDisposable {
     this.#store = store;
     this.#options = options;
     this.#layout = layout;
-    this.#advertised = consecutive(IN_PROCESS, layout.brokers);
+    this.#advertised = consecutiveAddresses(IN_PROCESS, layout.brokers);
     this.#clusterId = store.clusterId;
     this.#host = new ClusterHost(platform, store, {
       log: (line) => this.#emit('log', line),
@@ -180,7 +180,7 @@ export class KafkaShore implements AsyncDisposable {
       const listener: Listener = { host: first.host, port: first.port, close };
       this.#listener = listener;
       this.#advertised = listeners.map((opened, index) => ({
-        host: options.advertisedHost ?? advertisable(opened.host),
+        host: options.advertisedHost ?? advertisedHostFor(opened.host),
         port: options.advertisedPort ? options.advertisedPort + index : opened.port,
       }));
       const now = this.now();
@@ -276,7 +276,7 @@ export class KafkaShore implements AsyncDisposable {
       this.#clusterId = store.clusterId;
       this.#host.kill();
       // Clients of other packages stamp records with the real time, which brokers refuse if it is far ahead of theirs.
-      await this.#bootAfresh(this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now);
+      await this.#bootFresh(this.#options.seed === undefined ? Math.max(snapshot.now, Date.now()) : snapshot.now);
       const session = sessionOf(this.#host);
       await removeAllMembers(session).finally(() => session.disconnect());
     });
@@ -287,7 +287,7 @@ export class KafkaShore implements AsyncDisposable {
     await this.#exclusively(async () => {
       this.#host.kill();
       await this.#store.clear(this.#layout);
-      await this.#bootAfresh();
+      await this.#bootFresh();
     });
   }
 
@@ -361,7 +361,7 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   /** Boots on new store contents, so earlier crashes no longer count. */
-  async #bootAfresh(wall?: number): Promise<void> {
+  async #bootFresh(wall?: number): Promise<void> {
     this.#setCrash(undefined);
     this.#crashes = 0;
     try {
@@ -406,14 +406,14 @@ type ClusterOptions = Omit<NodeOptions, 'addresses' | 'controllers'>;
 const MAX_BROKERS = 100;
 
 /** The addresses of `count` brokers on consecutive ports. */
-function consecutive({ host, port }: Address, count: number): Address[] {
+function consecutiveAddresses({ host, port }: Address, count: number): Address[] {
   return Array.from({ length: count }, (_, index) => ({ host, port: port + index }));
 }
 
 function readOptions(options: CreateOptions): ClusterOptions {
-  const known = ['brokers', 'config', 'durability', 'memoryBytes', 'seed', 'wasm'];
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new InvalidOptionError(`there is no option '${unknown}'; the options are ${known.join(', ')}`);
+  const validNames = ['brokers', 'config', 'durability', 'memoryBytes', 'seed', 'wasm'];
+  const unknown = Object.keys(options).find((name) => !validNames.includes(name));
+  if (unknown !== undefined) throw new InvalidOptionError(`there is no option '${unknown}'; the options are ${validNames.join(', ')}`);
   const { brokers, config = {}, durability, memoryBytes, seed } = options;
   if (seed !== undefined && !(Number.isSafeInteger(seed) && seed >= 0)) {
     throw new InvalidOptionError(`seed is a whole number of at least 0, not '${String(seed)}'`);
@@ -428,7 +428,7 @@ function readOptions(options: CreateOptions): ClusterOptions {
   return { durability, memoryBytes, seed, configs };
 }
 
-/** A host that clients can connect to, also if the listener accepts connections on all addresses. */
-function advertisable(host: string): string {
+/** A host that clients can connect to, even if the listener accepts connections on all addresses. */
+function advertisedHostFor(host: string): string {
   return host === '0.0.0.0' || host === '::' ? 'localhost' : host;
 }

@@ -48,7 +48,7 @@ export interface KafkaShoreEvents {
 }
 
 export interface ListenOptions {
-  /** By default 0: any free port. With several brokers, the port of the first one; the others have the next ports. */
+  /** By default 0: any free port. With several brokers, the port of the first one; the others use consecutive ports. */
   readonly port?: number;
   /** The address to listen on. By default 127.0.0.1, which other machines cannot reach. */
   readonly host?: string;
@@ -121,7 +121,7 @@ export interface TransactionState {
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 }
 
-/** One of the brokers of a cluster, for tests of failures. */
+/** One of the brokers of a cluster, for failure tests. */
 export interface BrokerControl {
   readonly id: number;
   /** Ends the broker like a killed process. Its connections break, and another broker takes over its partitions. */

@@ -49,9 +49,9 @@ async function send(kafka, record, count) {
   const times = [];
   await producer.connect();
   while (times.length <= count) {
-    const began = performance.now();
+    const startedAt = performance.now();
     await producer.send(record);
-    times.push(performance.now() - began);
+    times.push(performance.now() - startedAt);
   }
   await producer.disconnect();
   return times.slice(1);
@@ -62,13 +62,13 @@ async function consume(kafka, topic) {
   const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 50 });
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
-  let began = 0;
+  let startedAt = 0;
   let bytes = 0;
-  consumer.on(consumer.events.GROUP_JOIN, () => (began = performance.now()));
+  consumer.on(consumer.events.GROUP_JOIN, () => (startedAt = performance.now()));
   const rate = await new Promise((resolve) => {
     const eachBatch = async ({ batch }) => {
       for (const message of batch.messages) bytes += message.value.length;
-      if (bytes >= RECORDS * value.length) resolve(bytes / value.length / (performance.now() - began));
+      if (bytes >= RECORDS * value.length) resolve(bytes / value.length / (performance.now() - startedAt));
     };
     void consumer.run({ eachBatch });
   });

@@ -48,9 +48,9 @@ for (let round = 0; round <= ROUNDS; round++) {
   for (const [name, sender] of Object.entries(senders)) {
     const micros = [];
     for (let i = 0; i < SENDS; i++) {
-      const begun = process.hrtime.bigint();
+      const startedAt = process.hrtime.bigint();
       await sender.send({ topic: 'bench', messages: [{ value }] });
-      micros.push(Number(process.hrtime.bigint() - begun) / 1000);
+      micros.push(Number(process.hrtime.bigint() - startedAt) / 1000);
     }
     // The first round warms up.
     if (round > 0) medians[name].push(median(micros));
@@ -63,9 +63,9 @@ for (const [name, values] of Object.entries(medians)) {
 
 const creations = [];
 for (let i = 0; i < 20; i++) {
-  const begun = performance.now();
+  const startedAt = performance.now();
   const shore = await KafkaShore.create('memory://');
-  creations.push(performance.now() - begun);
+  creations.push(performance.now() - startedAt);
   await shore.close();
 }
 console.log(`create p50 ${median(creations).toFixed(2)} ms`);
@@ -73,9 +73,9 @@ console.log(`create p50 ${median(creations).toFixed(2)} ms`);
 const resets = [];
 for (let i = 0; i < 100; i++) {
   await inProcess.createTopic('t', { partitions: 3 });
-  const begun = performance.now();
+  const startedAt = performance.now();
   await inProcess.reset();
-  resets.push(performance.now() - begun);
+  resets.push(performance.now() - startedAt);
 }
 console.log(`reset p50 ${median(resets).toFixed(2)} ms, slowest of 100 ${Math.max(...resets).toFixed(2)} ms`);
 
@@ -86,13 +86,13 @@ native.kill('SIGINT');
 
 /** Sends a record to a new topic and reads it in a new group. Returns how long that took, in milliseconds. */
 async function smallTest(client, name) {
-  const begun = performance.now();
+  const startedAt = performance.now();
   await connected(producer(client), (sender) => sender.send({ topic: name, messages: [{ value }] }));
   const consumer = client.consumer({ groupId: name });
   return connected(consumer, async () => {
     await consumer.subscribe({ topics: [name], fromBeginning: true });
     await new Promise((resolve) => void consumer.run({ eachMessage: async () => resolve() }));
-    return performance.now() - begun;
+    return performance.now() - startedAt;
   });
 }
 

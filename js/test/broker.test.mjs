@@ -72,7 +72,7 @@ test('consumers receive committed transactions and no aborted ones', async () =>
     for (const [word, end] of [['aborted', 'abort'], ['committed', 'commit']]) {
       const transaction = await sender.transaction();
       await transaction.send({ topic: 'atomic', messages: [1, 2].map((number) => ({ value: `${word} ${number}` })) });
-      const [state] = await ofTeller();
+      const [state] = await tellerTransactions();
       assert.deepEqual([state.state, state.topics], ['Ongoing', [{ topic: 'atomic', partitions: [0] }]]);
       const [{ producerId, currentTransactionStartOffset }] = await shore.describeProducers('atomic');
       assert.equal(producerId, state.producerId);
@@ -80,7 +80,7 @@ test('consumers receive committed transactions and no aborted ones', async () =>
       assert.equal(currentTransactionStartOffset, word === 'aborted' ? '0' : '3');
       await transaction[end]();
     }
-    const [{ state }] = await ofTeller();
+    const [{ state }] = await tellerTransactions();
     assert.equal(state, 'CompleteCommit');
     const producers = await shore.describeProducers('atomic');
     assert.ok(producers.every((one) => one.currentTransactionStartOffset === null));
@@ -90,7 +90,7 @@ test('consumers receive committed transactions and no aborted ones', async () =>
   assert.deepEqual(values(everything), ['aborted 1', 'aborted 2', 'committed 1', 'committed 2']);
 });
 
-const ofTeller = async () => (await shore.describeTransactions()).filter(({ transactionalId }) => transactionalId === 'teller');
+const tellerTransactions = async () => (await shore.describeTransactions()).filter(({ transactionalId }) => transactionalId === 'teller');
 
 test('offsets in a transaction are committed with it', async () => {
   await shore.createTopic('taken', { partitions: 1 });

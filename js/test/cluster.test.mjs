@@ -51,7 +51,7 @@ test('link faults affect unmodified kafkajs', async (t) => {
     shore.act('heal-link from=1 to=outside');
     await held;
 
-    shore.act('drop-connections from=outside answers=1');
+    shore.act('drop-connections from=outside responses=1');
     await send('twice');
     assert.equal(await stored(), 'first held twice twice');
 

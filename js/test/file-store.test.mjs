@@ -170,8 +170,8 @@ test('if several processes open an abandoned directory at once, one gets it', as
   const children = Array.from({ length: 4 }, () =>
     spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: ['pipe', 'pipe', 'inherit'] }),
   );
-  const said = await Promise.all(children.map(async (child) => String((await once(child.stdout, 'data'))[0]).trim()));
-  assert.deepEqual(said.sort(), ['mine', 'theirs', 'theirs', 'theirs']);
+  const outputs = await Promise.all(children.map(async (child) => String((await once(child.stdout, 'data'))[0]).trim()));
+  assert.deepEqual(outputs.sort(), ['mine', 'theirs', 'theirs', 'theirs']);
   for (const child of children) child.stdin.end();
   await Promise.all(children.map((child) => once(child, 'close')));
 });

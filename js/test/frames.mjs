@@ -28,7 +28,7 @@ export function readApiVersions(frame) {
 export function dial(shore) {
   const arrived = [];
   const waiting = [];
-  const give = (event) => {
+  const deliver = (event) => {
     const next = waiting.shift();
     if (next) next(event);
     else arrived.push(event);
@@ -36,9 +36,9 @@ export function dial(shore) {
   let connected;
   const onConnect = new Promise((resolve) => (connected = resolve));
   const socket = shore.socketFactory()({ host: 'anywhere', port: 1, onConnect: connected });
-  socket.on('data', (bytes) => give({ data: bytes }));
-  socket.on('end', () => give({ end: true }));
-  socket.on('error', (error) => give({ error }));
+  socket.on('data', (bytes) => deliver({ data: bytes }));
+  socket.on('end', () => deliver({ end: true }));
+  socket.on('error', (error) => deliver({ error }));
   const next = () => (arrived.length > 0 ? Promise.resolve(arrived.shift()) : new Promise((resolve) => waiting.push(resolve)));
   return { socket, onConnect, next };
 }

@@ -10,7 +10,7 @@ import { Kafka, KafkaShore, logLevel } from 'kafka-shore';
 import { kafka as kafkajsOf } from './kafka.mjs';
 import { until } from './until.mjs';
 
-const quiet = { logLevel: logLevel.NOTHING };
+const noLogging = { logLevel: logLevel.NOTHING };
 
 /** A cluster that closes at the end of the test. */
 async function open(t, options) {
@@ -32,7 +32,7 @@ async function startConsumer(kafka, options = {}) {
 /** A cluster with a producer and a consumer that has read one message. */
 async function shop(t, options) {
   const shore = await open(t, options);
-  const kafka = shore.kafka({ ...quiet, clientId: 'shop' });
+  const kafka = shore.kafka({ ...noLogging, clientId: 'shop' });
   const producer = kafka.producer();
   await producer.connect();
   await send(producer, 'before');
@@ -49,7 +49,7 @@ async function send(producer, value) {
 const valuesOf = async (shore, options) => (await shore.records('orders', options)).map(({ value }) => String(value));
 
 /** Runs a program in a process of its own, which must end by itself. Returns what it has printed. */
-function runAlone(program) {
+function runInSubprocess(program) {
   const code = `import { Kafka, KafkaShore } from 'kafka-shore';\n${program}`;
   const options = { encoding: 'utf8', timeout: 120_000, cwd: new URL('.', import.meta.url) };
   const { stdout, stderr, status } = spawnSync(process.execPath, ['--expose-gc', '--input-type=module', '--eval', code], options);
@@ -68,7 +68,7 @@ test('clients find the cluster of their process, whatever the address', async (t
 });
 
 test('without a cluster, clients that connect together get one new cluster, and the program can end', () => {
-  const printed = runAlone(`
+  const printed = runInSubprocess(`
     const kafka = new Kafka({ clientId: 'app', brokers: ['localhost:9092'] });
     const producer = kafka.producer();
     const admin = kafka.admin();
@@ -102,7 +102,7 @@ test('clients continue after the cluster has restarted', async (t) => {
 
 test('a second commit does not disturb the first', { timeout: 10_000 }, async (t) => {
   const shore = await open(t);
-  const producer = shore.kafka(quiet).producer({ transactionalId: 'bank' });
+  const producer = shore.kafka(noLogging).producer({ transactionalId: 'bank' });
   await producer.connect();
   const transaction = await producer.transaction();
   await transaction.send({ topic: 'orders', messages: [{ value: 'tea' }] });
@@ -120,7 +120,7 @@ test('unsupported options are rejected with an alternative, and unknown ones are
   assert.match(messages.join(), /^Consumer has no option 'fromBeginning'/);
 });
 
-test('absurd arguments are refused, and the cluster survives them', async (t) => {
+test('invalid arguments are refused, and the cluster survives them', async (t) => {
   const { shore, kafka, producer, consumer, values } = await shop(t);
   shore.on('error', assert.fail);
   const admin = kafka.admin();
@@ -147,7 +147,7 @@ test('absurd arguments are refused, and the cluster survives them', async (t) =>
 
 test('sends keep their order whatever their options, and disconnect waits for them', async (t) => {
   const shore = await open(t);
-  const producer = shore.kafka(quiet).producer();
+  const producer = shore.kafka(noLogging).producer();
   await producer.connect();
   const numbers = Array.from({ length: 500 }, (_, index) => index);
   for (const n of numbers) void producer.send({ topic: 'orders', acks: (n % 3) - 1, compression: n % 5, messages: [{ value: `${n}` }] });
@@ -158,9 +158,9 @@ test('sends keep their order whatever their options, and disconnect waits for th
 test('a member of ours and one of kafkajs share a group, whichever leads', async (t) => {
   const shore = await open(t);
   await shore.createTopic('orders', { partitions: 2 });
-  const producer = shore.kafka(quiet).producer();
+  const producer = shore.kafka(noLogging).producer();
   await producer.connect();
-  const both = [shore.kafka(quiet), kafkajsOf(shore)];
+  const both = [shore.kafka(noLogging), kafkajsOf(shore)];
   for (const [first, second] of [both, [...both].reverse()]) {
     const options = { heartbeatInterval: 50, maxWaitTimeInMs: 50 };
     const members = [await startConsumer(first, options), await startConsumer(second, options)];
@@ -170,7 +170,7 @@ test('a member of ours and one of kafkajs share a group, whichever leads', async
   }
 });
 
-test('clients carry on without any one broker', async (t) => {
+test('clients survive the loss of any one broker', async (t) => {
   for (const id of [1, 2, 3]) {
     const { shore, kafka, producer, values } = await shop(t, { brokers: 3, seed: 1 });
     const admin = kafka.admin();
@@ -185,9 +185,9 @@ test('clients carry on without any one broker', async (t) => {
 test('under random faults, each acknowledged record is stored once and handled', async (t) => {
   for (let seed = 1; seed <= 10; seed += 1) {
     let state = seed;
-    const below = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
+    const randomBelow = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
     const shore = await open(t, { seed, brokers: 3, durability: 'written', config: { 'num.partitions': 3, 'offsets.topic.num.partitions': 3 } });
-    const kafka = shore.kafka({ ...quiet, clientId: 'shop' });
+    const kafka = shore.kafka({ ...noLogging, clientId: 'shop' });
     const producer = kafka.producer({ idempotent: true });
     const acknowledged = [];
     const sends = [];
@@ -195,16 +195,16 @@ test('under random faults, each acknowledged record is stored once and handled',
     const members = await Promise.all([1, 2].map(() => startConsumer(kafka, { heartbeatInterval: 200 })));
     shore.act('set-latency latency=2ms jitter=5ms');
     for (let round = 0; round < 12; round += 1) {
-      const node = 1 + below(3);
+      const node = 1 + randomBelow(3);
       const [fault, repair] = [
         [`kill-node node=${node}`, `start-node node=${node}`],
         [`cut-link from=shop to=${node}`, `heal-link from=shop to=${node}`],
-        [`drop-connections from=shop answers=${1 + below(9)}`],
-      ][below(3)];
-      for (const value of [...'abc'].map((letter) => letter + round)) sends.push(send(producer, value).then(() => acknowledged.push(value), () => undefined));
-      await shore.fastForward(below(20));
+        [`drop-connections from=shop responses=${1 + randomBelow(9)}`],
+      ][randomBelow(3)];
+      for (const value of [...'abc'].map((ch) => ch + round)) sends.push(send(producer, value).then(() => acknowledged.push(value), () => undefined));
+      await shore.fastForward(randomBelow(20));
       shore.act(fault);
-      await shore.fastForward(below(40_000));
+      await shore.fastForward(randomBelow(40_000));
       if (repair) shore.act(repair);
     }
     await Promise.all([...sends, shore.fastForward(180_000)]);
@@ -268,13 +268,13 @@ test('a paused cluster pauses its clients, and can be single-stepped', async (t)
 });
 
 test('a seed reproduces every event, however busy the process is', async (t) => {
-  const play = async (seed, dawdle = () => undefined) => {
+  const play = async (seed, stall = () => undefined) => {
     const shore = await open(t, { seed, brokers: 3, config: { 'num.partitions': 3 } });
     shore.act('set-latency latency=1ms jitter=3ms');
-    const kafka = shore.kafka(quiet);
+    const kafka = shore.kafka(noLogging);
     const events = [];
     const [producer, ...consumers] = [kafka.producer(), ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 }))];
-    for (const client of [producer, ...consumers]) for (const name of Object.values(client.events)) client.on(name, (event) => dawdle(events.push(event)));
+    for (const client of [producer, ...consumers]) for (const name of Object.values(client.events)) client.on(name, (event) => stall(events.push(event)));
     let calls = 0;
     await producer.connect();
     for (const consumer of consumers) {
@@ -287,8 +287,8 @@ test('a seed reproduces every event, however busy the process is', async (t) => 
     assert.ok(calls > 20);
     return [shore.clusterId, await shore.records('orders'), [...events]];
   };
-  const dawdle = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.random() * 2);
-  const [first, again, other] = await Promise.all([play(7), play(7, dawdle), play(8)]);
+  const stall = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.random() * 2);
+  const [first, again, other] = await Promise.all([play(7), play(7, stall), play(8)]);
   assert.deepEqual(again, first);
   assert.notDeepEqual(other[2], first[2]);
   await assert.rejects(KafkaShore.create('file://./nowhere', { seed: 1 }), /a seed needs memory/);
@@ -298,7 +298,7 @@ test('records() reads what a consumer would', async (t) => {
   const shore = await open(t, { brokers: 3 });
   await shore.createTopic('orders', { partitions: 2 });
   assert.deepEqual(await shore.records('orders'), []);
-  const producer = shore.kafka(quiet).producer({ transactionalId: 'bank', createPartitioner: () => ({ message }) => message.partition ?? 0 });
+  const producer = shore.kafka(noLogging).producer({ transactionalId: 'bank', createPartitioner: () => ({ message }) => message.partition ?? 0 });
   await producer.connect();
   await producer.send({ topic: 'orders', messages: [{ partition: 1, key: 'k', value: null, headers: { a: 'b' }, timestamp: '7' }] });
   for (const end of ['commit', 'abort', 'isActive']) {
@@ -328,11 +328,11 @@ for (const brokers of [1, 3]) {
     for (const target of [shore, shore, await open(t, { brokers })]) {
       await target.restore(snapshot);
       assert.deepEqual([await valuesOf(target), target.clusterId], [['before', 'unread'], snapshot.clusterId]);
-      const kafka = target.kafka(quiet);
+      const kafka = target.kafka(noLogging);
       assert.equal((await kafka.admin().describeGroups(['readers'])).groups[0].state, 'Empty');
-      const again = kafka.producer({ idempotent: true });
-      await again.connect();
-      await send(again, 'new');
+      const newProducer = kafka.producer({ idempotent: true });
+      await newProducer.connect();
+      await send(newProducer, 'new');
       const { values, consumer } = await startConsumer(kafka);
       await until(() => values.includes('new'));
       assert.deepEqual(values, ['unread', 'new']);
@@ -349,7 +349,7 @@ for (const brokers of [1, 3]) {
 }
 
 test('100,000 records pass a handler that throws now and then, and memory stays flat', () => {
-  const printed = runAlone(`
+  const printed = runInSubprocess(`
     const shore = await KafkaShore.create('memory://', { config: { 'num.partitions': 4 } });
     const kafka = shore.kafka({ logLevel: 0, retry: { initialRetryTime: 1 } });
     const producer = kafka.producer();
@@ -386,7 +386,7 @@ test('100,000 records pass a handler that throws now and then, and memory stays 
 
 for (const before of ['', 'shore.pause()', 'shore.broker(1).kill()']) {
   test(`closing a busy cluster leaves no open handle: ${before || 'while it runs'}`, () => {
-    const printed = runAlone(`
+    const printed = runInSubprocess(`
       const shore = await KafkaShore.create('memory://');
       const kafka = new Kafka({ logLevel: 0, retry: { initialRetryTime: 1e6, maxRetryTime: 1e6 } });
       const producer = kafka.producer();
@@ -412,7 +412,7 @@ for (const before of ['', 'shore.pause()', 'shore.broker(1).kill()']) {
 
 test("a client with the id of the cluster's own admin client does not swallow actions", async (t) => {
   const shore = await open(t);
-  const admin = shore.kafka({ ...quiet, clientId: 'admin' }).admin();
+  const admin = shore.kafka({ ...noLogging, clientId: 'admin' }).admin();
   await admin.connect();
   shore.act('create-topic name=orders partitions=1');
   await until(async () => (await admin.listTopics()).includes('orders'));
@@ -420,8 +420,8 @@ test("a client with the id of the cluster's own admin client does not swallow ac
 
 test('a loop of awaited sends does not starve the event loop', async (t) => {
   const { producer } = await shop(t);
-  let hasComeRound = false;
-  setImmediate(() => (hasComeRound = true));
+  let hasYielded = false;
+  setImmediate(() => (hasYielded = true));
   for (let count = 0; count < 100; count += 1) await send(producer, 'again');
-  assert.ok(hasComeRound);
+  assert.ok(hasYielded);
 });

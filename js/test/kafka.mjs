@@ -60,7 +60,7 @@ export async function registerCodecs() {
   const snappy = require('snappyjs');
   CompressionCodecs[CompressionTypes.Snappy] = () => ({
     compress: async (encoder) => Buffer.from(snappy.compress(encoder.buffer)),
-    decompress: async (buffer) => Buffer.from(snappy.uncompress(withoutXerialFrame(buffer))),
+    decompress: async (buffer) => Buffer.from(snappy.uncompress(stripXerialFraming(buffer))),
   });
   const lz4 = require('lz4js');
   CompressionCodecs[CompressionTypes.LZ4] = () => ({
@@ -81,8 +81,8 @@ function withIndependentBlocks(frame) {
   return frame;
 }
 
-/** Unpacks the snappy format of Java clients: a header of 16 bytes, then blocks with their lengths. */
-function withoutXerialFrame(buffer) {
+/** Unpacks the snappy format of Java clients: a header of 16 bytes, then length-prefixed blocks. */
+function stripXerialFraming(buffer) {
   if (buffer.subarray(0, 8).toString('latin1') !== '\x82SNAPPY\0') return buffer;
   const length = buffer.readInt32BE(16);
   if (20 + length !== buffer.length) throw new Error('more than one block');

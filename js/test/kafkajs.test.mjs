@@ -55,8 +55,8 @@ test('records keep their keys, values and headers with every codec', async () =>
     assert.deepEqual(record.headers.number, headers.number);
   }
   // The partition of a key does not depend on the codec.
-  const again = await consume(client, 'codecs again', 'codecs', sent.length);
-  for (const { key, partition } of again) assert.equal(partition, byKey.get(key.toString()).partition);
+  const reread = await consume(client, 'codecs again', 'codecs', sent.length);
+  for (const { key, partition } of reread) assert.equal(partition, byKey.get(key.toString()).partition);
 });
 
 test('null and empty keys and values are different', async () => {
@@ -84,14 +84,14 @@ test('two members share the partitions, and the last one gets all of them', asyn
   const partitions = [new Set(), new Set()];
   const seen = new Map();
   const assignments = [[], []];
-  let notice = () => undefined;
+  let notify = () => undefined;
   const until = async (condition) => {
-    while (!condition()) await new Promise((resolve) => (notice = resolve));
+    while (!condition()) await new Promise((resolve) => (notify = resolve));
   };
   for (const [index, member] of members.entries()) {
     member.on('consumer.group_join', ({ payload }) => {
       assignments[index] = payload.memberAssignment.shared ?? [];
-      notice();
+      notify();
     });
     await member.connect();
     await member.subscribe({ topics: ['shared'], fromBeginning: true });
@@ -99,7 +99,7 @@ test('two members share the partitions, and the last one gets all of them', asyn
       eachMessage: async ({ partition, message }) => {
         partitions[index].add(partition);
         seen.set(message.value.toString(), (seen.get(message.value.toString()) ?? 0) + 1);
-        notice();
+        notify();
       },
     });
   }
@@ -162,9 +162,9 @@ test('a waiting fetch returns as soon as a record arrives', async () => {
     let joined;
     const started = new Promise((resolve) => (joined = resolve));
     consumer.on('consumer.fetch_start', () => joined());
-    const got = new Promise((resolve) => void consumer.run({ eachMessage: async ({ message }) => resolve(message.value.toString()) }));
+    const received = new Promise((resolve) => void consumer.run({ eachMessage: async ({ message }) => resolve(message.value.toString()) }));
     await started;
     await connected(producer(client), (sender) => sender.send({ topic: 'awaited', messages: [{ value: 'now' }] }));
-    assert.equal(await got, 'now');
+    assert.equal(await received, 'now');
   });
 });

@@ -22,11 +22,11 @@ async function withShore(use, uri = 'memory://', options) {
 test('frames may arrive in parts or several at once', () =>
   withShore(async (shore) => {
     const frame = apiVersionsRequest(7);
-    for (let cut = 0; cut <= frame.length; cut++) {
+    for (let split = 0; split <= frame.length; split++) {
       const { socket, next } = dial(shore);
-      socket.write(frame.subarray(0, cut));
-      if (cut % 2) await new Promise(setImmediate);
-      socket.write(frame.subarray(cut));
+      socket.write(frame.subarray(0, split));
+      if (split % 2) await new Promise(setImmediate);
+      socket.write(frame.subarray(split));
       const { data } = await next();
       assert.ok(Buffer.isBuffer(data));
       const { correlationId, errorCode, versions } = readApiVersions(data);

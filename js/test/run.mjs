@@ -1,34 +1,27 @@
-// Builds the package and runs its tests.
+// Runs the tests of the built package. `cargo xtask test npm` builds it first.
 //
-//   npm test [-- [--strict] [--fast | --no-build] [NAME]...]      NAME: part of the name of a test file, or `packaging`
+//   npm test [-- [--all-projects] [NAME]...]      NAME: part of the name of a test file, or `packaging`
 //
-// With --strict, all packaging tests run, and a skipped test is a failure. --fast builds like `npm run build -- --fast`.
+// With --all-projects, the tarball is tested in every consumer project instead of one.
 
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 
-import { build } from '../scripts/build.mjs';
 import { packaging } from '../packaging/run.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
-const args = process.argv.slice(2);
-const strict = args.includes('--strict');
-const names = args.filter((arg) => !arg.startsWith('--'));
-const wanted = (name) => names.length === 0 || names.some((part) => name.includes(part));
+const { values, positionals: names } = parseArgs({ allowPositionals: true, options: { 'all-projects': { type: 'boolean' } } });
+const isWanted = (name) => names.length === 0 || names.some((part) => name.includes(part));
 
-if (!args.includes('--no-build')) await build({ fast: args.includes('--fast') });
-
-const files = readdirSync(here).filter((file) => file.endsWith('.test.mjs') && wanted(file));
+const files = readdirSync(here).filter((file) => file.endsWith('.test.mjs') && isWanted(file));
+if (files.length === 0 && !isWanted('packaging')) throw new Error(`no test file has ${names.join(' or ')} in its name`);
 if (files.length > 0) {
   const paths = files.map((file) => join(here, file));
-  const { status } = spawnSync(process.execPath, ['--test', ...paths], { stdio: 'inherit', env: { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1' } });
+  const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1' };
+  const { status } = spawnSync(process.execPath, ['--test', '--test-reporter=spec', '--test-concurrency=2', ...paths], { stdio: 'inherit', env });
   if (status !== 0) process.exit(1);
 }
-
-if (wanted('packaging')) {
-  const skipped = await packaging({ all: strict });
-  for (const why of skipped) console.log(`SKIPPED: ${why}`);
-  if (strict && skipped.length > 0) process.exit(1);
-}
+if (isWanted('packaging')) await packaging({ all: values['all-projects'] });

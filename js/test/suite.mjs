@@ -13,7 +13,7 @@ export async function runSuite(text, open) {
         store = await open(`case-${index}`);
         continue;
       }
-      const found = await carryOut(store, call);
+      const found = await execute(store, call);
       if (found !== expected) throw new Error(`${name}: ${call}\n expected: ${expected}\n    found: ${found}`);
     }
     await store.close();
@@ -32,7 +32,7 @@ function parse(text) {
   return cases;
 }
 
-async function carryOut(store, call) {
+async function execute(store, call) {
   const [, verb, rest] = /^(\S+) ?(.*)$/.exec(call);
   let file;
   try {

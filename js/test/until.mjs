@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Waits until `check` returns a true value, and returns that. */
+/** Waits until `check` returns a truthy value, and returns that. */
 export async function until(check) {
   for (let tries = 0; ; tries += 1) {
     const value = await check();

@@ -11,12 +11,12 @@ use yew::prelude::*;
 use yew_router::prelude::*;
 
 use super::browser;
-use super::clicks::hold_during_clicks;
+use super::clicks::defer_during_clicks;
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
 use super::drawer::drawer;
 use super::header::Header;
-use super::keys::listen_to_keys;
+use super::keys::listen_for_shortcuts;
 use super::learn::LessonPanel;
 use super::motion::Motion;
 use super::not_running::NotRunning;
@@ -37,7 +37,7 @@ const MAX_ANNOUNCED: usize = 3;
 
 /// The part of the cluster that the page shows. Switching between them does not touch the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum Shown {
+pub enum PageView {
     #[default]
     Cluster,
     Topics,
@@ -49,7 +49,7 @@ pub struct PageProps {
     /// The cluster that is shown.
     pub start: Start,
     #[prop_or_default]
-    pub shown: Shown,
+    pub view: PageView,
 }
 
 /// The page of one cluster, with all its views and controls.
@@ -65,18 +65,18 @@ pub fn Page(props: &PageProps) -> Html {
         let (ui, motion) = (ui.clone(), (*motion).clone());
         use_effect_with(props.start.clone(), move |start| {
             if matches!(start, Start::Lesson(name) if !shore_lesson::programs(name).is_empty()) {
-                ui.message(Msg::Show(Tab::Code));
+                ui.send(Msg::ShowTab(Tab::Code));
             }
             let link = ui.link.clone();
             start_worker(ui, motion, start.clone(), navigator);
-            move || link.end()
+            move || link.shut_down()
         });
     }
     {
         let ui = ui.clone();
         let paused = state.0.screen.clock.paused;
         use_effect_with(paused, move |&paused| {
-            let listener = listen_to_keys(ui, paused);
+            let listener = listen_for_shortcuts(ui, paused);
             move || drop(listener)
         });
     }
@@ -84,7 +84,7 @@ pub fn Page(props: &PageProps) -> Html {
     {
         let ui = ui.clone();
         // The selection belongs to the previous view, so clear it.
-        use_effect_with(props.shown.clone(), move |_| ui.message(Msg::Select(None)));
+        use_effect_with(props.view.clone(), move |_| ui.send(Msg::Select(None)));
     }
 
     use_selection_in_url(&ui, &state.0);
@@ -94,17 +94,17 @@ pub fn Page(props: &PageProps) -> Html {
         Start::Lesson(name) => Some(name.clone()),
         _ => None,
     };
-    use_effect_with((app.internal_shown, app.worker_state == WorkerState::Running), {
+    use_effect_with((app.show_internal, app.worker_state == WorkerState::Running), {
         let link = ui.link.clone();
         // A new worker starts with internal topics hidden, so send the setting again.
-        move |&(internal_shown, _)| link.send(&ToWorker::ShowInternal(internal_shown))
+        move |&(show_internal, _)| link.send(&ToWorker::ShowInternal(show_internal))
     });
     let screen = &app.screen;
     let important = app.events.iter().rev().filter(|event| event.is_important).take(MAX_ANNOUNCED);
-    let topic_shown = match &props.shown {
-        Shown::Cluster => None,
-        Shown::Topics => Some(None),
-        Shown::Topic(name) => Some(Some(name)),
+    let topics_view = match &props.view {
+        PageView::Cluster => None,
+        PageView::Topics => Some(None),
+        PageView::Topic(name) => Some(Some(name)),
     };
     html! {
         <ContextProvider<Ui> context={ui}>
@@ -113,12 +113,12 @@ pub fn Page(props: &PageProps) -> Html {
                     storage={lesson.is_none().then(|| screen.storage.clone())} />
                 <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
-                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topic_shown.map(|_| "with-topics"))} tabindex="-1">
-                        if let Some(name) = topic_shown {
+                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"))} tabindex="-1">
+                        if let Some(name) = topics_view {
                             <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, name) }</section>
                         } else {
                             <section key="cluster" class="stage-region" aria-label="Cluster">
-                                <Stage screen={screen.clone()} selection={app.selection.clone()} internal_shown={app.internal_shown}
+                                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
                                     motion={(*motion).clone()} running={app.worker_state == WorkerState::Running && screen.is_ready()} />
                             </section>
                         }
@@ -127,7 +127,7 @@ pub fn Page(props: &PageProps) -> Html {
                         } else {
                             <div class="time"></div>
                         }
-                        if topic_shown.is_none() {
+                        if topics_view.is_none() {
                             { drawer(app, lesson.clone()) }
                         }
                         <Panel app={Rc::new(app.clone())}>
@@ -152,47 +152,47 @@ const SLOW_FRAME_MILLIS: f64 = 25.0;
 
 /// The request list is refreshed once per this many updates, in a separate frame, because rendering everything at once
 /// takes too long.
-const UPDATES_PER_LIST: u32 = 4;
+const UPDATES_PER_LIST_REFRESH: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
 fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
     let (link, dispatch) = (ui.link.clone(), ui.dispatch.clone());
-    let unlisted = Rc::new(RefCell::new(Vec::new()));
+    let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
     ui.link.start(
         start,
-        hold_during_clicks(move |mut message| {
-            let mut lists_next = false;
-            let wants_next = match &mut message {
+        defer_during_clicks(move |mut message| {
+            let mut should_update_list = false;
+            let needs_next_frame = match &mut message {
                 Msg::FromWorker(FromWorker::Delta(delta)) => {
                     motion.update(delta);
-                    unlisted.borrow_mut().append(&mut delta.exchanges);
+                    pending_exchanges.borrow_mut().append(&mut delta.exchanges);
                     updates.set(updates.get() + 1);
-                    let is_due = delta.clock.paused || updates.get().is_multiple_of(UPDATES_PER_LIST);
-                    lists_next = is_due && !unlisted.borrow().is_empty();
+                    let is_due = delta.clock.paused || updates.get().is_multiple_of(UPDATES_PER_LIST_REFRESH);
+                    should_update_list = is_due && !pending_exchanges.borrow().is_empty();
                     true
                 }
                 Msg::FromWorker(FromWorker::Opened) => {
-                    unlisted.borrow_mut().clear();
+                    pending_exchanges.borrow_mut().clear();
                     true
                 }
                 Msg::FromWorker(FromWorker::SavedToSandbox) => {
                     navigator.push(&Route::Sandbox);
                     false
                 }
-                Msg::List(_) => true,
+                Msg::AddExchanges(_) => true,
                 _ => false,
             };
             dispatch.dispatch(message);
-            if wants_next {
-                let (link, unlisted) = (link.clone(), unlisted.clone());
-                browser::after_drawing(move |frame_millis| {
-                    if lists_next {
-                        return link.deliver(Msg::List(unlisted.take()));
+            if needs_next_frame {
+                let (link, pending_exchanges) = (link.clone(), pending_exchanges.clone());
+                browser::after_next_frame(move |frame_millis| {
+                    if should_update_list {
+                        return link.deliver(Msg::AddExchanges(pending_exchanges.take()));
                     }
                     // After a slow frame, wait as long as it took. Otherwise clicks and animations would get no time.
                     let pause = if frame_millis > SLOW_FRAME_MILLIS { frame_millis as u32 } else { 0 };
-                    let request_frame = move || link.send(&ToWorker::Frame);
+                    let request_frame = move || link.send(&ToWorker::RequestFrame);
                     if pause == 0 {
                         request_frame();
                     } else {
@@ -202,20 +202,20 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
             }
         }),
     );
-    report_space(Rc::downgrade(&ui.link));
+    report_storage_estimate(Rc::downgrade(&ui.link));
 }
 
-const SPACE_INTERVAL_MILLIS: u32 = 5_000;
+const ESTIMATE_INTERVAL_MILLIS: u32 = 5_000;
 
-/// Tells the worker how much space the site uses. Only the page can ask the browser whether the data is protected.
-fn report_space(link: Weak<WorkerLink>) {
+/// Tells the worker how much space the site uses. Only the page can ask the browser whether storage is persistent.
+fn report_storage_estimate(link: Weak<WorkerLink>) {
     wasm_bindgen_futures::spawn_local(async move {
         while let Some(link) = link.upgrade() {
             if let Some((used, quota, persisted)) = browser::storage_estimate().await {
-                link.send(&ToWorker::Space { used, quota, persisted });
+                link.send(&ToWorker::StorageEstimate { used, quota, persisted });
             }
             drop(link);
-            TimeoutFuture::new(SPACE_INTERVAL_MILLIS).await;
+            TimeoutFuture::new(ESTIMATE_INTERVAL_MILLIS).await;
         }
     });
 }

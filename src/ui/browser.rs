@@ -58,7 +58,7 @@ pub fn download(name: &str, bytes: &[u8]) {
     link.click();
 }
 
-/// Copies a text to the clipboard. Returns whether the browser allows it.
+/// Copies a string to the clipboard. Returns `false` if clipboard access was denied.
 pub async fn copy_to_clipboard(text: &str) -> bool {
     JsFuture::from(window().navigator().clipboard().write_text(text)).await.is_ok()
 }
@@ -72,7 +72,7 @@ pub async fn storage_estimate() -> Option<(u64, u64, bool)> {
     Some((number("usage") as u64, number("quota") as u64, persisted.is_truthy()))
 }
 
-/// Asks the browser to keep this site's data when disk space is low. Returns whether it will.
+/// Requests persistent storage, which the browser does not evict. Returns whether it was granted.
 pub async fn persist() -> bool {
     let Ok(promise) = window().navigator().storage().persist() else { return false };
     JsFuture::from(promise).await.is_ok_and(|granted| granted.is_truthy())
@@ -86,7 +86,7 @@ pub fn local_storage() -> Option<Storage> {
 
 const THEME_KEY: &str = "kafka-shore theme";
 
-/// Remembers the theme, `light` or `dark`. Without a choice the page follows the system.
+/// Applies and saves the theme, `light` or `dark`. Without a choice the page follows the system.
 pub fn set_theme(theme: &str) {
     let _ = document_element().set_attribute("data-theme", theme);
     if let Some(storage) = local_storage() {
@@ -103,12 +103,12 @@ pub fn is_dark() -> bool {
 }
 
 /// Calls back after the next frame is drawn, with the milliseconds that the frame took.
-pub fn after_drawing(then: impl FnOnce(f64) + 'static) {
-    before_frame(move |start| before_frame(move |end| then(end - start)));
+pub fn after_next_frame(callback: impl FnOnce(f64) + 'static) {
+    on_next_frame(move |start| on_next_frame(move |end| callback(end - start)));
 }
 
 /// Calls back at the start of the next frame, with its time.
-pub fn before_frame(then: impl FnOnce(f64) + 'static) {
-    let then = Closure::once_into_js(then);
-    let _ = window().request_animation_frame(then.unchecked_ref());
+pub fn on_next_frame(callback: impl FnOnce(f64) + 'static) {
+    let callback = Closure::once_into_js(callback);
+    let _ = window().request_animation_frame(callback.unchecked_ref());
 }

@@ -18,7 +18,7 @@ const RETRY_MILLIS: u32 = 15;
 
 /// Delivers messages in order, and delays them during a click. Delivery happens at the start of an animation frame,
 /// which leaves the whole frame for rendering.
-pub fn hold_during_clicks(deliver: impl Fn(Msg) + 'static) -> impl Fn(Msg) {
+pub fn defer_during_clicks(deliver: impl Fn(Msg) + 'static) -> impl Fn(Msg) {
     let queue = Rc::new(Queue { deliver, pressed_since: Cell::new(None), messages: RefCell::default() });
     for (event, is_down) in [("pointerdown", true), ("pointerup", false), ("pointercancel", false)] {
         let queue = queue.clone();
@@ -29,7 +29,7 @@ pub fn hold_during_clicks(deliver: impl Fn(Msg) + 'static) -> impl Fn(Msg) {
         queue.messages.borrow_mut().push_back(message);
         if queue.messages.borrow().len() == 1 {
             let queue = queue.clone();
-            browser::before_frame(move |_| deliver_messages(queue));
+            browser::on_next_frame(move |_| deliver_messages(queue));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What components use to change the page's state and to talk to the worker.
+//! The context through which components change the page's state and talk to the worker.
 
 use std::rc::Rc;
 
@@ -33,7 +33,7 @@ impl PartialEq for Ui {
 }
 
 impl Ui {
-    pub fn message(&self, message: Msg) {
+    pub fn send(&self, message: Msg) {
         self.dispatch.dispatch(message);
     }
 
@@ -42,9 +42,9 @@ impl Ui {
     }
 
     /// Sends the command of the open dialog. The dialog closes when the command succeeds.
-    pub fn command_of_dialog(&self, command: Command) {
+    pub fn submit_dialog(&self, command: Command) {
         let id = self.link.command(command);
-        self.message(Msg::CommandSent(id));
+        self.send(Msg::CommandSent(id));
     }
 
     pub fn open(&self, dialog: Dialog) {
@@ -57,15 +57,15 @@ impl Ui {
         if let Some(query) = query {
             self.link.query(query);
         }
-        self.message(Msg::Open(Some(dialog)));
+        self.send(Msg::SetDialog(Some(dialog)));
     }
 
     /// Shows a toast.
-    pub fn notify(&self, text: &str, bad: bool) {
-        self.message(Msg::Notify { text: text.into(), bad });
+    pub fn notify(&self, text: &str, is_error: bool) {
+        self.send(Msg::Notify { text: text.into(), is_error });
     }
 
-    /// Shows something in the panel.
+    /// Selects an item and shows it in the panel.
     pub fn select(&self, selection: Selection) {
         let query = match &selection {
             Selection::Batch { topic, partition, offset } => {
@@ -76,7 +76,7 @@ impl Ui {
             }
             _ => None,
         };
-        self.message(Msg::Select(Some(selection)));
+        self.send(Msg::Select(Some(selection)));
         if let Some(query) = query {
             self.link.query(query);
         }
@@ -103,11 +103,11 @@ pub fn use_ui() -> Ui {
     use_context().expect("the page provides this context to all components")
 }
 
-/// Sends a query to the worker, and repeats it whenever `subject` changes.
+/// Sends a query to the worker, and repeats it whenever `dependency` changes.
 #[hook]
-pub fn use_query<T: PartialEq + 'static>(query: Query, subject: T) {
+pub fn use_query<T: PartialEq + 'static>(query: Query, dependency: T) {
     let ui = use_ui();
-    use_effect_with((query, subject), move |(query, _)| {
+    use_effect_with((query, dependency), move |(query, _)| {
         ui.link.query(query.clone());
     });
 }

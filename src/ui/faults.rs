@@ -26,18 +26,18 @@ pub struct FaultProps {
     pub others: Vec<(i32, AttrValue)>,
     /// Shows buttons that open the menus.
     #[prop_or_default]
-    pub folded: bool,
+    pub is_collapsed: bool,
 }
 
 impl FaultProps {
-    pub fn new(node: &Node, screen: &Screen, folded: bool) -> Self {
+    pub fn new(node: &Node, screen: &Screen, is_collapsed: bool) -> Self {
         let others = screen.nodes.iter().filter(|other| other.id != node.id);
         Self {
             id: node.id,
             name: node.name().to_lowercase().into(),
             faults: node.faults.clone(),
             others: others.map(|other| (other.id, other.name().to_lowercase().into())).collect(),
-            folded,
+            is_collapsed,
         }
     }
 }
@@ -45,7 +45,7 @@ impl FaultProps {
 #[component]
 pub fn FaultMenus(props: &FaultProps) -> Html {
     let ui = use_ui();
-    let FaultProps { id, name, faults, folded, .. } = props;
+    let FaultProps { id, name, faults, is_collapsed, .. } = props;
     let links = faults.links_text();
     let (disk_title, links_title) = (format!("Disk of {name}"), format!("Links of {name}"));
     let menus = [
@@ -61,13 +61,13 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
     html! {
         { for menus.into_iter().map(|(kind, path, title, state, content)| {
             let target = format!("{kind}-{id}");
-            let is_set = !matches!(&*state, "normal" | "all up");
-            if !folded {
+            let has_fault = !matches!(&*state, "normal" | "all up");
+            if !is_collapsed {
                 return html! { <fieldset class="faults"><legend>{ title }</legend>{ content }</fieldset> };
             }
             html! {
                 <>
-                    <button class={classes!("button", "plain", "slim", "icon", is_set.then_some("set"))} popovertarget={target.clone()}
+                    <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()}
                         style={format!("anchor-name:--{target}")} aria-label={format!("{title}: {state}")} title={format!("{title}: {state}")}>
                         { icon(path) }
                     </button>
@@ -88,7 +88,7 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
         (DiskState::Locked, "Read-only", NodeAction::LockDisk),
         (DiskState::Failing, "Failing: no reads, no writes", NodeAction::FailDisk),
     ];
-    let group = format!("{}-disk-{}", if props.folded { "menu" } else { "panel" }, props.id);
+    let group = format!("{}-disk-{}", if props.is_collapsed { "menu" } else { "panel" }, props.id);
     let choice = |(state, label, action): (DiskState, &'static str, NodeAction)| {
         let (ui, action) = (ui.clone(), Action::Node(NodeId(props.id), action));
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
@@ -98,25 +98,25 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
 }
 
 fn links(ui: &Ui, props: &FaultProps) -> Html {
-    let this = LinkEnd::Node(NodeId(props.id));
-    let switch = |label: String, is_on: bool, action: LinkAction| {
+    let this_node = LinkEnd::Node(NodeId(props.id));
+    let checkbox = |label: String, is_on: bool, action: LinkAction| {
         let (ui, action) = (ui.clone(), Action::Link(action));
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
         html! { <label><input type="checkbox" checked={is_on} {onchange} />{ label }</label> }
     };
     let link = |(other, name): &(i32, AttrValue)| {
         let is_cut = props.faults.cut_off.contains(other);
-        let (from, to) = (this.clone(), LinkEnd::Node(NodeId(*other)));
+        let (from, to) = (this_node.clone(), LinkEnd::Node(NodeId(*other)));
         let action = if is_cut { LinkAction::Heal { from, to } } else { LinkAction::Cut { from, to, oneway: false } };
-        switch(format!("to {name}"), !is_cut, action)
+        checkbox(format!("to {name}"), !is_cut, action)
     };
     let is_slow = props.faults.has_slow_links;
     let latency = if is_slow { NORMAL_LINKS } else { SLOW_LINKS };
-    let slow = LinkAction::SetLatency { of: Some(this.clone()), latency, jitter: Duration::ZERO };
+    let slow = LinkAction::SetLatency { of: Some(this_node.clone()), latency, jitter: Duration::ZERO };
     html! {
         <>
             { for props.others.iter().map(link) }
-            { switch("slow: 100 ms for each message".to_owned(), is_slow, slow) }
+            { checkbox("slow: 100 ms for each message".to_owned(), is_slow, slow) }
         </>
     }
 }

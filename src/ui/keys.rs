@@ -11,10 +11,10 @@ use web_sys::{Element, HtmlElement, KeyboardEvent};
 use super::context::Ui;
 
 /// Handles the shortcuts that the help lists, until the listener is dropped.
-pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
-    // The space key would scroll.
-    let may_prevent = EventListenerOptions::enable_prevent_default();
-    EventListener::new_with_options(&window(), "keydown", may_prevent, move |event| {
+pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
+    // The listener must not be passive, so that it can stop the space key from scrolling.
+    let options = EventListenerOptions::enable_prevent_default();
+    EventListener::new_with_options(&window(), "keydown", options, move |event| {
         let Some(event) = event.dyn_ref::<KeyboardEvent>() else { return };
         if event.ctrl_key() || event.meta_key() || event.alt_key() || event.default_prevented() {
             return;
@@ -25,7 +25,7 @@ pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
         let is_typing = is_in("input, textarea, select, dialog, .code-body");
         match event.key().as_str() {
             // A dialog closes on its own.
-            "Escape" if !is_in("dialog") => ui.message(Msg::Select(None)),
+            "Escape" if !is_in("dialog") => ui.send(Msg::Select(None)),
             " " if !is_typing && !is_in("button, summary") => {
                 event.prevent_default();
                 ui.command(Action::Clock(if paused { ClockAction::Resume } else { ClockAction::Pause }));
@@ -33,13 +33,13 @@ pub fn listen_to_keys(ui: Ui, paused: bool) -> EventListener {
             "," if !is_typing => ui.command(Command::StepBack),
             "." if !is_typing && paused => ui.command(Command::Step),
             "End" if !is_typing => ui.command(Command::GoToEnd),
-            "[" if !is_typing => click_one(|| find(&document_element(), ".event.behind").pop()),
-            "]" if !is_typing => click_one(|| find(&document_element(), ".event.ahead").into_iter().next()),
+            "[" if !is_typing => click_if_found(|| query_all(&document_element(), ".event.behind").pop()),
+            "]" if !is_typing => click_if_found(|| query_all(&document_element(), ".event.ahead").into_iter().next()),
             "u" | "U" if !is_typing => ui.open(Dialog::RunUntil),
             "?" if !is_typing => ui.open(Dialog::Help),
             "k" | "K" if !is_typing => {
                 let broker = target.and_then(|element| element.closest(".broker").ok().flatten());
-                click_one(|| find(&broker?, ".power").pop());
+                click_if_found(|| query_all(&broker?, ".power").pop());
             }
             "ArrowLeft" | "ArrowRight" | "ArrowUp" | "ArrowDown" if !is_typing => {
                 if let Some(cell) = target.and_then(|element| next_cell(&element, &event.key())) {
@@ -59,7 +59,7 @@ const CELLS: &str = ".quorum .button, .topic.counts h3 .button, .head .index, .b
 /// Returns the cell beside, above or below the one with this element.
 fn next_cell(from: &Element, key: &str) -> Option<HtmlElement> {
     let row = from.closest(ROW).ok()??;
-    let mut cells = find(&row, CELLS);
+    let mut cells = query_all(&row, CELLS);
     // A broker's other controls count as its first cell, which has its name.
     let index = cells.iter().position(|cell| cell.contains(Some(from))).unwrap_or(0);
     let center = |element: &Element| {
@@ -73,16 +73,16 @@ fn next_cell(from: &Element, key: &str) -> Option<HtmlElement> {
         _ => row.next_element_sibling()?,
     };
     let from = center(cells.get(index)?);
-    find(&row, CELLS).into_iter().min_by_key(|cell| (center(cell) - from).abs() as i64)
+    query_all(&row, CELLS).into_iter().min_by_key(|cell| (center(cell) - from).abs() as i64)
 }
 
-fn click_one(find: impl FnOnce() -> Option<HtmlElement>) {
+fn click_if_found(find: impl FnOnce() -> Option<HtmlElement>) {
     if let Some(found) = find() {
         found.click();
     }
 }
 
-fn find(within: &Element, selector: &str) -> Vec<HtmlElement> {
+fn query_all(within: &Element, selector: &str) -> Vec<HtmlElement> {
     let found = within.query_selector_all(selector).ok();
     let element = |index| found.as_ref()?.item(index)?.dyn_into::<HtmlElement>().ok();
     (0..found.as_ref().map_or(0, |found| found.length())).filter_map(element).collect()

@@ -30,43 +30,37 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     let try_again = html! { <button class="button primary" onclick={restart(Start::Stored)}>{ "Try again" }</button> };
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
     let save_or_reset = save_or_reset(&ui);
-    let reason = |why: &Rc<str>| Some(format!("Reason: {why}"));
+    let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
     let (title, advice, details, actions) = match &props.worker_state {
-        WorkerState::Refused(StartError::Held { since_millis }) => (
+        WorkerState::StartFailed(StartError::Locked { since_millis }) => (
             "The cluster is open in another tab",
             "Only one tab or window at a time can run it. Close the other one, then try again.",
             since_millis.map(|millis| format!("Open there since {}", text::timestamp(millis))),
             try_again,
         ),
-        WorkerState::Refused(StartError::Newer { why }) => (
+        WorkerState::StartFailed(StartError::NewerVersion { reason }) => (
             "This cluster needs a newer version of the page",
             "Reload to get it. If that does not help, save a copy and reset the cluster.",
-            reason(why),
+            format_reason(reason),
             html! { <>{ reload }{ in_memory }{ save_or_reset }</> },
         ),
-        WorkerState::Refused(StartError::Failed { why }) => (
+        WorkerState::StartFailed(StartError::Failed { reason }) => (
             "The cluster could not start",
             "The stored data is unchanged. You can save a copy of it, start a temporary cluster in memory, or reset.",
-            reason(why),
+            format_reason(reason),
             html! { <>{ try_again }{ in_memory }{ save_or_reset }</> },
         ),
-        WorkerState::KeepsCrashing => (
+        WorkerState::CrashLoop => (
             "The cluster keeps crashing",
             "The page has stopped restarting it. The stored data is unchanged: save a copy, or reset to start over.",
             None,
             html! { <>{ try_again }{ save_or_reset }</> },
         ),
-        WorkerState::Outdated => (
-            "This page has been updated",
-            "The browser still runs an old part of it. Reload to update. The stored data is unchanged.",
-            None,
-            reload,
-        ),
         WorkerState::Starting | WorkerState::Running | WorkerState::NotLoaded => (
             "The cluster program could not be loaded",
-            "Check your connection, then try again. The stored data is unchanged.",
+            "The connection may be down, or the site has been updated. The stored data is unchanged.",
             None,
-            try_again,
+            reload,
         ),
     };
     html! {
@@ -75,7 +69,7 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
                 <h2>{ title }</h2>
                 <p>{ advice }</p>
                 if let Some(details) = details {
-                    <p class="small quiet">{ details }</p>
+                    <p class="small muted">{ details }</p>
                 }
                 <div class="group">{ actions }</div>
             </div>

@@ -23,7 +23,7 @@ pub fn Banners(props: &BannersProps) -> Html {
     let ui = use_ui();
     let dismiss_crash = {
         let ui = ui.clone();
-        Callback::from(move |_| ui.message(Msg::DismissCrash))
+        Callback::from(move |_| ui.send(Msg::DismissCrash))
     };
     let memory_dismissed = use_state(|| false);
     let dismiss_memory = {
@@ -32,23 +32,23 @@ pub fn Banners(props: &BannersProps) -> Html {
     };
     html! {
         <>
-            if let Some(why) = props.storage.memory_only.as_ref().filter(|_| !*memory_dismissed) {
-                <div class="banner calm" role="status">
-                    <p><b>{ "In memory only. " }</b>{ why.clone() }{ " Closing or reloading this tab deletes the cluster." }</p>
+            if let Some(reason) = props.storage.memory_only.as_ref().filter(|_| !*memory_dismissed) {
+                <div class="banner banner-info" role="status">
+                    <p><b>{ "In memory only. " }</b>{ reason.clone() }{ " Closing or reloading this tab deletes the cluster." }</p>
                     <button class="button" onclick={dismiss_memory}>{ "Dismiss" }</button>
                 </div>
             }
-            if let Some(why) = &props.storage.full {
-                <div class="banner bad" role="alert">
+            if let Some(reason) = &props.storage.full {
+                <div class="banner banner-error" role="alert">
                     <p>
-                        <b>{ "Storage is full: " }</b>{ why.clone() }
+                        <b>{ "Storage is full: " }</b>{ reason.clone() }
                         { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Free some disk space, or save a copy and reset the cluster." }
                     </p>
                     { save_or_reset(&ui) }
                 </div>
             }
             if let Some(Crash { trace, lost }) = &props.crash {
-                <div class="banner bad" role="alert">
+                <div class="banner banner-error" role="alert">
                     <p><b>{ "The cluster crashed. " }</b>{ match (props.running, lost) {
                         (false, _) => "",
                         (true, true) => "It was in memory only, so a new cluster has started.",
@@ -88,15 +88,15 @@ pub fn Toast(props: &ToastProps) -> Html {
     {
         let ui = ui.clone();
         use_effect_with(props.notice.as_ref().map(|notice| notice.number), move |number| {
-            let timeout = number.map(|_| Timeout::new(TOAST_MILLIS, move || ui.message(Msg::Dismiss)));
+            let timeout = number.map(|_| Timeout::new(TOAST_MILLIS, move || ui.send(Msg::DismissNotice)));
             move || drop(timeout)
         });
     }
-    let dismiss = Callback::from(move |_| ui.message(Msg::Dismiss));
+    let dismiss = Callback::from(move |_| ui.send(Msg::DismissNotice));
     html! {
         <div role="status" aria-live="polite">
             if let Some(notice) = &props.notice {
-                <div class={classes!("toast", notice.bad.then_some("bad"))}>
+                <div class={classes!("toast", notice.is_error.then_some("toast-error"))}>
                     <span>{ notice.text.clone() }</span>
                     <button class="button plain slim" onclick={dismiss}>{ "Close" }</button>
                 </div>
@@ -121,19 +121,19 @@ pub fn Announcer(props: &AnnouncerProps) -> Html {
     let announced = use_state(|| (0, String::new()));
     let latest = use_mut_ref(Vec::new);
     latest.borrow_mut().clone_from(&props.events);
-    let has_news = props.events.first().is_some_and(|event| event.id != announced.0);
+    let has_unannounced_events = props.events.first().is_some_and(|event| event.id != announced.0);
     {
         let announced = announced.clone();
-        use_effect_with(has_news.then_some(announced.0), move |last| {
+        use_effect_with(has_unannounced_events.then_some(announced.0), move |last| {
             let announce = move |last| {
                 let latest = latest.borrow();
-                let news = latest.iter().rev().filter(|event| event.id > last);
-                let text: Vec<_> = news.map(|event| event.announcement()).collect();
+                let unannounced = latest.iter().rev().filter(|event| event.id > last);
+                let text: Vec<_> = unannounced.map(|event| event.announcement()).collect();
                 announced.set((latest.first().map_or(last, |event| event.id), text.join(". ")));
             };
             let timeout = last.map(|last| Timeout::new(ANNOUNCE_MILLIS, move || announce(last)));
             move || drop(timeout)
         });
     }
-    html! { <p class="sr" role="log" aria-label="Announcements" aria-live="polite">{ announced.1.clone() }</p> }
+    html! { <p class="sr-only" role="log" aria-label="Announcements" aria-live="polite">{ announced.1.clone() }</p> }
 }

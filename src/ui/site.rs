@@ -7,7 +7,7 @@ use shore_view::message::Start;
 use yew::prelude::*;
 use yew_router::prelude::*;
 
-use super::app::{Page, Shown};
+use super::app::{Page, PageView};
 use super::learn::Chapters;
 
 #[derive(Clone, Debug, PartialEq, Routable)]
@@ -46,7 +46,7 @@ impl Route {
             Self::SharedTopics { brokers, script } | Self::SharedTopic { brokers, script, .. } => {
                 Self::Shared { brokers, script }
             }
-            brokers => brokers,
+            route => route,
         }
     }
 
@@ -69,13 +69,13 @@ impl Route {
         }
     }
 
-    fn shown(&self) -> Shown {
+    fn view(&self) -> PageView {
         match self {
-            Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } => Shown::Topics,
+            Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } => PageView::Topics,
             Self::Topic { topic } | Self::LessonTopic { topic, .. } | Self::SharedTopic { topic, .. } => {
-                Shown::Topic(topic.clone().into())
+                PageView::Topic(topic.clone().into())
             }
-            _ => Shown::Cluster,
+            _ => PageView::Cluster,
         }
     }
 
@@ -91,7 +91,7 @@ impl Route {
 }
 
 /// Decodes the script of a shared link. Returns an empty script if it is malformed, which the worker then reports.
-fn read_script(text: &str) -> Rc<str> {
+fn decode_script(text: &str) -> Rc<str> {
     let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
     String::from_utf8(text.chars().map(|byte| byte as u8).collect()).unwrap_or_default().into()
 }
@@ -105,11 +105,11 @@ pub fn use_current_route() -> Route {
 pub fn Site() -> Html {
     // Only one cluster runs at a time. A lesson starts a new one, and the sandbox resumes from its stored data.
     let render = |route: Route| {
-        let shown = route.shown();
+        let view = route.view();
         let (key, start) = match route.cluster() {
             Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
             Route::Shared { brokers, script } => {
-                let start = Start::Shared { brokers, script: read_script(&script) };
+                let start = Start::Shared { brokers, script: decode_script(&script) };
                 (script, start)
             }
             Route::Lesson { name } if shore_lesson::find(&name).is_some() => {
@@ -119,7 +119,7 @@ pub fn Site() -> Html {
             _ => return html! { <Chapters /> },
         };
         // The cluster continues to run while the key stays the same.
-        html! { <Page {key} {start} {shown} /> }
+        html! { <Page {key} {start} {view} /> }
     };
     html! { <HashRouter><Switch<Route> {render} /></HashRouter> }
 }

@@ -70,7 +70,7 @@ pub fn use_selection_in_url(ui: &Ui, app: &App) {
     let in_url = current_params().remove(SELECTED);
     let selection = in_url.as_deref().and_then(Selection::from_url_param);
     // After a reload, the cluster has to start first.
-    let exists = selection.is_none_or(|selection| app.has(&selection));
+    let exists = selection.is_none_or(|selection| app.selection_exists(&selection));
     let ui = ui.clone();
     use_effect_with((in_url, exists), move |(_, exists)| {
         // Read the URL again: the visitor may have selected something else since this render.
@@ -78,7 +78,7 @@ pub fn use_selection_in_url(ui: &Ui, app: &App) {
         if *exists && synced.replace(in_url.clone()) != in_url {
             match in_url.as_deref().and_then(Selection::from_url_param) {
                 Some(selection) => ui.select(selection),
-                None => ui.message(Msg::Select(None)),
+                None => ui.send(Msg::Select(None)),
             }
         }
     });

@@ -3,42 +3,41 @@
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
-use js_sys::{Array, ArrayBuffer, Reflect, Uint8Array};
+use js_sys::{Array, ArrayBuffer, Uint8Array};
 use shore_view::message::{Command, FromWorker, Query, Start, ToWorker, decode, encode};
 use shore_view::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
-use web_sys::{ErrorEvent, MessageEvent, Worker};
+use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
 
 use super::browser;
 use super::drawer::code;
-use crate::BUILD;
 
 /// After this many crashes the cluster is not started again until the visitor asks for it.
 const MAX_RESTARTS: u32 = 3;
 
 pub struct WorkerLink {
-    myself: Weak<Self>,
+    weak_self: Weak<Self>,
     store: Rc<str>,
-    worker: RefCell<Option<Running>>,
+    worker: RefCell<Option<RunningWorker>>,
     restarts: Cell<u32>,
     next_id: Cell<u32>,
     on_message: RefCell<Box<dyn Fn(Msg)>>,
 }
 
-struct Running {
+struct RunningWorker {
     worker: Worker,
     start: Start,
     ready: bool,
     /// Its crash was reported. Further errors are ignored.
     crashed: bool,
     _on_message: Closure<dyn Fn(MessageEvent)>,
-    _on_error: Closure<dyn Fn(ErrorEvent)>,
+    _on_error: Closure<dyn Fn(Event)>,
 }
 
 impl WorkerLink {
     pub fn new(store: &str) -> Rc<Self> {
-        Rc::new_cyclic(|myself| Self {
-            myself: myself.clone(),
+        Rc::new_cyclic(|weak_self| Self {
+            weak_self: weak_self.clone(),
             store: store.into(),
             worker: RefCell::new(None),
             restarts: Cell::new(0),
@@ -53,8 +52,8 @@ impl WorkerLink {
         self.spawn(start);
     }
 
-    /// Ends the worker, because the page no longer shows its cluster.
-    pub fn end(&self) {
+    /// Terminates the worker, because the page no longer shows its cluster.
+    pub fn shut_down(&self) {
         self.stop();
         *self.on_message.borrow_mut() = Box::new(|_| {});
     }
@@ -67,14 +66,14 @@ impl WorkerLink {
 
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
-        let id = self.take_id();
-        self.send(&ToWorker::Do { id, command });
+        let id = self.allocate_id();
+        self.send(&ToWorker::Command { id, command });
         id
     }
 
     /// Sends a query. Returns the id that its response will have.
     pub fn query(&self, query: Query) -> u32 {
-        let id = self.take_id();
+        let id = self.allocate_id();
         self.send(&ToWorker::Query { id, query });
         id
     }
@@ -89,29 +88,25 @@ impl WorkerLink {
 
     fn spawn(&self, start: Start) {
         self.stop();
-        let (worker, missed) = match take_first_worker() {
-            Some(first) => first,
-            // The files have the same names in every build. The query string keeps a cache from mixing two builds.
-            None => match Worker::new(&format!("./worker_loader.js?{BUILD}")) {
-                Ok(worker) => (worker, Array::new()),
-                Err(_) => return self.deliver(Msg::WorkerState(WorkerState::NotLoaded)),
-            },
-        };
-        let link = self.myself.clone();
+        let Ok(spawned) = start_worker() else { return self.deliver(Msg::WorkerState(WorkerState::NotLoaded)) };
+        let worker = spawned.worker();
+        let link = self.weak_self.clone();
         let on_message = Closure::<dyn Fn(MessageEvent)>::new(move |event: MessageEvent| {
             let Some(link) = link.upgrade() else { return };
             let Ok(buffer) = event.data().dyn_into::<ArrayBuffer>() else { return };
             link.receive(&Uint8Array::new(&buffer).to_vec());
         });
-        let link = self.myself.clone();
-        let on_error = Closure::<dyn Fn(ErrorEvent)>::new(move |event: ErrorEvent| {
+        let link = self.weak_self.clone();
+        let on_error = Closure::<dyn Fn(Event)>::new(move |event: Event| {
+            // If the script cannot be loaded, the event is no `ErrorEvent`.
+            let message = event.dyn_ref::<ErrorEvent>().map(ErrorEvent::message);
             if let Some(link) = link.upgrade() {
-                link.handle_error(&event.message());
+                link.handle_error(&message.unwrap_or_default());
             }
         });
         worker.set_onmessage(Some(on_message.as_ref().unchecked_ref()));
         worker.set_onerror(Some(on_error.as_ref().unchecked_ref()));
-        *self.worker.borrow_mut() = Some(Running {
+        *self.worker.borrow_mut() = Some(RunningWorker {
             worker: worker.clone(),
             start,
             ready: false,
@@ -119,7 +114,7 @@ impl WorkerLink {
             _on_message: on_message,
             _on_error: on_error,
         });
-        for event in missed.iter() {
+        for event in spawned.events().iter() {
             let _ = worker.dispatch_event(event.unchecked_ref());
         }
     }
@@ -137,7 +132,7 @@ impl WorkerLink {
 
     fn receive(&self, bytes: &[u8]) {
         match decode::<FromWorker>(bytes) {
-            Some(FromWorker::Ready { build }) if *build == *BUILD => {
+            Some(FromWorker::Ready) => {
                 let Some(start) = self.worker.borrow_mut().as_mut().map(|running| {
                     running.ready = true;
                     running.start.clone()
@@ -146,14 +141,10 @@ impl WorkerLink {
                 };
                 self.send(&ToWorker::Start { store: self.store.clone(), start: start.clone() });
                 if start == Start::WithoutCluster {
-                    self.deliver(Msg::WorkerState(WorkerState::KeepsCrashing));
+                    self.deliver(Msg::WorkerState(WorkerState::CrashLoop));
                 }
             }
-            // The worker is from another build, whose message format may differ.
-            Some(FromWorker::Ready { .. }) | None => {
-                self.stop();
-                self.deliver(Msg::WorkerState(WorkerState::Outdated));
-            }
+            None => self.handle_crash("the worker sent a malformed message".into()),
             Some(FromWorker::Opened) => {
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
@@ -170,13 +161,13 @@ impl WorkerLink {
     }
 
     /// The worker threw an error, or its script could not be loaded.
-    fn handle_error(&self, why: &str) {
+    fn handle_error(&self, reason: &str) {
         let Some((ready, crashed)) = self.worker.borrow().as_ref().map(|running| (running.ready, running.crashed))
         else {
             return;
         };
         if ready && !crashed {
-            self.handle_crash(why.into());
+            self.handle_crash(reason.into());
         } else if !ready {
             self.stop();
             self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
@@ -207,16 +198,23 @@ impl WorkerLink {
         (self.on_message.borrow())(message);
     }
 
-    fn take_id(&self) -> u32 {
+    fn allocate_id(&self) -> u32 {
         self.next_id.replace(self.next_id.get().wrapping_add(1))
     }
 }
 
-/// Returns the worker that `first_worker.js` has started, and its events so far. `None` if it was taken before.
-fn take_first_worker() -> Option<(Worker, Array)> {
-    let first = Reflect::get(&js_sys::global(), &"firstWorker".into()).ok()?;
-    let _ = Reflect::delete_property(&js_sys::global(), &"firstWorker".into());
-    let worker = Reflect::get(&first, &"worker".into()).ok()?.dyn_into().ok()?;
-    let events = Reflect::get(&first, &"events".into()).ok()?.dyn_into().ok()?;
-    Some((worker, events))
+// Defined in www/start_worker.js.
+#[wasm_bindgen]
+extern "C" {
+    type SpawnedWorker;
+
+    #[wasm_bindgen(js_name = startWorker, catch)]
+    fn start_worker() -> Result<SpawnedWorker, JsValue>;
+
+    #[wasm_bindgen(method, getter)]
+    fn worker(this: &SpawnedWorker) -> Worker;
+
+    /// The events that the worker has sent before the page took it over.
+    #[wasm_bindgen(method, getter)]
+    fn events(this: &SpawnedWorker) -> Array;
 }

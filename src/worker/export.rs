@@ -21,7 +21,9 @@ pub async fn export(name: &str, running: Option<&Store>) {
     };
     port::post(&match exported {
         Ok((id, files)) => FromWorker::Exported { name: format!("{name}.tar").into(), bytes: pack(id, files) },
-        Err(error) => FromWorker::Done { id: 0, result: Err(format!("cannot read the store: {error}").into()) },
+        Err(error) => {
+            FromWorker::CommandResult { id: 0, result: Err(format!("cannot read the store: {error}").into()) }
+        }
     });
 }
 

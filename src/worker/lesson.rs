@@ -11,20 +11,20 @@ pub fn find(name: &str) -> Result<Lesson, String> {
 }
 
 pub fn text(lesson: &Lesson) -> message::Lesson {
-    let texts = |texts: &[String]| texts.iter().map(|text| text.as_str().into()).collect::<Vec<Rc<str>>>();
+    let strings = |strings: &[String]| strings.iter().map(|text| text.as_str().into()).collect::<Vec<Rc<str>>>();
     let step = |step: &shore_lesson::Step| message::LessonStep {
-        text: texts(&step.text),
+        text: strings(&step.text),
         prediction: step.prediction.as_ref().map(|prediction| message::Prediction {
             question: prediction.question.as_str().into(),
-            answers: texts(&prediction.answers),
-            right: prediction.right,
+            answers: strings(&prediction.answers),
+            correct: prediction.right,
         }),
     };
     message::Lesson {
         title: lesson.title.as_str().into(),
         steps: lesson.steps.iter().map(step).collect(),
-        hints: texts(&lesson.hints),
-        end: texts(&lesson.end),
+        hints: strings(&lesson.hints),
+        end: strings(&lesson.end),
     }
 }
 

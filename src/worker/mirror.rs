@@ -1,4 +1,4 @@
-//! Copies the disks of the cluster to the store, so that the cluster survives the tab.
+//! Copies the disks of the cluster to the store, so that the cluster outlives the tab.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -37,10 +37,10 @@ impl Mirror {
     pub async fn read(store: Rc<Store>, nodes: impl Iterator<Item = NodeId>) -> Result<Self, StoreError> {
         let mut stored = Content::default();
         let nodes: Vec<_> = nodes.map(|node| (node, store.list(&node_directory(node)))).collect();
-        let whole = |entry: &FileEntry| ReadRange { file: entry.file.clone(), position: 0, len: entry.len };
+        let whole_file = |entry: &FileEntry| ReadRange { file: entry.file.clone(), position: 0, len: entry.len };
         let loads = nodes
             .iter()
-            .map(|(_, files)| StoreCall::Load { token: Token(0), reads: files.iter().map(whole).collect() });
+            .map(|(_, files)| StoreCall::Load { token: Token(0), reads: files.iter().map(whole_file).collect() });
         let loaded = store.execute(loads.collect()).await;
         for ((node, files), reply) in nodes.into_iter().zip(loaded) {
             let StoreReply::Loaded { result, .. } = reply else { continue };
@@ -64,7 +64,7 @@ impl Mirror {
         self.stored.disks.get(&node).cloned().unwrap_or_default()
     }
 
-    /// The actions that add the stored clients. Actions of another release may be unknown. They are skipped.
+    /// The actions that add the stored clients. Skips actions that this release cannot parse.
     pub fn clients(&self) -> Vec<Action> {
         self.stored.clients.lines().filter_map(|line| line.parse().ok()).collect()
     }

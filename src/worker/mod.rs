@@ -16,7 +16,6 @@ use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWor
 use shore_web::store::IndexedStore;
 use wasm_bindgen_futures::spawn_local;
 
-use crate::BUILD;
 use cluster::Cluster;
 
 pub fn start() {
@@ -34,7 +33,7 @@ pub fn start() {
         }
     };
     port::listen(move |message| worker.receive(message), add_program);
-    port::post(&FromWorker::Ready { build: BUILD.into() });
+    port::post(&FromWorker::Ready);
 }
 
 #[derive(Default)]
@@ -54,45 +53,53 @@ impl Worker {
                 match start {
                     Start::Stored => spawn_local(worker.open()),
                     Start::InMemory => spawn_local(async move {
-                        let opened = start::in_memory("You chose to run the cluster in memory.").await;
+                        let opened = start::open_in_memory("You chose to run the cluster in memory.").await;
                         worker.run(Cluster::start(opened).await);
                     }),
                     Start::Shared { brokers, script } => spawn_local(async move {
-                        match start::shared(brokers, &script).await {
+                        match start::open_shared(brokers, &script).await {
                             Ok(opened) => worker.run(Cluster::start(opened).await),
-                            Err(why) => worker.run(Err(why)),
+                            Err(reason) => worker.run(Err(reason)),
                         }
                     }),
-                    Start::Lesson(name) => spawn_local(async move { worker.run(Cluster::play(&name).await) }),
+                    Start::Lesson(name) => spawn_local(async move { worker.run(Cluster::start_lesson(&name).await) }),
                     Start::WithoutCluster => {}
                 }
             }
-            (ToWorker::Do { command: Command::Export, .. }, cluster) => {
+            (ToWorker::Command { command: Command::Export, .. }, cluster) => {
                 let name = self.store.borrow().clone();
                 spawn_local(
                     async move { export::export(&name, cluster.map(|cluster| cluster.store()).as_deref()).await },
                 );
             }
-            (ToWorker::Do { id, command: Command::SaveToSandbox }, Some(cluster)) => {
+            (ToWorker::Command { id, command: Command::SaveToSandbox }, Some(cluster)) => {
                 let name = self.store.borrow().clone();
                 spawn_local(async move {
-                    port::post(&match start::replace(&name, &cluster.world()).await {
+                    port::post(&match start::replace_stored_cluster(&name, &cluster.world()).await {
                         Ok(()) => FromWorker::SavedToSandbox,
-                        Err(why) => FromWorker::Done { id, result: Err(why.into()) },
+                        Err(reason) => FromWorker::CommandResult { id, result: Err(reason.into()) },
                     });
                 });
             }
-            (ToWorker::Do { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
-            (ToWorker::Do { id, command }, Some(cluster)) => cluster.command(id, command),
+            (ToWorker::Command { id, command: Command::Reset }, _) => spawn_local(self.clone().reset(id)),
+            (ToWorker::Command { id, command }, Some(cluster)) => cluster.command(id, command),
             (ToWorker::Query { id, query }, Some(cluster)) => cluster.handle_query(id, &query),
             (ToWorker::Query { id, .. }, None) => {
-                let details = Details::Unavailable { why: "No cluster is running.".into() };
+                let details = Details::Unavailable { reason: "No cluster is running.".into() };
                 port::post(&FromWorker::Details { id, details });
             }
-            (ToWorker::Frame, Some(cluster)) => cluster.frame(),
+            (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),
-            (ToWorker::Space { used, quota, persisted }, Some(cluster)) => cluster.set_space(used, quota, persisted),
-            (ToWorker::Do { .. } | ToWorker::Frame | ToWorker::ShowInternal(_) | ToWorker::Space { .. }, None) => {}
+            (ToWorker::StorageEstimate { used, quota, persisted }, Some(cluster)) => {
+                cluster.set_storage_estimate(used, quota, persisted);
+            }
+            (
+                ToWorker::Command { .. }
+                | ToWorker::RequestFrame
+                | ToWorker::ShowInternal(_)
+                | ToWorker::StorageEstimate { .. },
+                None,
+            ) => {}
         }
     }
 
@@ -103,12 +110,12 @@ impl Worker {
                 let store = opened.mirror.store().clone();
                 let started = Cluster::start(opened).await;
                 if started.is_err() {
-                    // Otherwise it could not be deleted.
+                    // An open store cannot be deleted.
                     let _ = store.close().await;
                 }
                 self.run(started);
             }
-            Err(error) => port::post(&FromWorker::Refused(error)),
+            Err(error) => port::post(&FromWorker::StartFailed(error)),
         }
     }
 
@@ -119,7 +126,7 @@ impl Worker {
                 *self.cluster.borrow_mut() = Some(cluster.clone());
                 cluster.run_iteration();
             }
-            Err(why) => port::post(&FromWorker::Refused(StartError::Failed { why: why.into() })),
+            Err(reason) => port::post(&FromWorker::StartFailed(StartError::Failed { reason: reason.into() })),
         }
     }
 
@@ -135,7 +142,9 @@ impl Worker {
         let deleted = if is_in_memory { Ok(()) } else { IndexedStore::delete(&name).await };
         port::post(&match deleted {
             Ok(()) => FromWorker::StoreDeleted,
-            Err(error) => FromWorker::Done { id, result: Err(format!("cannot delete the store: {error}").into()) },
+            Err(error) => {
+                FromWorker::CommandResult { id, result: Err(format!("cannot delete the store: {error}").into()) }
+            }
         });
     }
 }

@@ -10,7 +10,7 @@ pub fn scope() -> DedicatedWorkerGlobalScope {
     js_sys::global().unchecked_into()
 }
 
-/// Sends a message. The browser moves its bytes and does not copy them.
+/// Sends a message. Its buffer is transferred, not copied.
 pub fn post(message: &FromWorker) {
     let bytes = Uint8Array::from(encode(message).as_slice());
     let buffer = bytes.buffer();
@@ -32,9 +32,9 @@ pub fn listen(receive: impl Fn(ToWorker) + 'static, add_program: impl Fn(Message
     on_message.forget();
 }
 
-/// Calls `then` after a delay.
-pub fn after(delay: Duration, then: impl FnOnce() + 'static) {
-    let then = Closure::once_into_js(then);
+/// Calls `callback` after a delay.
+pub fn after(delay: Duration, callback: impl FnOnce() + 'static) {
+    let callback = Closure::once_into_js(callback);
     let millis = delay.as_micros().div_ceil(1_000) as i32;
-    let _ = scope().set_timeout_with_callback_and_timeout_and_arguments_0(then.unchecked_ref(), millis);
+    let _ = scope().set_timeout_with_callback_and_timeout_and_arguments_0(callback.unchecked_ref(), millis);
 }

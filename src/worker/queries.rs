@@ -53,8 +53,8 @@ pub fn respond(query: &Query, world: &World, observer: &Observer, recovered: &mu
     }
 }
 
-fn unavailable(why: &str) -> Details {
-    Details::Unavailable { why: why.into() }
+fn unavailable(reason: &str) -> Details {
+    Details::Unavailable { reason: reason.into() }
 }
 
 /// The batch with an offset, from memory or from the disk.

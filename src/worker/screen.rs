@@ -1,4 +1,4 @@
-//! Sends the page what has changed on its screen.
+//! Sends screen deltas to the page.
 
 use std::rc::Rc;
 
@@ -18,11 +18,11 @@ const MIN_INTERVAL: Duration = Duration::from_millis(45);
 
 pub struct ScreenUpdates {
     /// The page is ready to draw and has received no update since.
-    pub is_wanted: bool,
+    pub is_requested: bool,
     /// A timer for the next update is set.
     pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
-    pub internal_shown: bool,
+    pub show_internal: bool,
     pub storage: Storage,
     /// The screen that was last sent to the page.
     sent: Screen,
@@ -34,9 +34,9 @@ pub struct ScreenUpdates {
 impl ScreenUpdates {
     pub fn new(storage: Storage) -> Self {
         Self {
-            is_wanted: false,
+            is_requested: false,
             is_scheduled: false,
-            internal_shown: false,
+            show_internal: false,
             storage,
             sent: Screen::default(),
             log: SentLog::default(),
@@ -52,14 +52,14 @@ impl ScreenUpdates {
         self.sent_at_micros = 0;
     }
 
-    /// How long to wait before the next update. `None` if the page does not want one.
+    /// How long to wait before the next update. `None` if the page has not requested one.
     pub fn next_update(&self) -> Option<Duration> {
         let since = Duration::from_micros(now_micros().saturating_sub(self.sent_at_micros));
-        self.is_wanted.then(|| MIN_INTERVAL.saturating_sub(since))
+        self.is_requested.then(|| MIN_INTERVAL.saturating_sub(since))
     }
 
     pub fn send(&mut self, world: &World, observer: &Observer, history: Rc<History>, speed: Speed, is_paused: bool) {
-        let (_, mut next) = observer.capture(world, self.internal_shown);
+        let (_, mut next) = observer.capture(world, self.show_internal);
         next.clock.paused = is_paused;
         next.clock.percent = speed.0;
         next.storage = Rc::new(self.storage.clone());
@@ -70,7 +70,7 @@ impl ScreenUpdates {
         delta.events = self.log.take_events(observer);
         self.sent = next;
         self.sent_at_micros = now_micros();
-        self.is_wanted = false;
+        self.is_requested = false;
         port::post(&FromWorker::Delta(Box::new(delta)));
     }
 }

@@ -1,8 +1,8 @@
-//! Starts the page's cluster. Until it is ready, time passes as fast as it can.
+//! Starts the page's cluster. It runs at full speed until it is ready.
 
 use std::rc::Rc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_broker::NodeConfig;
 use shore_lesson::{Lesson, Play, Progress};
 use shore_log::memory::MemoryStore;
@@ -21,20 +21,20 @@ use super::port;
 
 /// The number of brokers in a new cluster: enough to tolerate the loss of one.
 const BROKERS: i32 = 3;
-/// A node's disk is full above this.
+/// The capacity of a node's disk.
 const DISK_BYTES: u64 = 160 << 20;
 /// The size of a node's log cache. Its modelled disk is in memory too.
 const CACHE_BYTES: u64 = 8 << 20;
-/// A tab has no memory for more.
+/// The broker limit for shared links. More would exceed a tab's memory.
 const MAX_BROKERS: i32 = 9;
 
-/// A store, and what is in it.
+/// An open store and its contents.
 pub struct Opened {
     pub mirror: Mirror,
     pub layout: Layout,
     /// The script that sets up a new cluster.
     pub script: Vec<ScriptLine>,
-    /// The reason if the cluster is only in memory.
+    /// Why the cluster runs in memory only. `None` for a stored cluster.
     pub memory_only: Option<Rc<str>>,
 }
 
@@ -46,7 +46,7 @@ pub struct Started {
 }
 
 pub async fn open(name: &str) -> Result<Opened, StartError> {
-    let failed = |why: String| StartError::Failed { why: why.into() };
+    let failed = |reason: String| StartError::Failed { reason: reason.into() };
     match Store::open_indexed(name, &page_url()).await {
         Ok(store) => {
             let layout = if store.bytes() == 0 { Ok(Layout::new(BROKERS)) } else { stored_layout(&store, None).await };
@@ -55,37 +55,37 @@ pub async fn open(name: &str) -> Result<Opened, StartError> {
             let mirror = mirror.map_err(|error| failed(error.to_string()))?;
             Ok(Opened { mirror, layout, script: demo::script(), memory_only: None })
         }
-        Err(OpenError::Held(holder)) => Err(StartError::Held { since_millis: holder.since_millis }),
-        Err(error @ OpenError::Newer { .. }) => Err(StartError::Newer { why: error.to_string().into() }),
+        Err(OpenError::Held(holder)) => Err(StartError::Locked { since_millis: holder.since_millis }),
+        Err(error @ OpenError::Newer { .. }) => Err(StartError::NewerVersion { reason: error.to_string().into() }),
         Err(OpenError::Missing(reason)) => {
-            Ok(in_memory(&format!("This browser keeps no data for this page: {reason}.")).await)
+            Ok(open_in_memory(&format!("Browser storage is unavailable: {reason}.")).await)
         }
         Err(error @ OpenError::Failed(_)) => Err(failed(error.to_string())),
     }
 }
 
-/// Opens a cluster that is only kept in memory. `why` is the reason shown to the visitor.
-pub async fn in_memory(why: &str) -> Opened {
+/// Opens a cluster that is only kept in memory. `reason` is shown to the visitor.
+pub async fn open_in_memory(reason: &str) -> Opened {
     let mirror = Mirror::read(Rc::new(Store::in_memory()), std::iter::empty()).await;
     let mirror = mirror.expect("an empty store can be read");
-    Opened { mirror, layout: Layout::new(BROKERS), script: demo::script(), memory_only: Some(why.into()) }
+    Opened { mirror, layout: Layout::new(BROKERS), script: demo::script(), memory_only: Some(reason.into()) }
 }
 
 /// Opens the cluster of a shared link, in memory.
-pub async fn shared(brokers: i32, script: &str) -> Result<Opened, String> {
-    let script = parse_script(script).map_err(|error| format!("The link is damaged. In its script, {error}."))?;
-    let why = "This cluster came with a link. The cluster of this browser stays as it is.";
-    Ok(Opened { layout: Layout::new(brokers.clamp(1, MAX_BROKERS)), script, ..in_memory(why).await })
+pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
+    let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
+    let reason = "This cluster was opened from a shared link. Your sandbox is unchanged.";
+    Ok(Opened { layout: Layout::new(brokers.clamp(1, MAX_BROKERS)), script, ..open_in_memory(reason).await })
 }
 
 /// Replaces the cluster in a store by this one.
-pub async fn replace(name: &str, world: &World) -> Result<(), String> {
+pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), String> {
     let Opened { mirror, layout, memory_only, .. } = open(name).await.map_err(|error| match error {
-        StartError::Held { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
-        StartError::Newer { why } | StartError::Failed { why } => why.to_string(),
+        StartError::Locked { .. } => "Your sandbox is open in another tab. Close that tab first.".to_owned(),
+        StartError::NewerVersion { reason } | StartError::Failed { reason } => reason.to_string(),
     })?;
-    if let Some(why) = memory_only {
-        return Err(why.to_string());
+    if let Some(reason) = memory_only {
+        return Err(reason.to_string());
     }
     let write = async || {
         let store = mirror.store();
@@ -108,7 +108,7 @@ pub async fn replace(name: &str, world: &World) -> Result<(), String> {
 pub fn start(Opened { mirror, layout, script, .. }: &Opened, is_full: bool) -> Result<Started, String> {
     let mut world = World::new(entropy());
     world.subscribe();
-    world.set_wall(time_of_day());
+    world.set_wall(wall_time_now());
     for config in configs(layout, mirror.store()) {
         let disk = disk(is_full, mirror.disk(config.node_id));
         world.boot(config, disk);
@@ -125,14 +125,14 @@ pub fn start(Opened { mirror, layout, script, .. }: &Opened, is_full: bool) -> R
             gloo::console::warn!(reason);
         }
     }
-    world.set_wall(time_of_day());
+    world.set_wall(wall_time_now());
     Ok(Started { world, observer, progress: None })
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
 pub fn start_lesson(lesson: &Lesson) -> Result<Started, String> {
     let mut observer = Observer::default();
-    let Play { world, progress } = Play::start(lesson, entropy(), time_of_day(), observe(&mut observer))?;
+    let Play { world, progress } = Play::start(lesson, entropy(), wall_time_now(), observe(&mut observer))?;
     Ok(Started { world, observer, progress: Some(progress) })
 }
 
@@ -140,7 +140,7 @@ pub fn start_lesson(lesson: &Lesson) -> Result<Started, String> {
 fn observe(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
     let mut next_check = Instant::ZERO;
     move |world, events| {
-        observer.note(world, events);
+        observer.observe(world, events);
         if world.now() >= next_check {
             observer.check(world);
             next_check = world.now() + CHECK_INTERVAL;
@@ -148,7 +148,7 @@ fn observe(observer: &mut Observer) -> impl FnMut(&World, &[Event]) {
     }
 }
 
-/// The nodes of a cluster whose disks and clients are within the world.
+/// The node configs of a cluster whose disks and clients are simulated.
 pub fn configs(layout: &Layout, store: &Store) -> Vec<NodeConfig> {
     let base = base_config(store.cluster_id(), layout.brokers as usize, entropy());
     layout.node_configs(&NodeConfig { cache_bytes: CACHE_BYTES, ..base }, on_localhost)
@@ -159,12 +159,12 @@ pub fn disk(is_full: bool, files: MemoryStore) -> Disk {
     Disk::Files(DiskModel { capacity: Some(DISK_BYTES), fault, ..DiskModel::default() }, files)
 }
 
-pub fn time_of_day() -> Wall {
-    Wall::from_millis(js_sys::Date::now() as i64)
+pub fn wall_time_now() -> WallTime {
+    WallTime::from_millis(js_sys::Date::now() as i64)
 }
 
-/// The URL of the page's directory. A worker only knows the URL of its own script, which is in that directory.
+/// The URL of the page's directory. A worker only knows the URL of its own script: `DIRECTORY/assets-HASH/SCRIPT`.
 fn page_url() -> String {
     let url = port::scope().location().href();
-    url[..url.rfind('/').map_or(0, |slash| slash + 1)].to_owned()
+    format!("{}/", url.rsplitn(3, '/').last().unwrap_or_default())
 }

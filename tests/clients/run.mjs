@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 // Runs real Kafka clients against `shore serve`:
 //
-//   node run.mjs [--strict] [--bootstrap HOST:PORT] [CLIENT]...
+//   node run.mjs [--bootstrap HOST:PORT] [CLIENT]...
 //
-// With --bootstrap the clients use that broker instead, for example Apache Kafka. With --strict a client fails if its
+// With --bootstrap the clients use that broker instead, for example Apache Kafka. A client fails if its
 // toolchain is missing. Clients are installed below target/clients.
 import { spawn } from 'node:child_process'
 import { cpSync, readdirSync } from 'node:fs'
@@ -19,49 +19,49 @@ const TIMEOUT_S = 180
 /**
  * @typedef {object} Toolchain
  * @property {string[]} needs  programs on the PATH
- * @property {string[]} files  copied to the client's home; a change installs the client again
- * @property {(home: string) => void} install
- * @property {(home: string, program: string) => string[]} command  the command that runs a program of the client's folder
+ * @property {string[]} files  copied to the client's installation directory; a change installs the client again
+ * @property {(installDir: string) => void} install
+ * @property {(installDir: string, program: string) => string[]} command  the command that runs a program of the client's folder
  */
 
 /** @type {Toolchain} */
 const NODE = {
   needs: ['node', 'npm'],
   files: ['package.json', 'package-lock.json', '.npmrc'],
-  install: home => run(home, 'npm', ['ci', '--no-audit', '--no-fund', '--silent']),
-  command: (home, program) => ['node', program],
+  install: installDir => run(installDir, 'npm', ['ci', '--no-audit', '--no-fund', '--silent']),
+  command: (installDir, program) => ['node', program],
 }
 
 /** @type {Toolchain} */
 const PYTHON = {
   needs: ['python3'],
   files: ['requirements.txt'],
-  install(home) {
-    run(home, 'python3', ['-m', 'venv', 'venv'])
-    run(home, 'venv/bin/python', ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', 'requirements.txt'])
+  install(installDir) {
+    run(installDir, 'python3', ['-m', 'venv', 'venv'])
+    run(installDir, 'venv/bin/python', ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', 'requirements.txt'])
   },
-  command: (home, program) => [join(home, 'venv/bin/python'), program],
+  command: (installDir, program) => [join(installDir, 'venv/bin/python'), program],
 }
 
 /** @type {Toolchain} */
 const GO = {
   needs: ['go'],
   files: ['go.mod', 'go.sum', 'failover/main.go', 'lifecycle/main.go', 'transactions/main.go'],
-  install: home => run(home, 'go', ['build', '-o', 'bin/', './...']),
-  command: (home, program) => [join(home, 'bin', dirname(program).split('/').at(-1))],
+  install: installDir => run(installDir, 'go', ['build', '-o', 'bin/', './...']),
+  command: (installDir, program) => [join(installDir, 'bin', dirname(program).split('/').at(-1))],
 }
 
 /** @type {Toolchain} */
 const JAVA = {
   needs: ['java', 'javac', 'mvn'],
   files: ['pom.xml', ...readdirSync(join(HERE, 'java')).filter(file => file.endsWith('.java'))],
-  install(home) {
-    run(home, 'mvn', ['-q', '-B', '-f', 'pom.xml', 'dependency:copy-dependencies', '-DoutputDirectory=lib'])
+  install(installDir) {
+    run(installDir, 'mvn', ['-q', '-B', '-f', 'pom.xml', 'dependency:copy-dependencies', '-DoutputDirectory=lib'])
     // Only for programs in their own process (Application.java): the test prints their log if it fails.
-    run(home, 'mvn', ['-q', '-B', 'dependency:copy', '-Dartifact=org.slf4j:slf4j-simple:1.7.36', '-DoutputDirectory=log'])
-    run(home, 'javac', ['-cp', 'lib/*', '-d', 'classes', ...JAVA.files.slice(1)])
+    run(installDir, 'mvn', ['-q', '-B', 'dependency:copy', '-Dartifact=org.slf4j:slf4j-simple:1.7.36', '-DoutputDirectory=log'])
+    run(installDir, 'javac', ['-cp', 'lib/*', '-d', 'classes', ...JAVA.files.slice(1)])
   },
-  command: (home, program) => ['java', '-cp', `${join(home, 'classes')}:${join(home, 'lib')}/*`, program.match(/(\w+)\.java$/)[1]],
+  command: (installDir, program) => ['java', '-cp', `${join(installDir, 'classes')}:${join(installDir, 'lib')}/*`, program.match(/(\w+)\.java$/)[1]],
 }
 
 /** The toolchain of each client, its program, and a function that returns the program's arguments. */
@@ -76,7 +76,7 @@ const CLIENTS = {
   java: [JAVA, 'java/Lifecycle.java'],
   'java-transactions': [JAVA, 'java/Transactions.java'],
   'java-tools': [JAVA, 'java/Tools.java'],
-  'java-log': [{ ...JAVA, needs: [...JAVA.needs, 'cargo'] }, 'java/LogFiles.java', () => [buildExample('compaction')]],
+  'java-log': [JAVA, 'java/LogFiles.java', () => [join(TARGET, 'debug/examples/compaction')]],
   'java-directory': [JAVA, 'java/Directory.java', () => [SHORE]],
   'java-groups': [JAVA, 'java/Groups.java'],
   'java-streams': [JAVA, 'java/Streams.java'],
@@ -94,28 +94,23 @@ const FAILOVER = {
   'java-failover-transactions': [JAVA, 'java/Failover.java', () => ['transactions']],
 }
 
-function buildExample(name) {
-  run(HERE, 'cargo', ['build', '--profile', 'sim', '--quiet', '-p', 'shore', '--example', name])
-  return join(TARGET, 'sim/examples', name)
-}
-
-const homeOf = program => join(TARGET, 'clients', program.split('/')[0])
+const installDirOf = program => join(TARGET, 'clients', program.split('/')[0])
 
 /** Installs what all clients in the folder of `program` need. */
 function install([toolchain, program]) {
-  const [home, folder] = [homeOf(program), join(HERE, program.split('/')[0])]
-  installOnce(home, toolchain.files.map(file => join(folder, file)), () => {
-    for (const file of toolchain.files) cpSync(join(folder, file), join(home, file))
-    toolchain.install(home)
+  const [installDir, folder] = [installDirOf(program), join(HERE, program.split('/')[0])]
+  installOnce(installDir, toolchain.files.map(file => join(folder, file)), () => {
+    for (const file of toolchain.files) cpSync(join(folder, file), join(installDir, file))
+    toolchain.install(installDir)
   })
 }
 
 /** Runs a client and returns the last line of its output. With `failover`, brokers die meanwhile. */
 async function runClient([toolchain, program, args = () => []], bootstrap, failover) {
-  const home = homeOf(program)
+  const installDir = installDirOf(program)
   const broker = bootstrap ? undefined : await (failover ? startCluster() : startShore({}))
-  const env = { ...process.env, BOOTSTRAP: bootstrap ?? broker.address, CLIENT_HOME: home, KEYS: join(HERE, 'keys.json') }
-  const [command, ...options] = toolchain.command(home, join(HERE, program))
+  const env = { ...process.env, BOOTSTRAP: bootstrap ?? broker.address, CLIENT_HOME: installDir, KEYS: join(HERE, 'keys.json') }
+  const [command, ...options] = toolchain.command(installDir, join(HERE, program))
   let isOver = false
   const kills = failover && broker && killBrokers(broker, () => isOver)
   try {
@@ -146,10 +141,9 @@ function outputOf(child) {
 }
 
 const args = process.argv.slice(2)
-const strict = args.includes('--strict')
 const at = args.indexOf('--bootstrap')
 const bootstrap = at >= 0 ? args.splice(at, 2)[1] : process.env.KAFKA_BOOTSTRAP
-const names = args.filter(arg => !arg.startsWith('--'))
+const names = args
 const all = { ...CLIENTS, ...FAILOVER }
 const unknown = names.find(name => !(name in all))
 if (unknown) {
@@ -165,8 +159,7 @@ const fail = (name, reason) => failures.push(`${name.padEnd(28)} FAILED: ${reaso
 const installed = chosen.filter(([name, client]) => {
   const missing = missingPrograms(client[0].needs)
   if (missing) {
-    console.log(`${name.padEnd(28)} SKIPPED: ${missing} not found`)
-    if (strict) fail(name, `${missing} not found`)
+    fail(name, `${missing} not found`)
     return false
   }
   install(client)

@@ -11,7 +11,7 @@ import { waitForAllBrokers } from './settle.mjs'
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 export const TARGET = process.env.CARGO_TARGET_DIR ?? join(HERE, '../../target')
 /** The binary of `shore serve`. */
-export const SHORE = process.env.SHORE ?? join(TARGET, 'sim/shore')
+export const SHORE = process.env.SHORE ?? join(TARGET, 'debug/shore')
 const START_MS = 180_000
 
 /** Configs of both brokers: keep records of any age, and quickly abort transactions that time out. */
@@ -113,7 +113,7 @@ async function serve(id, data, options) {
       if (line) resolve({ address: line[1], cluster: line[2], controller: controllers?.[0], controllers })
     })
     child.on('error', error =>
-      reject(new Error(`${SHORE} does not start (${error.message}); run cargo build --profile sim -p shore`)),
+      reject(new Error(`${SHORE} does not start (${error.message}); run cargo build`)),
     )
     child.on('exit', code => reject(new Error(`shore exited with ${code} before it was ready: ${log}`)))
   })

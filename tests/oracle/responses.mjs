@@ -17,7 +17,7 @@ const fileOf = transcript => (isGenerated(transcript) ? `generated-${transcript.
 /** Writes responses to the files of their transcripts. */
 export function write(recorded) {
   const header = kafkaVersion =>
-    `# What Apache Kafka ${kafkaVersion} answered; written by \`cargo xtask oracle --record\`.\n`
+    `# What Apache Kafka ${kafkaVersion} responded; written by \`cargo xtask oracle --record\`.\n`
   const generated = {}
   for (const [transcript, responses] of recorded) {
     const { name, kafkaVersion, text } = transcript

@@ -15,6 +15,7 @@ import * as responses from './responses.mjs'
 import { COMMON, kafkaMissing, startCluster, startKafka, startKafkaCluster, startShore } from './brokers.mjs'
 import { checkExplanations, compare, format } from './compare.mjs'
 import { uncovered } from './coverage.mjs'
+import { atOnce } from '../programs.mjs'
 import { EXPLAINED } from './explained.mjs'
 import { generate, generated } from './generate.mjs'
 import { block } from './notation.mjs'
@@ -90,26 +91,16 @@ async function withBroker(start, transcripts) {
  *
  * @returns {Promise<{results: Map<string, object[] | Error>, versions: Record<number, [number, number]>}>}
  */
-async function playByKafkaVersion(transcripts, start, startThreeBrokers) {
-  const all = { results: new Map(), versions: {} }
-  const play = async (start, selected) => {
-    if (selected.length === 0) return
-    const { results, versions } = await withBroker(start, selected)
-    for (const [name, result] of results) all.results.set(name, result)
-    all.versions = versions
-  }
-  for (const version of new Set(transcripts.map(transcript => transcript.kafkaVersion))) {
-    const selected = transcripts.filter(transcript => transcript.kafkaVersion === version)
-    await play(
-      () => start(version),
-      selected.filter(transcript => !transcript.isCluster),
-    )
-    await play(
-      () => startThreeBrokers(version),
-      selected.filter(transcript => transcript.isCluster),
-    )
-  }
-  return all
+async function playByKafkaVersion(transcripts, start, startThreeBrokers, groupsAtOnce = 1) {
+  const groups = [...new Set(transcripts.map(transcript => transcript.kafkaVersion))].flatMap(version =>
+    [false, true].map(isCluster => ({
+      start: () => (isCluster ? startThreeBrokers : start)(version),
+      selected: transcripts.filter(one => one.kafkaVersion === version && Boolean(one.isCluster) === isCluster),
+    })),
+  )
+  const played = groups.filter(({ selected }) => selected.length > 0)
+  await atOnce(groupsAtOnce, played, async group => Object.assign(group, await withBroker(group.start, group.selected)))
+  return { results: new Map(played.flatMap(({ results }) => [...results])), versions: played.at(-1)?.versions ?? {} }
 }
 
 class Report {
@@ -184,6 +175,8 @@ async function main(args) {
     transcripts,
     () => startShore(COMMON, ['--controller-port', 0]),
     () => startCluster(CLUSTER),
+    // Our brokers are cheap, and the transcripts mostly wait.
+    4,
   )
   if (flags.includes('--show')) return show(ours)
   const report = new Report()

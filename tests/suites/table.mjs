@@ -8,21 +8,21 @@ const HEAD = `# Test suites of other projects
 These tests belong to Kafka clients and tools. They run against Apache Kafka 4.3.1 and against \`shore serve\`, with one
 broker unless the name says something else.
 Every test that Apache Kafka passes must pass here too; the last column explains all other results. \`cargo xtask suites\`
-writes this page, and \`cargo xtask test suites\` runs the tests in **bold**. See
+writes this page, and \`cargo xtask test --long\` checks \`shore serve\` against it. See
 [tests/suites](../tests/suites/README.md).
 `
 
 /** Returns the results of Apache Kafka by the names of the tests. Empty if the page has no section for the suite. */
 export function readTable(suite) {
-  const rows = section(suite).matchAll(/^\| \**([^|*]+?)\** \| (passes|fails|skipped) \| \w+ \| (.*) \|$/gm)
+  const rows = section(suite).matchAll(/^\| ([^|]+?) \| (passes|fails|skipped) \| \w+ \| (.*) \|$/gm)
   return new Map([...rows].map(([, test, verdict, why]) => [test, { verdict, why }]))
 }
 
 /** Writes the section of a suite. Tests without new results (`rows`) keep their old ones. */
 export function writeTable(suite, tests, rows) {
-  const lines = new Map(section(suite.name).split('\n').map(line => [line.match(/^\| \**([^|*]+?)\** \|/)?.[1], line]))
+  const lines = new Map(section(suite.name).split('\n').map(line => [line.match(/^\| ([^|]+?) \|/)?.[1], line]))
   for (const row of rows) {
-    lines.set(row.name, `| ${row.subset ? `**${row.name}**` : row.name} | ${row.kafka.verdict} | ${row.ours.verdict} | ${remark(row)} |`)
+    lines.set(row.name, `| ${row.name} | ${row.kafka.verdict} | ${row.ours.verdict} | ${remark(row)} |`)
   }
   const table = tests.map(({ name }) => lines.get(name)).filter(Boolean)
   const count = (column, verdict) => table.filter(line => line.split(' | ')[column] === verdict).length

@@ -2,16 +2,17 @@
 import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
-  addConsumer, addProducer, addTopic, assigned, batches, broker, caughtUp, clock, closed, dialog, fill, focusedName, growing, open, panel, partitions, rows,
-  seesFocus, showGroup, showTopic, tabTo, topic, until,
+  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, broker, clock, dialog, fill, focusedName,
+  open, panel, partitions, rows, showGroup, showTopic, tabTo, topic, until, waitForDialogClose, waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const accessibility = {
   'everything works by keyboard': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     const { keyboard } = page;
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
 
     // A dialog takes the focus, keeps it, and returns it.
     await tabTo(page, 'New topic');
@@ -22,7 +23,7 @@ export const accessibility = {
       assert.ok(await page.evaluate(() => document.activeElement === document.body || document.activeElement.closest('dialog') !== null), 'Tab stays in the dialog');
     }
     await keyboard.press('Escape');
-    await closed(page);
+    await waitForDialogClose(page);
     assert.equal(await focusedName(page), 'New topic');
     await keyboard.press('Enter');
     await dialog(page).waitFor();
@@ -31,7 +32,7 @@ export const accessibility = {
     await keyboard.press('Control+A');
     await keyboard.type('1');
     await keyboard.press('Enter');
-    await closed(page);
+    await waitForDialogClose(page);
     assert.equal(await focusedName(page), 'New topic');
     await partitions(page, 'letters').waitFor();
 
@@ -43,7 +44,7 @@ export const accessibility = {
     await keyboard.type('dear reader');
     await tabTo(page, 'Send', dialog(page));
     await keyboard.press('Enter');
-    await closed(page);
+    await waitForDialogClose(page);
     assert.equal(await focusedName(page), 'Send a record');
     await keyboard.press('Escape');
     await batches(page, 'letters-0').waitFor();
@@ -66,7 +67,7 @@ export const accessibility = {
     await keyboard.press('End');
     assert.equal(await focusedName(page), newest);
     await keyboard.press('ArrowLeft');
-    await seesFocus(page);
+    await assertFocusVisible(page);
     await keyboard.press('Enter');
     await page.getByRole('heading', { name: /^Batch at/ }).waitFor();
     await page.waitForFunction(() => document.activeElement.closest('aside') !== null && document.activeElement.tagName === 'H2');
@@ -83,7 +84,7 @@ export const accessibility = {
     await keyboard.press('Enter');
     await dialog(page).waitFor();
     await keyboard.press('Escape');
-    await closed(page);
+    await waitForDialogClose(page);
     assert.equal(await focusedName(page), 'Edit configs');
     await panel(page).getByRole('heading', { name: 'orders' }).waitFor();
     await keyboard.press('Escape');
@@ -116,16 +117,16 @@ export const accessibility = {
     await assigned(page, 'billing').getByText('behind').first().waitFor();
   },
 
-  'every control has a name, and every text enough contrast': async ({ browser, url, watch }) => {
+  'every control has a name, and all text has enough contrast': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'transfers', 1);
     await addProducer(page, 'transfers', { 'Records per second': '5', 'Transactional id': 'bank', 'Aborted transactions': '50' });
     await page.getByRole('button', { name: 'Add processor' }).click();
     await dialog(page).getByLabel('Read from').selectOption('orders');
     await dialog(page).getByLabel('Write to').selectOption('transfers');
     await fill(page, {}, 'Add');
-    await closed(page);
+    await waitForDialogClose(page);
     await batches(page, 'transfers-0').and(page.getByRole('button', { name: /, aborted$/ })).first().waitFor({ timeout: 60_000 });
     await page.evaluate(axe.source);
     const views = [
@@ -152,10 +153,10 @@ export const accessibility = {
     ];
     for (const view of views) {
       await view();
-      assert.deepEqual(await page.evaluate(findings), [], `${view}`);
+      assert.deepEqual(await page.evaluate(axeViolations), [], `${view}`);
       for (const colorScheme of ['light', 'dark']) {
         await page.emulateMedia({ colorScheme });
-        assert.deepEqual(await page.evaluate(faintTexts), [], `${view} in ${colorScheme}`);
+        assert.deepEqual(await page.evaluate(lowContrastText), [], `${view} in ${colorScheme}`);
       }
     }
   },
@@ -165,25 +166,25 @@ export const accessibility = {
     await page.goto(`${url}#/learn`);
     const lessons = page.getByRole('listitem').getByRole('link');
     await lessons.first().waitFor();
-    const addresses = await lessons.evaluateAll((links) => links.map((link) => link.href));
-    assert.ok(addresses.length > 30);
+    const lessonUrls = await lessons.evaluateAll((links) => links.map((link) => link.href));
+    assert.ok(lessonUrls.length > 30);
     await page.evaluate(axe.source);
-    assert.deepEqual(await page.evaluate(findings), [], 'the index');
-    assert.deepEqual(await page.evaluate(faintTexts), [], 'the index');
-    for (const address of addresses) {
-      await page.goto(address);
+    assert.deepEqual(await page.evaluate(axeViolations), [], 'the index');
+    assert.deepEqual(await page.evaluate(lowContrastText), [], 'the index');
+    for (const lessonUrl of lessonUrls) {
+      await page.goto(lessonUrl);
       await broker(page, 1).waitFor();
-      assert.deepEqual(await page.evaluate(findings), [], address);
+      assert.deepEqual(await page.evaluate(axeViolations), [], lessonUrl);
       for (const colorScheme of ['light', 'dark']) {
         await page.emulateMedia({ colorScheme });
-        assert.deepEqual(await page.evaluate(faintTexts), [], `${address} in ${colorScheme}`);
+        assert.deepEqual(await page.evaluate(lowContrastText), [], `${lessonUrl} in ${colorScheme}`);
       }
     }
   },
 
-  'screen readers hear about important events': async ({ browser, url, watch }) => {
+  'important events are announced to screen readers': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const announcements = page.getByRole('log', { name: 'Announcements' });
     await addTopic(page, 'letters', 1);
     await announcements.getByText(/letters: Created with 1 partition/).waitFor();
@@ -195,31 +196,31 @@ export const accessibility = {
     const page = watch(await browser.newPage());
     await page.emulateMedia({ reducedMotion: 'reduce' });
     await page.goto(url);
-    await growing(page);
-    await caughtUp(page);
-    for (let look = 0; look < 20; look += 1) {
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
+    for (let sample = 0; sample < 20; sample += 1) {
       const motion = await page.evaluate(() => {
         const canvas = document.querySelector('canvas.motion');
         const pixels = canvas.width && canvas.height ? canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data : [];
         return { animations: document.getAnimations().length, drawn: pixels.some((value) => value > 0) };
       });
       assert.deepEqual(motion, { animations: 0, drawn: false });
-      await page.evaluate(() => new Promise((done) => requestAnimationFrame(done)));
+      await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(resolve)));
     }
   },
 };
 
 /** Runs in the page. Returns the violations that axe finds. */
-export async function findings() {
+export async function axeViolations() {
   const { violations } = await axe.run();
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 160)}`));
 }
 
-/** Runs in the page. Returns texts without the contrast that WCAG level AA requires. Axe cannot tell where colours mix. */
-export function faintTexts() {
-  const faults = [];
+/** Runs in the page. Returns the text that fails the WCAG AA contrast ratio. Axe cannot check blended colours. */
+export function lowContrastText() {
+  const violations = [];
   const canvas = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true });
-  const over = (colors) => {
+  const composite = (colors) => {
     canvas.clearRect(0, 0, 1, 1);
     for (const color of colors) {
       canvas.fillStyle = color;
@@ -231,29 +232,29 @@ export function faintTexts() {
     const [r, g, b] = rgb.map((value) => (value / 255 <= 0.04045 ? value / 255 / 12.92 : ((value / 255 + 0.055) / 1.055) ** 2.4));
     return 0.2126 * r + 0.7152 * g + 0.0722 * b;
   };
-  const words = document.createTreeWalker(document.querySelector('dialog[open]') ?? document.body, NodeFilter.SHOW_TEXT);
+  const textNodes = document.createTreeWalker(document.querySelector('dialog[open]') ?? document.body, NodeFilter.SHOW_TEXT);
   const seen = new Set();
-  while (words.nextNode()) {
-    const element = words.currentNode.parentElement;
+  while (textNodes.nextNode()) {
+    const element = textNodes.currentNode.parentElement;
     const style = getComputedStyle(element);
     const isSvg = element instanceof SVGElement;
-    if (!words.currentNode.textContent.trim() || element.closest('.sr, :disabled, script, noscript, option') || !element.checkVisibility()) continue;
+    if (!textNodes.currentNode.textContent.trim() || element.closest('.sr-only, :disabled, script, noscript, option') || !element.checkVisibility()) continue;
     if (element.getAnimations().length > 0) continue;
     const colors = [];
     let box = isSvg ? element.parentElement : element;
     if (isSvg) colors.unshift(getComputedStyle(element.parentElement.querySelector('rect') ?? element).fill);
     for (; box; box = box.parentElement) colors.unshift(getComputedStyle(box).backgroundColor);
     const color = isSvg ? style.fill : style.color;
-    const back = luminance(over(colors));
-    const front = luminance(over([...colors, color]));
-    const ratio = (Math.max(back, front) + 0.05) / (Math.min(back, front) + 0.05);
+    const background = luminance(composite(colors));
+    const foreground = luminance(composite([...colors, color]));
+    const ratio = (Math.max(background, foreground) + 0.05) / (Math.min(background, foreground) + 0.05);
     const size = Number.parseFloat(style.fontSize);
     const large = size >= 24 || (size >= 18.66 && Number(style.fontWeight) >= 700);
-    const fault = `${ratio.toFixed(2)}: ${element.tagName}.${element.getAttribute('class')} in ${element.parentElement.getAttribute('class')}, ${color} on ${colors.filter((color) => color !== 'rgba(0, 0, 0, 0)').at(-1)}`;
-    if (ratio < (large ? 3 : 4.5) && !seen.has(fault)) {
-      seen.add(fault);
-      faults.push(fault);
+    const violation = `${ratio.toFixed(2)}: ${element.tagName}.${element.getAttribute('class')} in ${element.parentElement.getAttribute('class')}, ${color} on ${colors.filter((color) => color !== 'rgba(0, 0, 0, 0)').at(-1)}`;
+    if (ratio < (large ? 3 : 4.5) && !seen.has(violation)) {
+      seen.add(violation);
+      violations.push(violation);
     }
   }
-  return faults;
+  return violations;
 }

@@ -3,17 +3,18 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addProducer, addTopic, assigned, batches, caughtUp, clock, committed, deleteTopic, dialog, fill, group, growing, highWatermarks, open, panel, partitions,
-  pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTopic, speedUpShop, topic, until,
+  addProducer, addTopic, assigned, batches, clock, deleteTopic, dialog, fill, group, highWatermarks, maxCommittedOffset,
+  open, panel, partitions, pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTopic, speedUpShop, topic,
+  until, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const basics = {
-  'a new cluster runs at once': async ({ browser, url, watch }) => {
+  'a new cluster starts running immediately': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     assert.equal(await partitions(page, 'orders').count(), 3);
     assert.equal(await group(page, 'billing').getByRole('button', { name: /^Member / }).count(), 2);
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     // A click on a batch shows its bytes and records.
     await batches(page, 'orders-0').last().click();
     await panel(page).getByText('partitionLeaderEpoch').waitFor();
@@ -34,7 +35,7 @@ export const basics = {
 
   'a topic is created, used and deleted': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'payments', 2);
     await sendTo(page, 'payments', { Partition: '1', Key: '<b>bold</b>', Value: 'paid\u202e!', Headers: 'trace: 42' });
     await batches(page, 'payments-1').click();
@@ -62,79 +63,79 @@ export const basics = {
 
   'a reload keeps records, groups and clients': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await sendRecord(page, 0, 'remember me');
-    await caughtUp(page);
-    await committed(page);
+    await waitUntilCaughtUp(page);
+    await maxCommittedOffset(page);
     await pause(page);
     const before = await highWatermarks(page);
 
     await page.reload();
-    await growing(page, before);
+    await waitForNewRecords(page, before);
     await batches(page, 'orders-0').first().waitFor();
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     await page.getByRole('button', { name: 'Producer shop' }).waitFor();
-    assert.ok((await committed(page)) > 0);
+    assert.ok((await maxCommittedOffset(page)) > 0);
   },
 
   'killed browser processes lose no acknowledged record': async ({ browser, url }) => {
     const page = await open(browser, url);
-    await growing(page);
+    await waitForNewRecords(page);
     await speedUpShop(page, 5);
-    for (let life = 0; life < 3; life += 1) {
+    for (let round = 0; round < 3; round += 1) {
       const current = browser.pages().at(-1);
-      await growing(current);
+      await waitForNewRecords(current);
       const acknowledged = current.getByRole('article').filter({ has: current.getByRole('button', { name: 'Producer shop' }) }).getByText(/acknowledged/);
       await until(async () => Number((await acknowledged.innerText()).replace(/\D/g, '')) > 150);
       const seen = await highWatermarks(current);
       await killRenderers(browser);
       await current.close().catch(() => {});
       const next = await open(browser, url);
-      await growing(next, seen);
+      await waitForNewRecords(next, seen);
     }
   },
 
   'a paused consumer stays paused after a reload': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const member = () => page.getByRole('button', { name: 'Member billing-1' });
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     await member().click();
     await page.getByRole('button', { name: 'Pause fetching' }).click();
     await page.getByRole('button', { name: 'Resume fetching' }).waitFor();
     await assigned(page, 'billing').getByText('behind').first().waitFor();
 
     await page.reload();
-    await growing(page);
+    await waitForNewRecords(page);
     await assigned(page, 'billing').getByText('behind').first().waitFor({ timeout: 60_000 });
     await member().click();
     await page.getByRole('button', { name: 'Resume fetching' }).click();
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
   },
 
   'a reset starts a new cluster': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await page.getByRole('button', { name: /^Storage/ }).click();
     await reset(page);
     await until(async () => (await clock(page)) < '00:04');
-    await growing(page);
+    await waitForNewRecords(page);
   },
 
   'the page fits all screens': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     for (const colorScheme of ['light', 'dark']) {
       for (const [width, height] of [[360, 800], [1280, 800], [1920, 1080]]) {
         await page.setViewportSize({ width, height });
         await page.emulateMedia({ colorScheme });
         const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
         assert.ok(overflow <= 0, `at ${width} px the page is ${overflow} px too wide`);
-        const cut = await page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
+        const truncated = await page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
           cells.filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText),
         );
-        assert.deepEqual(cut, [], `texts that the request list cuts off at ${width} px`);
+        assert.deepEqual(truncated, [], `truncated cells in the request list at ${width} px`);
         await page.screenshot({ path: join(shots, `${width}-${colorScheme}.png`), fullPage: width === 360 });
       }
     }
@@ -142,8 +143,8 @@ export const basics = {
 
   'requests in flight follow the layout of the page': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     await speedUpShop(page, 4);
     for (const width of [1120, 1440, 1280, 1600]) {
       await page.setViewportSize({ width, height: 800 });
@@ -157,8 +158,8 @@ export const basics = {
 
   'requests in flight follow the clock of the cluster': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     await speedUpShop(page, 4);
     const drawn = async () => {
       const { columns, hash } = await page.evaluate(drawnFlights);
@@ -180,18 +181,18 @@ export const basics = {
     // At high speeds there are none.
     await setSpeed(page, 20);
     await until(async () => !(await drawn()));
-    for (let look = 0; look < 20; look += 1) assert.ok(!(await drawn()), 'nothing flies above 5\u00d7');
+    for (let sample = 0; sample < 20; sample += 1) assert.ok(!(await drawn()), 'no requests are animated above 5\u00d7');
     await setSpeed(page, 1);
     await until(drawn);
   },
 
-  'only what is visible is drawn': async ({ browser, url, watch }) => {
+  'only visible elements are rendered': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'wide', 50);
     await addProducer(page, 'wide', { 'Records per second': '50' });
     await setSpeed(page, 1000);
-    // A wide topic is folded until it is opened.
+    // A wide topic is collapsed until it is opened.
     await topic(page, 'wide').getByText('50 partitions').waitFor();
     assert.equal(await partitions(page, 'wide').count(), 0);
     await showTopic(page, 'wide');
@@ -213,7 +214,7 @@ export const basics = {
 
 /** Runs in the page. Returns what the canvas shows two frames later, and where flights may be. */
 async function drawnFlights() {
-  for (let frame = 0; frame < 2; frame += 1) await new Promise((done) => requestAnimationFrame(done));
+  for (let frame = 0; frame < 2; frame += 1) await new Promise((resolve) => requestAnimationFrame(resolve));
   const canvas = document.querySelector('canvas.motion');
   const { left, width } = canvas.getBoundingClientRect();
   const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -233,7 +234,7 @@ async function drawnFlights() {
   };
 }
 
-/** Kills the processes of all tabs, as an operating system without memory would. */
+/** Kills the processes of all tabs, like an out-of-memory killer. */
 async function killRenderers(browser) {
   const session = await browser.browser().newBrowserCDPSession();
   const { processInfo } = await session.send('SystemInfo.getProcessInfo');

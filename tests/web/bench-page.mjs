@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { chromium } from 'playwright-core';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
-import { addProducer, addTopic, caughtUp, clock, growing, open, pause, setSpeed, until } from './page.mjs';
+import {
+  addProducer, addTopic, clock, open, pause, setSpeed, until, waitForNewRecords, waitUntilCaughtUp,
+} from './page.mjs';
 import { serve } from './server.mjs';
 
 /** Frames in a round. */
@@ -16,6 +18,10 @@ const HOUR = 3600;
 
 const rounds = Number(process.argv[3] ?? 7);
 const server = await serve(resolve(process.argv[2]));
+const firstVisits = [];
+for (let round = 0; round < rounds; round += 1) firstVisits.push(await visitInNewProfile());
+row('a first visit in a new browser profile: time until three brokers are running', median(firstVisits), 1200);
+
 const profile = mkdtempSync(join(tmpdir(), 'shore-bench-'));
 const browser = await chromium.launchPersistentContext(profile, {
   executablePath: EXECUTABLE,
@@ -24,8 +30,8 @@ const browser = await chromium.launchPersistentContext(profile, {
 });
 try {
   const page = await open(browser, server.url);
-  await growing(page);
-  await caughtUp(page);
+  await waitForNewRecords(page);
+  await waitUntilCaughtUp(page);
   const reloads = [];
   for (let round = 0; round < rounds; round += 1) reloads.push(await reload(page));
   row('a reload of the page with 3 brokers and 3 controllers: time until all are back', median(reloads), 2000);
@@ -35,10 +41,10 @@ try {
   await until(async () => seconds(await clock(page)) > HOUR, 120_000);
   await pause(page);
   const grown = (await memory(browser)) - before;
-  console.log(`| an hour of the demo: growth of the tab, whose past may take 134 MB | ${grown.toFixed(0)} MB | | | <= 154 MB |`);
+  console.log(`| an hour of the demo: growth of the tab, whose history may take 134 MB | ${grown.toFixed(0)} MB | | | <= 154 MB |`);
   const visits = [];
   for (let visit = 0; visit < rounds * VISITS; visit += 1) visits.push(await page.evaluate(goTo, (visit * 0.618) % 1));
-  row('an hour of the demo: time until a moment of it is shown', median(visits), 150);
+  row('an hour of the demo: time until a point in its history is shown', median(visits), 150);
   await page.getByTitle('Go to the end (End)').click();
   await page.getByRole('button', { name: 'Play', exact: true }).click();
   await setSpeed(page, 1);
@@ -59,6 +65,21 @@ try {
 
 function row(name, millis, goal) {
   console.log(`| ${name} | ${millis.toFixed(millis < 100 ? 1 : 0)} ms | | | <= ${goal} ms |`);
+}
+
+/** Returns the milliseconds from the start of the navigation to the first frame with three running brokers. */
+async function visitInNewProfile() {
+  const profile = mkdtempSync(join(tmpdir(), 'shore-bench-'));
+  const browser = await chromium.launchPersistentContext(profile, { executablePath: EXECUTABLE, args: FLAGS });
+  const page = await browser.newPage();
+  // A new browser process is busy for a while, which a visitor's browser is not.
+  await page.waitForTimeout(2000);
+  await page.goto(server.url, { waitUntil: 'commit' });
+  const shownAt = await page.waitForFunction(() => document.body?.textContent.includes('3 of 3 running') && performance.now());
+  const millis = await shownAt.jsonValue();
+  await browser.close();
+  rmSync(profile, { recursive: true, force: true, maxRetries: 5 });
+  return millis;
 }
 
 /** Reloads the page, and returns the time until all nodes run. */

@@ -17,37 +17,37 @@ async function measure({ size, count, rounds }) {
   const perBatch = new DataView(batch.buffer, batch.byteOffset).getInt32(57);
   let expected = 0;
   for (let round = 0; round <= rounds; round++) {
-    const begun = performance.now();
+    const nodeStart = performance.now();
     for (let i = 0; i < count; i++) {
       const offset = await tab.append(frame);
       if (offset !== expected) throw new Error(`a batch got offset ${offset}, expected ${expected}`);
       expected += perBatch;
     }
-    const between = performance.now();
+    const rawStart = performance.now();
     for (let i = 0; i < count; i++) await put(batch);
-    const ended = performance.now();
+    const rawEnd = performance.now();
     if (round === 0) continue;
-    node.push(between - begun);
-    raw.push(ended - between);
+    node.push(rawStart - nodeStart);
+    raw.push(rawEnd - rawStart);
   }
   return { bytes: batch.length, node, raw };
 }
 
 /** Opens a database. Returns a function that stores bytes at the next position, with the same keys as the node's store. */
 async function openRaw(name) {
-  const opening = indexedDB.open(name);
-  const database = await new Promise((opened, failed) => {
-    opening.onupgradeneeded = () => opening.result.createObjectStore('chunks');
-    opening.onsuccess = () => opened(opening.result);
-    opening.onerror = () => failed(opening.error);
+  const openRequest = indexedDB.open(name);
+  const database = await new Promise((resolve, reject) => {
+    openRequest.onupgradeneeded = () => openRequest.result.createObjectStore('chunks');
+    openRequest.onsuccess = () => resolve(openRequest.result);
+    openRequest.onerror = () => reject(openRequest.error);
   });
   let position = 0;
   return (bytes) =>
-    new Promise((done, failed) => {
+    new Promise((resolve, reject) => {
       const transaction = database.transaction('chunks', 'readwrite', { durability: 'relaxed' });
       transaction.objectStore('chunks').put(bytes, [1, position]);
       position += bytes.length;
-      transaction.oncomplete = done;
-      transaction.onabort = () => failed(transaction.error);
+      transaction.oncomplete = resolve;
+      transaction.onabort = () => reject(transaction.error);
     });
 }

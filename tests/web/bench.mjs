@@ -1,7 +1,7 @@
 // Compares how fast a node in a tab appends with how fast IndexedDB stores: node bench.mjs DIRECTORY [ROUNDS]
 // DIRECTORY has the output of wasm-bindgen for bench/wasm. Prints rows for the table of `cargo xtask bench`.
 //
-// Both sides run in a worker and store the same batch again and again. The node gets it in a Produce request and
+// Both sides run in a worker and repeatedly store the same batch. The node gets it in a Produce request and
 // acknowledges it after its store has written it. The reference puts it into an object store of its own. Each batch
 // waits for the one before it, all transactions have relaxed durability, and nothing is deleted.
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

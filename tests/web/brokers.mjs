@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addTopic, assigned, broker, caughtUp, closed, dialog, fact, growing, highWatermarks, open, panel, pause, resume, rows, sendTo,
-  setSpeed, showPartition, showTopic, speedUpShop, topic, until,
+  addTopic, assigned, broker, dialog, fact, highWatermarks, open, panel, pause, resume, rows, sendTo, setSpeed,
+  showPartition, showTopic, speedUpShop, topic, until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 const kill = (page, id) => page.getByRole('button', { name: `Kill broker ${id}` }).click();
@@ -12,8 +12,8 @@ const start = (page, id) => page.getByRole('button', { name: `Start broker ${id}
 export const brokers = {
   'the cluster survives the loss of any broker': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     await setSpeed(page, 5);
     for (const id of [1, 2, 3]) {
       const leads = await broker(page, id).getByRole('toolbar').count();
@@ -23,35 +23,35 @@ export const brokers = {
       if (leads > 0) await broker(page, id).getByText(/^Leader, silent/).first().waitFor();
       await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
       assert.equal(await broker(page, id).getByRole('toolbar').count(), 0, 'others lead');
-      await growing(page, await highWatermarks(page));
+      await waitForNewRecords(page, await highWatermarks(page));
       await assigned(page, 'billing').getByText('caught up').first().waitFor({ timeout: 60_000 });
       await page.screenshot({ path: join(shots, `broker-${id}-down.png`) });
       await start(page, id);
       await topic(page, 'orders').getByText('2 of 3 in sync').first().waitFor({ state: 'detached' });
       await broker(page, id).getByText('in sync').first().waitFor();
     }
-    // The panels say what has happened.
+    // The panels list the events.
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();
     for (const event of ['Killed', 'Fenced by the controller', 'Started']) await panel(page).getByText(event).first().waitFor();
     await showPartition(page, 'orders', 0);
     await panel(page).getByText(/^Leader moved from broker \d to broker \d/).first().waitFor();
   },
 
-  'records are refused while too few replicas are in sync': async ({ browser, url, watch }) => {
+  'records are rejected while too few replicas are in sync': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await setSpeed(page, 5);
     await kill(page, 1);
     await kill(page, 2);
     await topic(page, 'orders').getByText('1 in sync, needs 2').nth(2).waitFor();
     await rows(page).getByText('NOT_ENOUGH_REPLICAS').first().waitFor();
     await start(page, 1);
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
   },
 
   'another controller takes over, and a majority is needed': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await setSpeed(page, 5);
     await page.getByRole('button', { name: /^Controllers/ }).click();
     const controller = (id, state) => panel(page).getByRole('row', { name: new RegExp(`Controller ${id} ${state}`) }).waitFor();
@@ -62,14 +62,14 @@ export const brokers = {
     await page.screenshot({ path: join(shots, 'controllers.png') });
     await page.getByRole('button', { name: 'Kill controller 102' }).click();
     await panel(page).getByText('none: topics and leaders cannot change').waitFor();
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
     await page.getByRole('button', { name: 'Start controller 101' }).click();
     await panel(page).getByRole('row', { name: / leads / }).waitFor();
   },
 
   'an unclean election loses records, and the old leader truncates them': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'risky', 1);
     await showTopic(page, 'risky');
     const setConfig = async (name, value) => {
@@ -78,7 +78,7 @@ export const brokers = {
       await dialog(page).getByLabel('Config', { exact: true }).last().selectOption(name);
       await dialog(page).getByLabel(name, { exact: true }).fill(value);
       await dialog(page).getByRole('button', { name: 'Save' }).click();
-      await closed(page);
+      await waitForDialogClose(page);
     };
     await setConfig('min.insync.replicas', '1');
     await sendTo(page, 'risky', { Value: 'copied' });
@@ -87,32 +87,32 @@ export const brokers = {
     // Only the leader has the last two records when it is killed.
     const ids = [1, 2, 3];
     const leads = await Promise.all(ids.map((id) => cell(id).getByRole('toolbar').count()));
-    const old = ids[leads.indexOf(1)];
-    const [other, next] = ids.filter((id) => id !== old);
+    const oldLeader = ids[leads.indexOf(1)];
+    const [other, next] = ids.filter((id) => id !== oldLeader);
     await kill(page, other);
     await kill(page, next);
     await topic(page, 'risky').getByText('1 of 3 in sync').waitFor();
     await sendTo(page, 'risky', { Value: 'lost' });
     await sendTo(page, 'risky', { Value: 'lost, too' });
-    await kill(page, old);
+    await kill(page, oldLeader);
     await start(page, next);
     await topic(page, 'risky').getByText('no leader').waitFor();
     await cell(next).getByText('cannot lead, 2 behind').waitFor();
     await showTopic(page, 'risky');
     await setConfig('unclean.leader.election.enable', 'true');
     await cell(next).getByText('Leader, 2 lost').waitFor();
-    await cell(old).getByText('2 to truncate').waitFor();
+    await cell(oldLeader).getByText('2 to truncate').waitFor();
     await page.keyboard.press('Escape');
     await page.screenshot({ path: join(shots, 'unclean-election.png') });
-    await start(page, old);
+    await start(page, oldLeader);
     // The old leader may soon lead again.
-    await cell(old).getByText(/^(in sync|Leader)$/).waitFor();
+    await cell(oldLeader).getByText(/^(in sync|Leader)$/).waitFor();
     await cell(next).getByText(/^(in sync|Leader)$/).waitFor();
   },
 
   'all nodes and all records come back after a reload': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await speedUpShop(page, 4);
     await setSpeed(page, 20);
     const total = async () => (await highWatermarks(page)).reduce((sum, offset) => sum + offset, 0);
@@ -123,13 +123,13 @@ export const brokers = {
     await page.getByText('3 of 3 running').waitFor();
     await page.getByRole('button', { name: 'Controllers 3 of 3 up' }).waitFor();
     // The high watermark returns once the followers have fetched.
-    await growing(page, before);
+    await waitForNewRecords(page, before);
     await topic(page, 'orders').getByText(/in sync/).first().waitFor({ state: 'detached' });
   },
 
-  'the arrow keys walk over the stage, Enter opens, and K kills and starts': async ({ browser, url, watch }) => {
+  'the arrow keys move the focus across the stage, Enter opens, and K kills and starts': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const { keyboard } = page;
     const press = async (...keys) => {
       for (const key of keys) await keyboard.press(key);
@@ -154,7 +154,7 @@ export const brokers = {
 
   'disks and links fail and are repaired': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await setSpeed(page, 5);
     const menu = async (name, control, choice) => {
       await page.getByRole('button', { name }).click();
@@ -164,7 +164,7 @@ export const brokers = {
     await menu('Disk of broker 2', 'radio', 'Full');
     await broker(page, 2).getByText('full disk').waitFor();
     await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
     await page.getByRole('button', { name: 'Disk of broker 2' }).click();
     await page.screenshot({ path: join(shots, 'disk-menu.png') });
     await page.keyboard.press('Escape');
@@ -177,25 +177,25 @@ export const brokers = {
     await page.screenshot({ path: join(shots, 'links-cut.png') });
     for (const other of ['to broker 1', 'to broker 2']) await panel(page).getByRole('checkbox', { name: other }).click();
     await broker(page, 3).getByText('2 links cut').waitFor({ state: 'detached' });
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
   },
 
-  'a broker can be added, stays after a reload, and gets its share': async ({ browser, url, watch, shots }) => {
+  'a broker can be added, stays after a reload, and receives partitions': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await page.getByRole('button', { name: 'Add broker' }).click();
     await page.getByText('4 of 4 running').waitFor();
     await pause(page);
     const seen = await highWatermarks(page);
     await page.reload();
     await page.getByText('4 of 4 running').waitFor();
-    await growing(page, seen);
+    await waitForNewRecords(page, seen);
     // The new broker is empty until the partitions are spread.
     await page.getByRole('button', { name: 'Spread partitions over all brokers' }).click();
     await page.getByText('Spreading the partitions over all brokers').waitFor();
     await broker(page, 4).getByText(/^(in sync|Leader)$/).first().waitFor();
     await topic(page, 'orders').getByText(/of 4 in sync/).first().waitFor({ state: 'detached' });
     await page.screenshot({ path: join(shots, 'four-brokers.png') });
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
   },
 };

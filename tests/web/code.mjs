@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import axe from 'axe-core';
-import { faintTexts, findings } from './accessibility.mjs';
+import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, clock, focusedName, group, growing, highWatermarks, open, panel, pause, resume, rows, topic, until,
+  addTopic, broker, clock, focusedName, group, highWatermarks, open, panel, pause, resume, rows, topic, until,
+  waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -14,14 +15,14 @@ const editor = (page) => tab(page).getByRole('textbox');
 const output = (page) => tab(page).getByRole('log');
 const press = (page, name) => tab(page).getByRole('button', { name, exact: true }).click();
 const add = (page, sample) => tab(page).getByLabel('New program').selectOption({ label: sample });
-const printed = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
+const waitForOutput = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
 const entries = (page) => output(page).locator('p').allInnerTexts();
 const members = (page, name) => group(page, name).getByRole('button', { name: /^Member / });
 const card = (page, name) => page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
 const acknowledged = async (page, name) => Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
 
 /** A cluster with one broker, the topic `orders` of one partition, and no clients. */
-const QUIET = '#/learn/first-record';
+const EMPTY_CLUSTER = '#/learn/first-record';
 
 const KAFKA = "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'mine', brokers: ['anywhere:1'] });";
 const COUNTER = `${KAFKA}
@@ -30,7 +31,7 @@ const COUNTER = `${KAFKA}
   for (let count = 0; ; count += 1) {
     const [{ baseOffset }] = await producer.send({ topic: 'orders', messages: [{ partition: 0, value: 'count ' + count }] });
     console.log('sent %d to offset %s', count, baseOffset);
-    await new Promise((done) => setTimeout(done, 200));
+    await new Promise((resolve) => setTimeout(resolve, 200));
   }`;
 
 async function openCode({ browser, url, watch }, route = '') {
@@ -51,8 +52,8 @@ async function run(page, source) {
   await press(page, 'Run');
 }
 
-/** Changes the shown program and runs it. The editor draws only some lines, but it copies all. */
-async function runWith(page, before, after) {
+/** Edits the shown program and runs it. The editor renders only visible lines, so a copy event reads the source. */
+async function runWithEdit(page, before, after) {
   await editor(page).press('Control+A');
   const source = await editor(page).evaluate((content) => {
     const clipboardData = new DataTransfer();
@@ -64,20 +65,20 @@ async function runWith(page, before, after) {
 }
 
 export const code = {
-  'the editor is loaded when it is opened, and keeps its programs': async ({ browser, url, watch }) => {
+  'the editor is loaded when it is opened, and keeps its programs': async ({ browser, url, assets, watch }) => {
     const loaded = [];
-    browser.on('request', (request) => request.url().includes('/code/') && loaded.push(new URL(request.url()).pathname));
+    browser.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     assert.deepEqual(loaded, []);
     await page.getByRole('tab', { name: 'Requests' }).press('ArrowLeft');
     await editor(page).waitFor();
     assert.equal(await focusedName(page), 'Code');
-    assert.deepEqual(loaded, ['/code/tab.js']);
+    assert.deepEqual(loaded, [`${assets}code/tab.js`]);
 
     await add(page, 'Empty program');
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     await write(page, `
       import { Kafka, type Admin } from 'kafka-shore';
       const admin: Admin = new Kafka({ brokers: [] }).admin();
@@ -89,18 +90,18 @@ export const code = {
     // In the editor, the page's shortcut keys type ordinary characters.
     await page.keyboard.type(' // u?,');
     await page.keyboard.press('Control+Enter');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.deepEqual(await entries(page), ["{ unchecked: '746561', isSame: true } true", 'Finished']);
 
     await run(page, `
       console.time('wait'); await new Promise(setImmediate); console.timeEnd('wait');
       console.count(); console.count(); console.assert(true, 'right'); console.assert(false, 'wrong');`);
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.match((await entries(page)).join('|'), /^wait: [\d.]+ms\|default: 1\|default: 2\|Assertion failed: wrong\|Finished$/);
 
-    // What a program has seen acknowledged survives the tab, and so does the program.
+    // Acknowledged records survive a reload, and so does the program's source.
     await run(page, COUNTER.replace('orders', 'counts'));
-    await printed(page, 'sent 2 ');
+    await waitForOutput(page, 'sent 2 ');
     const offset = Number((await entries(page)).at(-1).split(' ').at(-1));
     await page.reload();
     const end = () => topic(page, 'counts').getByTitle(/high watermark/).getAttribute('title');
@@ -115,7 +116,7 @@ export const code = {
   },
 
   'an error of a program points to its line': async (context) => {
-    const page = await openCode(context, QUIET);
+    const page = await openCode(context, EMPTY_CLUSTER);
     const types = `${KAFKA}\ninterface Order {\n  item: string\n}\n`;
     for (const [fifthLine, error] of [
       ['const order = null as Order; order.item', /^TypeError/],
@@ -126,43 +127,43 @@ export const code = {
       ["const p = kafka.producer(); await p.connect(); await p.send({ topic: 'no name', messages: [{ value: '' }] })", /^KafkaJS/],
     ]) {
       await run(page, `${types}${fifthLine}\n// The end`);
-      await printed(page, error);
+      await waitForOutput(page, error);
       assert.match((await entries(page)).at(-1), / line 5$/);
       assert.equal(await editor(page).locator('.has-error').innerText(), fifthLine);
     }
     await press(page, 'line 5');
     await page.keyboard.type('// ');
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
 
-    // The consumer catches the error of a handler, and the program lives on while the consumer restarts.
+    // The consumer catches the error of a handler, and the program keeps running while the consumer restarts.
     await run(page, `${KAFKA}
       const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'picky', retry: { retries: 0 } })];
       await producer.connect(); await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] }); await producer.disconnect();
       await consumer.connect(); await consumer.subscribe({ topic: 'orders', fromBeginning: true }); let tries = 0;
       await consumer.run({ eachBatch: async () => { if (tries++ === 0) throw new Error('no tea'); console.log('second try') } });`);
-    await printed(page, 'Error: no tea line 5');
-    await printed(page, 'second try');
+    await waitForOutput(page, 'Error: no tea line 5');
+    await waitForOutput(page, 'second try');
   },
 
   'a producer and two consumers run side by side on the stage': async (context) => {
     const page = await openCode(context);
     await add(page, 'Producer with keys');
     await press(page, 'Run');
-    await printed(page, 'user4 goes');
+    await waitForOutput(page, 'user4 goes');
     const [first, ...others] = (await entries(page)).slice(0, 4).map((entry) => entry.at(-1));
     assert.deepEqual([first, others[0], others.toSorted()], ['0', '0', ['0', '1', '2']]);
     await card(page, 'Producer my-app').getByText('payment-done').waitFor();
     await press(page, 'consumer.ts');
-    await runWith(page, 'quickstart-events', 'payment-done');
-    await printed(page, "value: 'paid'");
-    await printed(page, "[Consumer] Consumer has joined the group { 'payment-done': [ 0, 1, 2 ] }");
+    await runWithEdit(page, 'quickstart-events', 'payment-done');
+    await waitForOutput(page, "value: 'paid'");
+    await waitForOutput(page, "[Consumer] Consumer has joined the group { 'payment-done': [ 0, 1, 2 ] }");
     await add(page, 'Consumer');
-    await runWith(page, 'quickstart-events', 'payment-done');
-    await printed(page, "value: 'paid'");
+    await runWithEdit(page, 'quickstart-events', 'payment-done');
+    await waitForOutput(page, "value: 'paid'");
     for (const name of ['my-app-2', 'my-app-3']) await card(page, `Member ${name}`).getByText('caught up').first().waitFor();
 
-    // The programs go on behind another tab. Requests have the names of the cards, so their records fly from there.
+    // The programs keep running while another tab is shown. Requests carry the card names, which anchor the animations.
     await page.getByRole('tab', { name: 'Requests' }).click();
     await page.getByLabel('Find in requests').fill('my-app-3');
     await rows(page).filter({ hasText: 'Fetch' }).first().waitFor();
@@ -176,33 +177,33 @@ export const code = {
       for (const colorScheme of ['light', 'dark']) {
         await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
         await page.screenshot({ path: join(context.shots, `code-${width}-${colorScheme}.png`) });
-        assert.deepEqual(await page.evaluate(faintTexts), []);
+        assert.deepEqual(await page.evaluate(lowContrastText), []);
       }
-      assert.deepEqual(await page.evaluate(findings), []);
+      assert.deepEqual(await page.evaluate(axeViolations), []);
       assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
     }
     await resume(page);
 
     // Run restarts the program, and Stop ends only the shown program.
-    await runWith(page, 'my-app3', 'others');
+    await runWithEdit(page, 'my-app3', 'others');
     await members(page, 'others').waitFor();
     await until(async () => (await members(page, 'my-app3').count()) === 1);
     await press(page, 'Stop');
-    await printed(page, /^Stopped$/);
+    await waitForOutput(page, /^Stopped$/);
     await members(page, 'others').waitFor({ state: 'detached' });
     await members(page, 'my-app3').click();
     await panel(page).getByRole('button', { name: 'Crash' }).click();
     await press(page, 'consumer.ts');
-    await printed(page, 'Stopped: a client of the program has crashed');
+    await waitForOutput(page, 'Stopped: a client of the program has crashed');
 
     await add(page, 'Custom partitioner');
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.match((await entries(page)).join('\n'), /^reseller goes to partition 2\n(user\d goes to partition [01]\n){3}Finished$/m);
   },
 
   'rewinding replays a program, and a fork stops it': async (context) => {
-    const page = await openCode(context, QUIET);
+    const page = await openCode(context, EMPTY_CLUSTER);
     const bar = page.getByRole('region', { name: 'Time', exact: true });
     const knob = bar.getByRole('slider');
     const rewindBelow = async (count) => {
@@ -213,25 +214,25 @@ export const code = {
       }
     };
     await run(page, COUNTER);
-    await printed(page, 'sent 15 ');
+    await waitForOutput(page, 'sent 15 ');
     await pause(page);
     const count = await acknowledged(page, 'mine');
     await rewindBelow(count - 3);
-    const [past] = await highWatermarks(page);
-    assert.ok(past > 0 && past < count, `${past} of ${count} records`);
-    // One response may have been on its way at the pause.
+    const [rewound] = await highWatermarks(page);
+    assert.ok(rewound > 0 && rewound < count, `${rewound} of ${count} records`);
+    // One response may have been in flight during the pause.
     assert.ok((await entries(page)).length <= count + 1);
 
     // The program notices nothing: no record is lost or sent again.
     await resume(page);
-    await printed(page, `sent ${count + 3} `);
+    await waitForOutput(page, `sent ${count + 3} `);
     (await entries(page)).forEach((entry, index) => assert.equal(entry, `sent ${index} to offset ${index}`));
 
     await pause(page);
     await rewindBelow(count);
     await bar.getByRole('button', { name: 'Fork from here' }).click();
     await page.getByText(/Run 2 started at .* The running programs have stopped/).waitFor();
-    await printed(page, 'Stopped: the cluster went on in run 2');
+    await waitForOutput(page, 'Stopped: the cluster continued in run 2');
     await card(page, 'Producer mine').waitFor({ state: 'detached' });
 
     // The first branch has recorded the program's frames, so it can replay them without the code.
@@ -250,7 +251,7 @@ export const code = {
       await consumer.connect();
       await consumer.subscribe({ topic: 'orders', fromBeginning: true });
       await consumer.run({ eachMessage: async ({ partition, message }) => console.log(partition + '@' + message.offset) });`);
-    await printed(page, /^\d@0$/);
+    await waitForOutput(page, /^\d@0$/);
     await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
     const ends = await highWatermarks(page);
     await page.getByLabel('Speed').selectOption({ index: (await page.getByLabel('Speed').locator('option').count()) - 1 });
@@ -260,7 +261,7 @@ export const code = {
     });
   },
 
-  'a program reaches nothing but the cluster': async ({ browser, url }) => {
+  'a program reaches nothing but the cluster': async ({ browser, url, assets }) => {
     let connections = 0;
     const headers = { 'access-control-allow-origin': '*', 'content-type': 'text/javascript', connection: 'close' };
     const trap = createServer((_, response) => response.writeHead(200, headers).end());
@@ -268,7 +269,7 @@ export const code = {
     await once(trap, 'listening');
     const address = `http://127.0.0.1:${trap.address().port}/`;
     // The browser logs each blocked request as a console error.
-    const page = await openCode({ browser, url, watch: (page) => page }, QUIET);
+    const page = await openCode({ browser, url, watch: (page) => page }, EMPTY_CLUSTER);
     const attempts = {
       fetch: "fetch(address, { mode: 'no-cors' })",
       'fetch from the site': `fetch('${url}', { mode: 'no-cors' })`,
@@ -299,13 +300,13 @@ export const code = {
       ${Object.entries(attempts).map(([name, call]) => `await attempt('${name}', async () => ${call});`).join('\n')}
       console.log('<img src="${address}">');
       setInterval(() => {}, 1000);`);
-    await printed(page, '<img');
+    await waitForOutput(page, '<img');
     assert.deepEqual((await entries(page)).slice(0, -1), ['origin null works', ...Object.keys(attempts).map((name) => `${name} fails`)]);
     assert.equal(await page.locator('iframe').getAttribute('sandbox'), 'allow-scripts');
     assert.equal(connections, 0);
 
     // Outside of a sandbox, the frame starts no worker. Its listener would be called before the one of this test.
-    const direct = await open(browser, `${url}code/sandbox.html`);
+    const direct = await open(browser, `${assets}code/sandbox.html`);
     const workers = await direct.evaluate(async () => {
       let workers = 0;
       globalThis.Worker = function () { workers += 1; };
@@ -326,13 +327,13 @@ export const code = {
     const page = await openCode(context);
     for (const loop of ["console.log('looping'); while (true) {}", "while (true) console.log('looping')"]) {
       await run(page, loop);
-      await printed(page, 'looping');
-      await growing(page, await highWatermarks(page));
+      await waitForOutput(page, 'looping');
+      await waitForNewRecords(page, await highWatermarks(page));
       await press(page, 'Stop');
-      await printed(page, /^Stopped$/);
+      await waitForOutput(page, /^Stopped$/);
     }
     await run(page, 'for (let count = 0; count < 1000; count += 1) console.log(count)');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.deepEqual((await entries(page)).slice(-3), ['249', 'Too much output: 750 left out', 'Finished']);
     for (const [source, reason] of [
       ["while (true) postMessage({ kind: 'info', text: 'flood' })", 'too many messages'],
@@ -343,9 +344,9 @@ export const code = {
       [`${KAFKA} for (let count = 0; count < 100; count += 1) kafka.admin().connect()`, 'too many clients'],
     ]) {
       await run(page, source);
-      await printed(page, new RegExp(`^Stopped: .*${reason}`));
+      await waitForOutput(page, new RegExp(`^Stopped: .*${reason}`));
     }
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
   },
 
   'the lesson first-program is solved with its programs': async (context) => {
@@ -360,30 +361,30 @@ export const code = {
     await group(page, 'my-app3').locator('header').getByText('stable').waitFor();
     await press(page, 'producer.ts');
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     await panel(page).getByText('A group gives each partition to one member').waitFor();
-    const silent = [];
+    const withoutRecord = [];
     for (const name of consumers) {
       await press(page, name);
-      if (!(await output(page).innerText()).includes('hi there')) silent.push(name);
+      if (!(await output(page).innerText()).includes('hi there')) withoutRecord.push(name);
     }
-    assert.equal(silent.length, 1);
-    await press(page, silent[0]);
-    await runWith(page, 'my-app3', 'my-app4');
-    await printed(page, "{ partition: 0, offset: '0', value: 'hi there' }");
+    assert.equal(withoutRecord.length, 1);
+    await press(page, withoutRecord[0]);
+    await runWithEdit(page, 'my-app3', 'my-app4');
+    await waitForOutput(page, "{ partition: 0, offset: '0', value: 'hi there' }");
     await panel(page).getByText('The same group id makes colleagues').waitFor();
     await page.screenshot({ path: join(context.shots, 'code-lesson.png') });
     await panel(page).getByRole('button', { name: 'Start over' }).click();
-    await printed(page, 'Stopped: the cluster was closed');
+    await waitForOutput(page, 'Stopped: the cluster was closed');
   },
 
   'the lesson two-clients-one-key is solved with its last hint': async (context) => {
     const page = await openCode(context, '#/learn/two-clients-one-key');
     await press(page, 'Run');
-    await printed(page, 'user1 goes to partition 0');
+    await waitForOutput(page, 'user1 goes to partition 0');
     await panel(page).getByText(/user1 by new-shop: 0, must be 1/).waitFor();
     for (let hint = 0; hint < 3; hint += 1) await panel(page).getByRole('button', { name: /hint/ }).click();
-    await runWith(page, 'kafka.producer()', await panel(page).getByText(/^kafka\.producer/).innerText());
+    await runWithEdit(page, 'kafka.producer()', await panel(page).getByText(/^kafka\.producer/).innerText());
     await panel(page).getByText('All writers of a topic must agree on the hash.').waitFor();
   },
 
@@ -391,11 +392,11 @@ export const code = {
     const page = await openCode(context, '#/learn/serverless-door');
     await addTopic(page, 'ulysses', 3);
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.equal((await entries(page)).at(-2), 'partition 0, offset 4');
     await press(page, 'reader.ts');
     await press(page, 'Run');
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.match(await output(page).innerText(), /^\[\].*Stately.*morning air/s);
     await panel(page).getByText('Hide the brokers, and Kafka is still').waitFor();
 
@@ -407,7 +408,7 @@ export const code = {
       let records = [];
       while (records.length === 0) records = await kafka.consumer().consume(request);
       for (const { offset, value, headers } of records) console.log(offset, value, headers);`);
-    await printed(page, 'Finished');
+    await waitForOutput(page, 'Finished');
     assert.deepEqual(await entries(page), [`5 {"yes":1} [ { key: 'by', value: 'Molly' } ]`, 'Finished']);
   },
 };

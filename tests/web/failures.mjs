@@ -5,27 +5,29 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
-import { caughtUp, download, growing, highWatermarks, open, reset, rows, sendRecord } from './page.mjs';
+import {
+  download, highWatermarks, open, reset, rows, sendRecord, waitForNewRecords, waitUntilCaughtUp,
+} from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
 const saveCopy = (page) => page.getByRole('button', { name: 'Save a copy' });
 
 export const browserFailures = {
-  'a second tab says that the cluster is open in another one': async ({ browser, url, watch }) => {
+  'a second tab reports that the cluster is open in another one': async ({ browser, url, watch }) => {
     const first = watch(await open(browser, url));
-    await growing(first);
+    await waitForNewRecords(first);
     const second = watch(await open(browser, url));
     await second.getByRole('heading', { name: 'The cluster is open in another tab' }).waitFor();
     await second.getByText(/since \d{4}-/).waitFor();
-    await growing(first);
+    await waitForNewRecords(first);
     await first.close();
     await tryAgain(second).click();
-    await growing(second);
+    await waitForNewRecords(second);
   },
 
   'a full disk stops producers until there is space again': async ({ browser, url }) => {
     const page = await open(browser, url);
-    await growing(page);
+    await waitForNewRecords(page);
     const session = await browser.newCDPSession(page);
     const setQuota = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin: new URL(url).origin, quotaSize });
     const banner = page.getByRole('alert').getByText('Storage is full');
@@ -41,19 +43,19 @@ export const browserFailures = {
     assert.ok(await download(page, saveCopy(page)));
     await setQuota(1e9);
     await banner.waitFor({ state: 'detached' });
-    await growing(page, seen);
-    await caughtUp(page);
+    await waitForNewRecords(page, seen);
+    await waitUntilCaughtUp(page);
   },
 
   'a crashed cluster restarts with its data': async ({ browser, url }) => {
     const page = await open(browser, url);
     const banner = page.getByRole('alert').filter({ hasText: 'The cluster crashed.' });
     for (let crash = 1; crash <= 3; crash += 1) {
-      await growing(page);
+      await waitForNewRecords(page);
       const seen = await highWatermarks(page);
       await crashWorker(page);
       await banner.waitFor();
-      await growing(page, seen);
+      await waitForNewRecords(page, seen);
       await banner.getByText('Error details').click();
       assert.match(await banner.innerText(), /panicked at /);
       assert.ok(await download(page, saveCopy(banner)));
@@ -61,58 +63,52 @@ export const browserFailures = {
     }
 
     // After the fourth crash it stays stopped. It can be saved, started again or reset.
-    await growing(page);
+    await waitForNewRecords(page);
     const seen = await highWatermarks(page);
     const stopped = page.getByRole('heading', { name: 'The cluster keeps crashing' });
     await crashWorker(page);
     await stopped.waitFor();
     assert.ok(await download(page, saveCopy(page.getByRole('main'))));
     await tryAgain(page).click();
-    await growing(page, seen);
+    await waitForNewRecords(page, seen);
     await crashWorker(page);
     await stopped.waitFor();
     await reset(page);
-    await growing(page);
+    await waitForNewRecords(page);
   },
 
-  'the page does not talk to a worker of another build': async ({ browser, url }) => {
-    // Change the build id in the worker's program. The page asks for the program with its own build id.
-    await browser.route('**/worker_bg.wasm*', async (route) => {
-      const response = await route.fetch();
-      const build = new URL(route.request().url()).search.slice(1);
-      const body = await response.body();
-      const at = body.indexOf(build);
-      assert.ok(build.length === 16 && at > 0, 'the program contains its build id');
-      body.write('0123456789abcdef', at);
-      await route.fulfill({ response, body });
-    });
+  'a tab that outlives its build asks for a reload instead of mixing two builds': async ({ browser, url, assets }) => {
+    const requested = [];
+    browser.on('request', (request) => requested.push(request.url()));
     const page = await open(browser, url);
-    const updated = page.getByRole('heading', { name: 'This page has been updated' });
-    await updated.waitFor();
-    // Another build may also send messages that the page cannot decode.
-    await browser.route('**/worker_loader.js*', (route) =>
-      route.fulfill({ contentType: 'text/javascript', body: 'postMessage(new Uint8Array([250, 1, 2]).buffer)' }),
-    );
-    await page.getByRole('button', { name: 'Reload' }).click();
-    await updated.waitFor();
+    await waitForNewRecords(page);
+    // A cache can mix builds only if they share a URL.
+    assert.match(assets, /\/assets-[0-9a-f]{16}\/$/);
+    assert.deepEqual(requested.filter((file) => !file.startsWith(assets)), [url]);
+
+    // A deployment removes the files of the old build.
+    await browser.route(`${assets}**`, (route) => route.fulfill({ status: 404 }));
+    const seen = await highWatermarks(page);
+    await crashWorker(page);
+    await page.getByRole('heading', { name: 'The cluster program could not be loaded' }).waitFor();
     await browser.unrouteAll();
     await page.getByRole('button', { name: 'Reload' }).click();
-    await growing(page);
+    await waitForNewRecords(page, seen);
   },
 
-  'a failed download of the cluster program can be repeated': async ({ browser, url }) => {
-    await browser.route('**/worker_bg.wasm*', (route) => route.fulfill({ status: 404 }));
+  'a failed download of the cluster program can be retried': async ({ browser, url }) => {
+    await browser.route('**/worker_bg.wasm', (route) => route.fulfill({ status: 404 }));
     const page = await open(browser, url);
     await page.getByRole('heading', { name: 'The cluster program could not be loaded' }).waitFor();
     await browser.unrouteAll();
-    await tryAgain(page).click();
-    await growing(page);
+    await page.getByRole('button', { name: 'Reload' }).click();
+    await waitForNewRecords(page);
   },
 
   'a cluster of a newer version can be saved and reset': async ({ browser, url }) => {
     for (const newer of [{ meta: { format: 99 } }, { schema: 2 }]) {
       const page = await open(browser, url);
-      await growing(page);
+      await waitForNewRecords(page);
       await changeDatabase(page, url, newer);
       await page.getByRole('heading', { name: 'This cluster needs a newer version of the page' }).waitFor();
       await page.getByText(/newer version.*format \d+/).waitFor();
@@ -120,33 +116,33 @@ export const browserFailures = {
       assert.ok(existsSync(join(copy, 'n1/d0/orders-0')));
       rmSync(copy, { recursive: true });
       await reset(page);
-      await growing(page);
+      await waitForNewRecords(page);
       await page.close();
     }
   },
 
-  'a broker that refuses the stored files says why': async ({ browser, url }) => {
+  'a broker that rejects the stored files reports the reason': async ({ browser, url }) => {
     const page = await open(browser, url);
-    await growing(page);
+    await waitForNewRecords(page);
     const otherId = 'CQkJCQkJCQkJCQkJCQkJCQ';
     await changeDatabase(page, url, { meta: { 'note:cluster id': new TextEncoder().encode(otherId) } });
     await page.getByRole('heading', { name: 'The cluster could not start' }).waitFor();
     await page.getByText(new RegExp(`has cluster.id=.*but this node has cluster.id=${otherId}`)).waitFor();
     assert.ok(await download(page, saveCopy(page)));
     await page.getByRole('button', { name: 'Start in memory' }).click();
-    await growing(page);
+    await waitForNewRecords(page);
     // The stored files are unchanged.
     await page.reload();
     await page.getByRole('heading', { name: 'The cluster could not start' }).waitFor();
     await reset(page);
-    await growing(page);
+    await waitForNewRecords(page);
   },
 
   'shore serve runs on a saved copy': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await sendRecord(page, 0, 'take me along');
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
     const seen = await highWatermarks(page);
 
     await page.getByRole('button', { name: /^Storage/ }).click();
@@ -163,15 +159,15 @@ export const browserFailures = {
   },
 
   'without IndexedDB the cluster runs in memory': async ({ browser, url, watch }) => {
-    await browser.route('**/worker_loader.js*', async (route) => {
+    await browser.route('**/worker_loader.js', async (route) => {
       const response = await route.fetch();
-      const without = "Object.defineProperty(self, 'indexedDB', { value: undefined });";
-      await route.fulfill({ response, body: `${without}\n${await response.text()}` });
+      const removeIndexedDb = "Object.defineProperty(self, 'indexedDB', { value: undefined });";
+      await route.fulfill({ response, body: `${removeIndexedDb}\n${await response.text()}` });
     });
     const page = watch(await open(browser, url));
     const banner = page.getByRole('status').filter({ hasText: 'In memory only.' });
     await banner.waitFor();
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     await page.getByRole('button', { name: /^Storage/ }).click();
     await page.getByText('Stored in memory').waitFor();
     const copy = await unpack(await download(page, saveCopy(page)));
@@ -181,7 +177,7 @@ export const browserFailures = {
     await banner.waitFor({ state: 'detached' });
     await page.getByRole('button', { name: /^Storage/ }).click();
     await reset(page);
-    await growing(page);
+    await waitForNewRecords(page);
   },
 };
 
@@ -195,8 +191,9 @@ async function crashWorker(page) {
 
 /** Changes the stored cluster while it is stopped: entries of the object store `meta`, or the version of the schema. */
 async function changeDatabase(page, url, change) {
-  // Any file of the site can use its IndexedDB. This one does not start a cluster.
-  await page.goto(new URL('worker_loader.js', url).href);
+  // Any page of the origin can use its IndexedDB. This one does not start a cluster.
+  await page.route('**/blank.html', (route) => route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }));
+  await page.goto(new URL('blank.html', url).href);
   await page.evaluate(writeDatabase, change);
   await page.goto(url);
 }

@@ -2,17 +2,18 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addConsumer, addProducer, addTopic, assigned, batches, caughtUp, clock, closed, dialog, fact, fill, group, growing, highWatermarks, open,
-  panel, partitions, refused, resume, setSpeed, showGroup, showPartition, showTopic, speedUpShop, topic, until,
+  addConsumer, addProducer, addTopic, assigned, batches, clock, dialog, fact, fill, group, highWatermarks, open, panel,
+  partitions, resume, setSpeed, showGroup, showPartition, showTopic, speedUpShop, topic, until, waitForDialogClose,
+  waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
-/** What the labels of batches say about transactions. */
+/** The transaction states in the labels of batches. */
 const TRANSACTION_STATES = ['in an open transaction', 'aborted', 'committed', 'commit marker', 'abort marker'];
 
 export const features = {
   'topics can be created, configured, extended and truncated': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
 
     // A dialog shows the broker's error and keeps what was filled in.
     await page.getByRole('button', { name: 'New topic' }).click();
@@ -20,12 +21,12 @@ export const features = {
     await dialog(page).getByLabel('Config', { exact: true }).selectOption('retention.ms');
     assert.equal(await dialog(page).getByLabel('retention.ms', { exact: true }).inputValue(), '604800000', 'Kafka\u2019s default');
     await fill(page, { Name: 'pay ments', Partitions: '2', 'retention.ms': 'soon' }, 'Create');
-    await refused(page, /INVALID_TOPIC_EXCEPTION/);
+    await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION/);
     await fill(page, { Name: 'payments' }, 'Create');
-    await refused(page, 'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG');
+    await waitForDialogError(page, 'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG');
     assert.equal(await dialog(page).getByLabel('Partitions').inputValue(), '2');
     await fill(page, { 'retention.ms': '60000' }, 'Create');
-    await closed(page);
+    await waitForDialogClose(page);
     await partitions(page, 'payments').nth(1).waitFor();
 
     // Configs can be changed and reset to their defaults later.
@@ -36,18 +37,18 @@ export const features = {
     await dialog(page).getByRole('button', { name: 'Add a config' }).click();
     await dialog(page).getByLabel('Config', { exact: true }).selectOption('cleanup.policy');
     await fill(page, { 'cleanup.policy': 'keep' }, 'Save');
-    await refused(page, /INVALID_CONFIG: .* String must be one of: compact, delete/);
+    await waitForDialogError(page, /INVALID_CONFIG: .* String must be one of: compact, delete/);
     await fill(page, { 'cleanup.policy': 'compact' }, 'Save');
-    await closed(page);
+    await waitForDialogClose(page);
     await fact(page, 'cleanup.policy').getByText('compact').waitFor();
     await fact(page, 'retention.ms').waitFor({ state: 'detached' });
     await topic(page, 'payments').getByText('compact', { exact: true }).waitFor();
 
     await panel(page).getByRole('button', { name: 'Add partitions' }).click();
     await fill(page, { 'Total partitions': '1' }, 'Add');
-    await refused(page, /INVALID_PARTITIONS/);
+    await waitForDialogError(page, /INVALID_PARTITIONS/);
     await fill(page, { 'Total partitions': '4' }, 'Add');
-    await closed(page);
+    await waitForDialogClose(page);
     await partitions(page, 'payments').nth(3).waitFor();
 
     // Records can be deleted up to an offset, from the panel of a partition or of a batch.
@@ -55,10 +56,10 @@ export const features = {
     await showPartition(page, 'orders', 1);
     await panel(page).getByRole('button', { name: 'Delete records' }).click();
     await fill(page, { 'Delete before offset': '999999' }, 'Delete');
-    await refused(page, 'OFFSET_OUT_OF_RANGE');
+    await waitForDialogError(page, 'OFFSET_OUT_OF_RANGE');
     await dialog(page).getByRole('spinbutton').fill('2');
     await dialog(page).getByRole('button', { name: 'Delete' }).click();
-    await closed(page);
+    await waitForDialogClose(page);
     await fact(page, 'Log start offset').getByText('2', { exact: true }).waitFor();
     await panel(page).getByText('Deleted offsets 0 to 1').waitFor();
     // The batches move, so click without waiting for them to stand still.
@@ -66,7 +67,7 @@ export const features = {
     const offset = (await page.getByRole('heading', { name: /^Batch at offset/ }).innerText()).replace('Batch at offset ', '');
     await panel(page).getByRole('button', { name: 'Delete all records before it' }).click();
     await dialog(page).getByRole('button', { name: 'Delete' }).click();
-    await closed(page);
+    await waitForDialogClose(page);
     await showPartition(page, 'orders', 1);
     await fact(page, 'Log start offset').getByText(offset, { exact: true }).waitFor();
 
@@ -78,8 +79,8 @@ export const features = {
 
   'the panel of a group shows each step of a rebalance': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     await showGroup(page, 'billing');
     await panel(page).getByRole('img', { name: 'State Stable, last change from CompletingRebalance to Stable' }).waitFor();
     const generation = Number(await fact(page, 'Generation').innerText());
@@ -105,8 +106,8 @@ export const features = {
 
   'a cooperative rebalance can be compared with an eager one': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     const cooperative = { Assignors: 'cooperative-sticky' };
     const slow = { 'Records per second': '1' };
     await addConsumer(page, { Group: 'billing', ...slow });
@@ -117,7 +118,7 @@ export const features = {
     await group(page, 'audit').locator('article:has(.assigned) ~ article:has(.assigned)').waitFor();
     await group(page, 'audit').getByText('stable', { exact: true }).waitFor();
 
-    // Eager: all members give up their partitions.
+    // Eager: all members revoke their partitions.
     await showGroup(page, 'billing');
     await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
     await setSpeed(page, 0.5);
@@ -126,7 +127,7 @@ export const features = {
     for (let attempt = 1; ; attempt += 1) {
       await addConsumer(page, { Group: 'billing' });
       await assigned(page, 'billing').getByText('to give up').first().waitFor();
-      await pauseWhenGivenUp(page, 'billing');
+      await pauseOnRevocation(page, 'billing');
       if ((await inProgress.count()) > 0) break;
       assert.ok(attempt < 5, 'every eager rebalance was over too soon');
       await resume(page);
@@ -145,7 +146,7 @@ export const features = {
     await setSpeed(page, 0.5);
     await showGroup(page, 'audit');
     await addConsumer(page, { Group: 'audit' }, cooperative);
-    await pauseWhenGivenUp(page, 'audit');
+    await pauseOnRevocation(page, 'audit');
     await panel(page).getByRole('heading', { name: 'Rebalance in progress' }).waitFor();
     assert.equal(await assigned(page, 'audit').filter({ hasText: /behind|caught up/ }).count(), 2, 'the other partitions are still read');
     await page.screenshot({ path: join(shots, 'rebalance-cooperative.png') });
@@ -162,7 +163,7 @@ export const features = {
 
   'clients restart with new settings': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const settings = async (card) => {
       await page.getByRole('button', { name: card }).click();
       await panel(page).getByRole('button', { name: 'Settings' }).click();
@@ -170,7 +171,7 @@ export const features = {
     await settings('Producer shop');
     await dialog(page).getByLabel('Acknowledged by').selectOption('1');
     await fill(page, { 'Different keys': '1' }, 'Restart');
-    await closed(page);
+    await waitForDialogClose(page);
     await fact(page, 'Keys').getByText('1', { exact: true }).waitFor();
     await fact(page, 'Idempotent').getByText('no').waitFor();
     // All new records have the same key, so only one partition grows.
@@ -183,50 +184,50 @@ export const features = {
     await dialog(page).getByLabel('Commits offsets').selectOption('after the work');
     await dialog(page).getByLabel('After an error').selectOption('skip the record');
     await fill(page, { 'Fails on records with': 'broken' }, 'Restart');
-    await closed(page);
+    await waitForDialogClose(page);
     await fact(page, 'Commits').getByText('after the work').waitFor();
     await fact(page, 'Fails on').getByText('then skips the record').waitFor();
   },
 
   'the offsets of a group can be reset while it has no members': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     const resetOffsets = async () => {
       await showGroup(page, 'billing');
       await panel(page).getByRole('button', { name: 'Reset offsets' }).click();
       await fill(page, {}, 'Reset');
     };
     await resetOffsets();
-    await refused(page, 'the group has members; remove them first');
+    await waitForDialogError(page, 'the group has members; remove them first');
     await page.keyboard.press('Escape');
-    await closed(page);
+    await waitForDialogClose(page);
     for (const member of await group(page, 'billing').getByRole('button', { name: /^Member / }).all()) {
       await member.click();
       await panel(page).getByRole('button', { name: 'Remove' }).click();
     }
     await group(page, 'billing').getByText('No members').waitFor();
     await resetOffsets();
-    await closed(page);
+    await waitForDialogClose(page);
     const committed = panel(page).getByRole('row', { name: /^orders-\d 0 / });
     await committed.nth(2).waitFor();
   },
 
   'compaction and retention can be watched at high speed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     for (const [name, preset] of [['latest', 'Fast compaction'], ['recent', 'Short retention']]) {
       await page.getByRole('button', { name: 'New topic' }).click();
       await dialog(page).getByLabel('Preset').selectOption(preset);
       await fill(page, { Name: name, Partitions: '1' }, 'Create');
-      await closed(page);
+      await waitForDialogClose(page);
       await addProducer(page, name);
     }
     const before = await clock(page);
     await setSpeed(page, 1000);
 
     await showPartition(page, 'latest', 0);
-    const segments = (look) => panel(page).getByRole('img', { name: /^Log of/ }).locator(`.segment-${look}`);
+    const segments = (state) => panel(page).getByRole('img', { name: /^Log of/ }).locator(`.segment-${state}`);
     await segments('dirty').first().waitFor();
     await panel(page).getByText(/^Cleaner .*dirty/).first().waitFor();
     await panel(page).getByText(/^Cleaned .*20 of [\d,]+ records/).first().waitFor();
@@ -244,15 +245,15 @@ export const features = {
     await showGroup(page, 'billing');
     await panel(page).getByRole('img', { name: /^State Stable/ }).waitFor();
     assert.equal(await panel(page).getByText(/no heartbeat/).count(), 0);
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
   },
 
   'a partition shows the transactions in it': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'transfers', 1);
     await addProducer(page, 'transfers', { 'Records per second': '5', 'Transactional id': 'bank', 'Records per transaction': '4', 'Aborted transactions': '50' });
-    await seesTransactions(page, 'transfers-0');
+    await waitForAllTransactionStates(page, 'transfers-0');
     await page.getByRole('toolbar', { name: 'Batches of transfers-0' }).getByTitle(/^Last stable offset/).waitFor();
 
     await page.getByRole('button', { name: 'Transactional id bank' }).click();
@@ -280,22 +281,22 @@ export const features = {
 
   'a processor reads and writes in one transaction': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'invoices', 1);
     await page.getByRole('button', { name: 'Add processor' }).click();
     await dialog(page).getByLabel('Read from').selectOption('orders');
     await dialog(page).getByLabel('Write to').selectOption('orders');
     await fill(page, {}, 'Add');
-    await refused(page, /orders/);
+    await waitForDialogError(page, /orders/);
     await dialog(page).getByLabel('Write to').selectOption('invoices');
     await fill(page, { Group: 'invoicing', 'Transactional id': 'scribe', 'Records per transaction': '4', 'Aborted transactions': '40' }, 'Add');
-    await closed(page);
+    await waitForDialogClose(page);
 
     // It is a group member and a transactional producer.
     await assigned(page, 'invoicing').nth(2).waitFor();
     await group(page, 'invoicing').getByText('invoices').waitFor();
     await group(page, 'invoicing').getByText(/\d open/).waitFor();
-    await seesTransactions(page, 'invoices-0');
+    await waitForAllTransactionStates(page, 'invoices-0');
     const member = group(page, 'invoicing').getByRole('button', { name: /^Member / });
     await member.click();
     await fact(page, 'Reads from').getByText('orders').waitFor();
@@ -314,7 +315,7 @@ export const features = {
 
     // It continues after a reload, and can be removed.
     await page.reload();
-    await growing(page);
+    await waitForNewRecords(page);
     // The old member stays until its session expires.
     await until(async () => (await member.count()) === 1 && (await assigned(page, 'invoicing').filter({ hasText: /behind|caught up/ }).count()) === 3);
     await member.click();
@@ -324,17 +325,17 @@ export const features = {
 };
 
 /** Waits until a partition has shown batches of open, aborted and committed transactions, and both markers. */
-async function seesTransactions(page, partition) {
+async function waitForAllTransactionStates(page, partition) {
   for (const state of TRANSACTION_STATES) {
     const batch = page.getByRole('toolbar', { name: `Batches of ${partition}` }).getByRole('button', { name: new RegExp(`, ${state}$`) });
     await batch.first().waitFor({ timeout: 60_000 });
   }
 }
 
-/** Pauses the cluster in the very frame in which a group member has given up a partition. */
-async function pauseWhenGivenUp(page, name) {
+/** Pauses the cluster in the very frame in which a group member has revoked a partition. */
+async function pauseOnRevocation(page, name) {
   await page.waitForFunction((name) => {
-    if (!document.querySelector(`section[aria-label="Group ${name}"] .given-up`)) return false;
+    if (!document.querySelector(`section[aria-label="Group ${name}"] .revoked`)) return false;
     document.querySelector('button[title^="Pause"]').click();
     return true;
   }, name);

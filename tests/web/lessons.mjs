@@ -1,11 +1,13 @@
 // Lessons, by mouse and by keyboard.
 import assert from 'node:assert/strict';
-import { batches, closed, dialog, download, fill, growing, open, panel, tabTo, until } from './page.mjs';
+import {
+  batches, dialog, download, fill, open, panel, tabTo, until, waitForDialogClose, waitForNewRecords,
+} from './page.mjs';
 
 export const lessons = {
   'a lesson leads from the index to its closing sentence': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await page.getByRole('link', { name: 'Learn', exact: true }).click();
     await page.getByText('0 of ').waitFor();
     await page.getByRole('link', { name: 'Start', exact: true }).click();
@@ -14,7 +16,7 @@ export const lessons = {
     const send = async (value = 'tea') => {
       await page.getByRole('button', { name: 'Send a record' }).click();
       await fill(page, { Value: value }, 'Send');
-      await closed(page);
+      await waitForDialogClose(page);
     };
     await send();
     await lesson.getByRole('radio', { name: 'two teas' }).check();
@@ -29,11 +31,11 @@ export const lessons = {
     await lesson.getByText('A topic grows at its end, and a record keeps its number.').waitFor();
     await lesson.getByText('two teas, as you guessed.').waitFor();
 
-    // It can begin again.
+    // The lesson can be restarted.
     await lesson.getByRole('button', { name: 'Start over' }).click();
     await lesson.getByText('Records in orders: 0, must be at least 1').waitFor();
 
-    // The browser remembers it, and has kept the sandbox.
+    // The browser has saved the progress, and the sandbox is unchanged.
     await page.getByRole('link', { name: 'Learn', exact: true }).click();
     await page.getByText(/^1 of \d+ lessons done/).waitFor();
     assert.equal(await page.getByRole('link', { name: 'What becomes of a record you send? , done' }).count(), 1);
@@ -47,7 +49,7 @@ export const lessons = {
     await page.goBack();
     await lesson.getByText('This is a topic called orders.').waitFor();
     await page.getByRole('link', { name: 'Sandbox' }).click();
-    await growing(page);
+    await waitForNewRecords(page);
   },
 
   'a lesson is solved in the settings of a client': async ({ browser, url, watch }) => {
@@ -58,7 +60,7 @@ export const lessons = {
     await page.getByRole('button', { name: 'Settings', exact: true }).click();
     await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
     await fill(page, {}, 'Restart');
-    await closed(page);
+    await waitForDialogClose(page);
     await page.keyboard.press('Escape');
     await panel(page).getByText('A transaction hides nothing from those who do not ask').waitFor();
   },
@@ -89,7 +91,7 @@ export const lessons = {
       await keyboard.type(group);
       await tabTo(page, 'Add', dialog(page));
       await keyboard.press('Enter');
-      await closed(page);
+      await waitForDialogClose(page);
       await panel(page).getByText(group === 'billing' ? 'The mailer wants' : "Reading moves a group's mark").waitFor();
     }
   },

@@ -11,7 +11,7 @@ async function withCluster(use) {
 }
 
 /** Right after a start, a leader knows its high watermark only once its followers have fetched. */
-async function endsOf(admin, topic) {
+async function fetchEndOffsets(admin, topic) {
   for (;;) {
     try {
       return await admin.fetchTopicOffsets(topic);
@@ -26,7 +26,7 @@ globalThis.readTopic = (topic) =>
   withCluster(async (kafka) => {
     const admin = kafka.admin();
     await admin.connect();
-    const count = (await endsOf(admin, topic)).reduce((sum, { high }) => sum + Number(high), 0);
+    const count = (await fetchEndOffsets(admin, topic)).reduce((sum, { high }) => sum + Number(high), 0);
     await admin.disconnect();
     const records = [];
     const consumer = kafka.consumer({ groupId: 'npm' });

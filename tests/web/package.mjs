@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { batches, growing, highWatermarks, open, panel, sendRecord } from './page.mjs';
+import { batches, highWatermarks, open, panel, sendRecord, waitForNewRecords } from './page.mjs';
 
 const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
@@ -23,7 +23,7 @@ export const npmPackage = {
     });
 
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await sendRecord(page, 0, 'from the page');
     const ends = await highWatermarks(page);
 
@@ -38,7 +38,7 @@ export const npmPackage = {
     await page.evaluate(() => globalThis.writeTopic('parcels', 'from the package'));
 
     await page.goto(url);
-    await growing(page, ends);
+    await waitForNewRecords(page, ends);
     await batches(page, 'parcels-0').click();
     await panel(page).getByText('from the package').waitFor();
     rmSync(directory, { recursive: true });

@@ -15,7 +15,7 @@ export async function until(check, timeout = 60_000) {
     const value = await check();
     if (value) return value;
     assert.ok(Date.now() < deadline, `still false after ${timeout} ms: ${check}`);
-    await new Promise((done) => setTimeout(done, 50));
+    await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }
 
@@ -37,7 +37,7 @@ export const clock = (page) => page.getByTitle('Time since the cluster started')
 /** A value of the panel by its exact name. */
 export const fact = (page, name) => panel(page).getByRole('term').filter({ hasText: new RegExp(`^${name}$`) }).locator('+ dd');
 
-// What a visitor reads
+// Reading the page
 
 /** The high watermark of each partition of `orders`. */
 export async function highWatermarks(page) {
@@ -46,17 +46,17 @@ export async function highWatermarks(page) {
 }
 
 /** Waits until records were added to `orders`, and no partition has fewer than in `before`. */
-export const growing = (page, before = [0, 0, 0]) =>
+export const waitForNewRecords = (page, before = [0, 0, 0]) =>
   until(async () => {
     const now = await highWatermarks(page);
     return now.length === before.length && now.every((offset, index) => offset >= before[index]) && now.some((offset, index) => offset > before[index]);
   });
 
 /** Waits until the group `billing` has read all three partitions of `orders`. */
-export const caughtUp = (page) => assigned(page, 'billing').filter({ hasText: 'caught up' }).nth(2).waitFor({ timeout: 60_000 });
+export const waitUntilCaughtUp = (page) => assigned(page, 'billing').filter({ hasText: 'caught up' }).nth(2).waitFor({ timeout: 60_000 });
 
 /** Waits until the group `billing` has committed an offset. Returns the greatest. */
-export async function committed(page) {
+export async function maxCommittedOffset(page) {
   await showGroup(page, 'billing');
   const section = panel(page).locator('section', { has: page.getByRole('heading', { name: 'Committed offsets' }) });
   const offsets = section.locator('tbody td:nth-child(2)');
@@ -66,7 +66,7 @@ export async function committed(page) {
   return Math.max(...numbers);
 }
 
-// What a visitor does
+// Acting on the page
 
 export const showTopic = (page, name) => topic(page, name).getByRole('button', { name, exact: true }).click();
 export const showPartition = (page, name, index) => topic(page, name).getByRole('button', { name: `Partition ${index}`, exact: true }).click();
@@ -87,22 +87,22 @@ export async function fill(page, fields, button) {
 }
 
 /** Waits until the dialog has closed: its command has succeeded. */
-export const closed = (page) => dialog(page).waitFor({ state: 'detached' });
+export const waitForDialogClose = (page) => dialog(page).waitFor({ state: 'detached' });
 
 /** Waits until the dialog shows this error. */
-export const refused = (page, error) => dialog(page).getByRole('alert').getByText(error).waitFor();
+export const waitForDialogError = (page, error) => dialog(page).getByRole('alert').getByText(error).waitFor();
 
 export async function addTopic(page, name, partitions) {
   await page.getByRole('button', { name: 'New topic' }).click();
   await fill(page, { Name: name, Partitions: `${partitions}` }, 'Create');
-  await closed(page);
+  await waitForDialogClose(page);
 }
 
 export async function addProducer(page, name, fields = {}) {
   await page.getByRole('button', { name: 'Add producer' }).click();
   await dialog(page).getByLabel(/^Topic/).selectOption(name);
   await fill(page, fields, 'Add');
-  await closed(page);
+  await waitForDialogClose(page);
 }
 
 /** Adds a consumer. `choices` are values of selects, by label. */
@@ -110,7 +110,7 @@ export async function addConsumer(page, fields, choices = {}) {
   await page.getByRole('button', { name: 'Add consumer' }).click();
   for (const [label, choice] of Object.entries(choices)) await dialog(page).getByLabel(label).first().selectOption(choice);
   await fill(page, fields, 'Add');
-  await closed(page);
+  await waitForDialogClose(page);
 }
 
 /** Fills in the dialog that the topic's panel opens to send a record. */
@@ -118,7 +118,7 @@ export async function sendTo(page, name, fields) {
   await showTopic(page, name);
   await panel(page).getByRole('button', { name: 'Send a record' }).click();
   await fill(page, fields, 'Send');
-  await closed(page);
+  await waitForDialogClose(page);
 }
 
 export async function deleteTopic(page, name) {
@@ -153,17 +153,17 @@ export async function reset(page) {
   const [before] = await time.allInnerTexts();
   await page.getByRole('button', { name: 'Reset cluster' }).first().click();
   await dialog(page).getByRole('button', { name: 'Reset', exact: true }).click();
-  await closed(page);
+  await waitForDialogClose(page);
   if (before) await until(async () => (await time.allInnerTexts()).some((now) => now < before));
 }
 
 /** Presses Tab until the control of this name has the focus. `within` limits the search to a part of the page. */
 export async function tabTo(page, name, within) {
-  const part = within && (await within.elementHandle());
-  const wanted = name instanceof RegExp ? name : new RegExp(`^${name}$`);
+  const scope = within && (await within.elementHandle());
+  const pattern = name instanceof RegExp ? name : new RegExp(`^${name}$`);
   for (let stop = 0; stop < 400; stop += 1) {
-    const there = !part || (await page.evaluate((part) => part.contains(document.activeElement), part));
-    if (there && wanted.test(await focusedName(page))) return seesFocus(page);
+    const isInScope = !scope || (await page.evaluate((scope) => scope.contains(document.activeElement), scope));
+    if (isInScope && pattern.test(await focusedName(page))) return assertFocusVisible(page);
     await page.keyboard.press('Tab');
   }
   assert.fail(`Tab does not reach ${name}`);
@@ -178,7 +178,7 @@ export const focusedName = (page) =>
   });
 
 /** Checks that the focus can be seen. */
-export async function seesFocus(page) {
+export async function assertFocusVisible(page) {
   const outline = await page.evaluate(() => {
     const { outlineStyle, outlineWidth } = getComputedStyle(document.activeElement);
     return outlineStyle === 'none' ? 0 : Number.parseFloat(outlineWidth);

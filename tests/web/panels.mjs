@@ -1,15 +1,15 @@
 // Open panels and dialogs stay open and up to date while the cluster changes.
 import assert from 'node:assert/strict';
 import {
-  addConsumer, addProducer, addTopic, assigned, caughtUp, closed, deleteTopic, dialog, fact, fill, growing, open, panel, partitions, pause,
-  resume, rows, setSpeed, showPartition, showTopic, topic,
+  addConsumer, addProducer, addTopic, assigned, deleteTopic, dialog, fact, fill, open, panel, partitions, pause, resume,
+  rows, setSpeed, showPartition, showTopic, topic, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const panels = {
   'a consumer stays selected while it joins its group': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await caughtUp(page);
+    await waitForNewRecords(page);
+    await waitUntilCaughtUp(page);
     await pause(page);
     await addConsumer(page, { Group: 'billing', 'Instance id': 'desk-3' });
     const member = page.getByRole('button', { name: 'Member billing-3' });
@@ -24,9 +24,9 @@ export const panels = {
 
   'the panel of a request shows its response as soon as it arrives': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     // A consumer that has caught up always has a waiting fetch.
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     await pause(page);
     await rows(page).filter({ hasText: 'Fetch' }).filter({ hasText: 'waiting' }).first().click();
     await fact(page, 'Latency').getByText('waiting for the response').waitFor();
@@ -38,7 +38,7 @@ export const panels = {
 
   'a click hits the row under the pointer while the list moves': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await setSpeed(page, 100);
     await rows(page).nth(8).waitFor();
     for (let click = 0; click < 5; click += 1) {
@@ -57,7 +57,7 @@ export const panels = {
 
   'forms keep their content': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await page.getByRole('button', { name: 'New topic' }).click();
     const configs = dialog(page).getByLabel('Config', { exact: true });
     const names = ['retention.ms', 'segment.ms', 'cleanup.policy'];
@@ -72,21 +72,21 @@ export const panels = {
     assert.deepEqual(await chosen(), names.slice(0, 2));
     assert.ok(await first.evaluate((select) => select.isConnected), 'the other rows are not drawn again');
     await page.keyboard.press('Escape');
-    await closed(page);
+    await waitForDialogClose(page);
 
     // The highest partition depends on the chosen topic.
     await addTopic(page, 'wide', 9);
     await page.getByRole('button', { name: 'Send a record' }).click();
     await dialog(page).getByLabel(/^Topic/).selectOption('wide');
     await fill(page, { Partition: '8', Value: 'far out' }, 'Send');
-    await closed(page);
+    await waitForDialogClose(page);
     await showPartition(page, 'wide', 8);
     await fact(page, 'Log end offset').getByText('1', { exact: true }).waitFor();
   },
 
   'a new panel has the keyboard focus and starts at its top': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await showTopic(page, 'orders');
     await panel(page).getByRole('button', { name: 'orders-1' }).focus();
     await page.keyboard.press('Enter');
@@ -102,7 +102,7 @@ export const panels = {
 
   'long names do not widen the page': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const name = 'com.example.warehouse.inventory-adjustments.of-all-countries.v2';
     await addTopic(page, name, 1);
     await addProducer(page, name, { 'Transactional id': `${name}-writer` });
@@ -131,7 +131,7 @@ export const panels = {
 
   'an empty cluster says what to do next': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     for (const client of ['Producer shop', 'Member billing-1', 'Member billing-2']) {
       await page.getByRole('button', { name: client }).click();
       await panel(page).getByRole('button', { name: 'Remove' }).click();
@@ -143,7 +143,7 @@ export const panels = {
     await dialog(page).getByRole('heading', { name: 'No topics yet' }).waitFor();
     await fill(page, {}, 'New topic');
     await fill(page, { Name: 'letters' }, 'Create');
-    await closed(page);
+    await waitForDialogClose(page);
     await partitions(page, 'letters').nth(2).waitFor();
   },
 };

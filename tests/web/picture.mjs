@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
-import { broker, caughtUp, growing, highWatermarks, setSpeed, speedUpShop, until } from './page.mjs';
+import { broker, highWatermarks, setSpeed, speedUpShop, until, waitForNewRecords, waitUntilCaughtUp } from './page.mjs';
 import { serve } from './server.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -12,8 +12,8 @@ const browser = await chromium.launch({ executablePath: EXECUTABLE, args: FLAGS 
 for (const colorScheme of ['light', 'dark']) {
   const page = await browser.newPage({ viewport: { width: 1180, height: 900 }, deviceScaleFactor: 1.5, colorScheme });
   await page.goto(server.url);
-  await growing(page);
-  await caughtUp(page);
+  await waitForNewRecords(page);
+  await waitUntilCaughtUp(page);
   await speedUpShop(page, 2);
   await setSpeed(page, 5);
   await until(async () => (await highWatermarks(page)).every(offset => offset > 12));

@@ -1,7 +1,7 @@
-// Runs end-to-end tests of the built page in a real Chromium: node run.mjs [--dist DIR] [--shots DIR] [name...]
-// Needs builds of the page (`cargo xtask build`), of `shore` (`cargo build --profile sim -p shore`) and of the npm package
-// (`npm run build` in js/), and Chromium: $CHROMIUM or /usr/bin/chromium.
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+// Runs end-to-end tests of the built page in a real Chromium: node run.mjs [--all] [--dist DIR] [--shots DIR] [NAME]...
+// `cargo xtask test web` first builds what they need: the page, `shore` and the npm package. Chromium is $CHROMIUM or
+// /usr/bin/chromium.
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -23,10 +23,20 @@ import { share } from './share.mjs';
 import { time } from './time.mjs';
 import { topics } from './topics.mjs';
 
+/** Slow tests of features that other tests cover too. They run with --all, as in the long run, or by name. */
+const SLOW = [
+  'a cooperative rebalance can be compared with an eager one',
+  'a hostile program does not harm the page',
+  'a million records scroll',
+  'every lesson has names for its controls, and enough contrast',
+  'everything works by keyboard',
+];
+
 const here = fileURLToPath(new URL('.', import.meta.url));
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    all: { type: 'boolean' },
     dist: { type: 'string', default: join(here, '../../dist') },
     shots: { type: 'string', default: join(here, '../../target/web-shots') },
   },
@@ -34,6 +44,7 @@ const { values, positionals } = parseArgs({
 
 mkdirSync(values.shots, { recursive: true });
 const server = await serve(resolve(values.dist));
+const assets = `${server.url}${readdirSync(values.dist).find((name) => name.startsWith('assets-'))}/`;
 const failures = [];
 
 /** Runs a test in a browser of its own, and prints how it went. */
@@ -54,7 +65,7 @@ async function run(name, test) {
     return page;
   };
   try {
-    await test({ browser, url: server.url, watch, shots: values.shots });
+    await test({ browser, url: server.url, assets, watch, shots: values.shots });
     if (problems.length > 0) throw new Error(problems.join('\n'));
     console.log(`ok   ${name} (${((performance.now() - started) / 1000).toFixed(1)} s)`);
   } catch (error) {
@@ -72,7 +83,10 @@ const all = Object.entries({
   ...basics, ...brokers, ...features, ...panels, ...accessibility, ...lessons, ...share, ...time, ...topics,
   ...browserFailures, ...npmPackage, ...code,
 });
-const chosen = all.filter(([name]) => positionals.length === 0 || positionals.includes(name));
+const isChosen = (name) =>
+  positionals.length > 0 ? positionals.some((part) => name.includes(part)) : values.all || !SLOW.includes(name);
+const chosen = all.filter(([name]) => isChosen(name));
+if (chosen.length === 0) throw new Error(`no test has "${positionals.join('" or "')}" in its name`);
 // Tests wait most of the time.
 await atOnce(2, chosen, ([name, test]) => run(name, test));
 await server.close();

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Another broker leads the partition, or its followers have not fetched since the start. */
 const RETRIABLE_ERRORS = [6, 78];
-const SHORE = fileURLToPath(new URL('../../target/sim/shore', import.meta.url));
+const SHORE = fileURLToPath(new URL('../../target/debug/shore', import.meta.url));
 
 /** Returns the cluster id, and the log end offset of each partition of `topic`. */
 export async function serveExport(directory, topic, partitions) {
@@ -19,7 +19,7 @@ export async function serveExport(directory, topic, partitions) {
     while (Object.keys(ends).length < partitions) {
       for (const server of servers.split(',')) {
         const [, host, port] = /^(.*):(\d+)$/.exec(server);
-        Object.assign(ends, await listEnds(host, Number(port), topic, partitions));
+        Object.assign(ends, await listEndOffsets(host, Number(port), topic, partitions));
       }
     }
     return { clusterId, ends };
@@ -38,28 +38,28 @@ async function firstLine(stream, pattern) {
 }
 
 /** Sends ListOffsets v1 with timestamp -1, which asks for the log end offsets. Returns those that the broker knows. */
-async function listEnds(host, port, topic, partitions) {
+async function listEndOffsets(host, port, topic, partitions) {
   const int = (size, value) => {
     const bytes = Buffer.alloc(size);
     bytes.writeIntBE(value, 0, size);
     return bytes;
   };
-  const wanted = Array.from({ length: partitions }, (_, index) => [int(4, index), Buffer.alloc(8, 0xff)]).flat();
+  const partitionEntries = Array.from({ length: partitions }, (_, index) => [int(4, index), Buffer.alloc(8, 0xff)]).flat();
   const name = [int(2, topic.length), Buffer.from(topic)];
   // API key, version, correlation id, no client id
   const head = [int(2, 2), int(2, 1), int(4, 7), int(2, -1)];
   // Replica id, one topic with its partitions
-  const request = Buffer.concat([...head, int(4, -1), int(4, 1), ...name, int(4, partitions), ...wanted]);
+  const request = Buffer.concat([...head, int(4, -1), int(4, 1), ...name, int(4, partitions), ...partitionEntries]);
   const socket = connect(port, host);
   socket.write(Buffer.concat([int(4, request.length), request]));
-  let answer = Buffer.alloc(0);
+  let response = Buffer.alloc(0);
   for await (const bytes of socket) {
-    answer = Buffer.concat([answer, bytes]);
-    if (answer.length >= 4 && answer.length >= 4 + answer.readInt32BE(0)) break;
+    response = Buffer.concat([response, bytes]);
+    if (response.length >= 4 && response.length >= 4 + response.readInt32BE(0)) break;
   }
   // Skip length, correlation id, topic count, topic name and partition count.
   // Each partition has an index, an error code, a timestamp and an offset.
-  const entries = answer.subarray(4 + 4 + 4 + 2 + topic.length + 4);
+  const entries = response.subarray(4 + 4 + 4 + 2 + topic.length + 4);
   const ends = {};
   for (let index = 0; index < partitions; index += 1) {
     const entry = entries.subarray(index * 22, (index + 1) * 22);

@@ -1,7 +1,7 @@
-// Serves the built page on a free local port.
+// A plain static host for tests and benchmarks.
 import { createReadStream, statSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { extname, join, normalize } from 'node:path';
+import { extname, join } from 'node:path';
 
 const TYPES = {
   '.html': 'text/html; charset=utf-8',
@@ -11,12 +11,15 @@ const TYPES = {
   '.svg': 'image/svg+xml',
 };
 
-/** Serves the files below `root`. Returns `{ url, close }`. */
+/** The page must work in a subfolder, so all tests use one. */
+const SUBFOLDER = '/kafka-shore/';
+
+/** Serves the files below `root` on a free local port. Returns `{ url, close }`. */
 export function serve(root) {
   const server = createServer((request, response) => {
-    const path = normalize(decodeURIComponent(new URL(request.url, 'http://x').pathname));
-    const file = join(root, path.endsWith('/') ? `${path}index.html` : path);
-    if (!file.startsWith(root) || !statSync(file, { throwIfNoEntry: false })?.isFile()) {
+    const path = decodeURIComponent(new URL(request.url, 'http://x').pathname);
+    const file = join(root, path.slice(SUBFOLDER.length), path.endsWith('/') ? 'index.html' : '');
+    if (!path.startsWith(SUBFOLDER) || !file.startsWith(root) || !statSync(file, { throwIfNoEntry: false })?.isFile()) {
       response.writeHead(404).end();
       return;
     }
@@ -26,7 +29,7 @@ export function serve(root) {
   return new Promise((resolve) => {
     server.listen(0, '127.0.0.1', () => {
       const { port } = server.address();
-      resolve({ url: `http://127.0.0.1:${port}/`, close: () => new Promise((done) => server.close(done)) });
+      resolve({ url: `http://127.0.0.1:${port}${SUBFOLDER}`, close: () => new Promise((done) => server.close(done)) });
     });
   });
 }

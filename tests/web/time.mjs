@@ -1,6 +1,9 @@
 // End-to-end tests of the time bar: rewinding, replaying and forking.
 import assert from 'node:assert/strict';
-import { broker, caughtUp, clock, closed, fill, growing, highWatermarks, open, pause, refused, resume, rows, topic, until } from './page.mjs';
+import {
+  broker, clock, fill, highWatermarks, open, pause, resume, rows, topic, until, waitForDialogClose, waitForDialogError,
+  waitForNewRecords, waitUntilCaughtUp,
+} from './page.mjs';
 
 const bar = (page) => page.getByRole('region', { name: 'Time', exact: true });
 const knob = (page) => bar(page).getByRole('slider', { name: 'Time' });
@@ -10,13 +13,13 @@ const total = (numbers) => numbers.reduce((sum, number) => sum + number, 0);
 export const time = {
   'the history can be rewound and replayed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     await until(async () => total(await highWatermarks(page)) > 12);
     const atKill = await clock(page);
     await broker(page, 2).getByRole('button', { name: 'Kill' }).click();
     await bar(page).getByRole('button', { name: 'Broker 2 killed' }).waitFor();
     await broker(page, 2).getByRole('button', { name: 'Start' }).waitFor();
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
     const last = total(await highWatermarks(page));
 
     // Clicking an event on the bar rewinds to it. At the kill, the event list has no later entries.
@@ -24,14 +27,14 @@ export const time = {
     await page.getByRole('status').getByText('Paused').waitFor();
     await toEnd(page).waitFor();
     assert.ok((await clock(page)) >= atKill && total(await highWatermarks(page)) < last);
-    const there = await highWatermarks(page);
+    const watermarksAtKill = await highWatermarks(page);
     await page.getByRole('tab', { name: 'Events' }).click();
     assert.match(await rows(page).first().innerText(), /Killed/);
     await knob(page).press('ArrowLeft');
     await broker(page, 2).getByRole('button', { name: 'Kill' }).waitFor();
     await page.keyboard.press(']');
     await broker(page, 2).getByRole('button', { name: 'Start' }).waitFor();
-    assert.deepEqual(await highWatermarks(page), there);
+    assert.deepEqual(await highWatermarks(page), watermarksAtKill);
 
     // Playing replays the history, and then continues live.
     await resume(page);
@@ -42,20 +45,20 @@ export const time = {
 
   'the cluster runs until a condition holds': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await page.getByRole('button', { name: 'Run until' }).click();
     await fill(page, { Condition: 'edn(orders-0) >= 300' }, 'Run');
-    await refused(page, /edn/);
+    await waitForDialogError(page, /edn/);
     await fill(page, { Condition: 'end(orders-0) >= 300' }, 'Run');
-    await closed(page);
+    await waitForDialogClose(page);
     await page.getByRole('status').getByText('Paused').waitFor({ timeout: 60_000 });
     const [end] = await highWatermarks(page);
     assert.ok(end >= 300 && end < 310, `orders-0 ends at ${end}`);
   },
 
-  'a change in the past begins a new run, which a reload keeps': async ({ browser, url, watch }) => {
+  'a change in the history begins a new branch, which a reload keeps': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await caughtUp(page);
+    await waitUntilCaughtUp(page);
     const early = await highWatermarks(page);
     await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
     await bar(page).getByRole('button', { name: 'Broker 1 killed' }).waitFor();
@@ -82,12 +85,12 @@ export const time = {
     await bar(page).getByLabel('Run', { exact: true }).selectOption('Run 2');
     await topic(page, 'second-thoughts').waitFor();
     await resume(page);
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page, await highWatermarks(page));
     await pause(page);
     const seen = await highWatermarks(page);
 
     await page.reload();
     await topic(page, 'second-thoughts').waitFor();
-    await growing(page, seen);
+    await waitForNewRecords(page, seen);
   },
 };

@@ -1,15 +1,16 @@
 // End-to-end tests of the Topics page: the list, and the records of a topic.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, clock, closed, dialog, fill, focusedName, growing, highWatermarks, open, panel, pause, setSpeed, tabTo, until,
+  addTopic, broker, clock, dialog, fill, focusedName, highWatermarks, open, panel, pause, setSpeed, tabTo, until,
+  waitForDialogClose, waitForNewRecords,
 } from './page.mjs';
 
 const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
 const records = (page) => page.getByRole('region', { name: 'Records', exact: true });
 const record = (page, offset) => records(page).getByRole('button', { name: new RegExp(`^Record ${offset} of`) });
 const row = (page, text) => records(page).getByRole('row').filter({ hasText: text });
-const goTo = async (page, where) => {
-  await page.getByLabel('Go to offset or time').fill(where);
+const goTo = async (page, target) => {
+  await page.getByLabel('Go to offset or time').fill(target);
   await page.keyboard.press('Enter');
 };
 
@@ -23,13 +24,13 @@ async function send(page, fields, isTombstone = false) {
   await page.getByRole('button', { name: 'Send a record' }).click();
   if (isTombstone) await dialog(page).getByLabel('No value (tombstone)').check();
   await fill(page, fields, 'Send');
-  await closed(page);
+  await waitForDialogClose(page);
 }
 
 export const topics = {
-  'topics have addresses, and the cluster continues to run': async ({ browser, url, watch }) => {
+  'topics have URLs, and the cluster continues to run': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     const before = await clock(page);
     await navLink(page, 'Topics').click();
     await page.getByRole('row', { name: /^orders 3 \d+ .* 7 days or 4\.2 MB billing$/ }).waitFor();
@@ -48,24 +49,24 @@ export const topics = {
     // The URL also contains the selection and the shown partition.
     await page.getByLabel('Partition', { exact: true }).selectOption('1');
     // The rows of the other partitions stay until the worker has responded.
-    const chosen = records(page).getByRole('button', { name: 'Record 1 of partition 1' });
-    await chosen.click();
+    const selected = records(page).getByRole('button', { name: 'Record 1 of partition 1' });
+    await selected.click();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor();
     await page.reload();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor({ timeout: 60_000 });
     assert.equal(await page.getByLabel('Partition', { exact: true }).inputValue(), '1');
     await page.goBack();
     await panel(page).getByRole('heading', { name: 'Value' }).waitFor({ state: 'detached' });
-    await chosen.waitFor();
+    await selected.waitFor();
     await navLink(page, 'Sandbox').click();
-    await growing(page);
+    await waitForNewRecords(page);
     await page.goto(`${url}#/topics/nothing`);
     await page.getByText('This topic does not exist').waitFor();
   },
 
   'records can be found, opened and followed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
+    await waitForNewRecords(page);
     await addTopic(page, 'letters', 1);
     await openTopic(page, 'letters');
     await records(page).getByText('No records').waitFor();
@@ -103,7 +104,7 @@ export const topics = {
     await page.getByRole('button', { name: 'Edit configs' }).click();
     await dialog(page).waitFor();
     await page.keyboard.press('Escape');
-    await closed(page);
+    await waitForDialogClose(page);
 
     await openTopic(page, 'orders');
     await page.getByRole('button', { name: 'Follow' }).click();
@@ -133,7 +134,7 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     await record(page, '500,000').waitFor();
     // By wheel and by keyboard.
     await record(page, '500,000').hover();
-    for (let turn = 0; turn < 20; turn += 1) {
+    for (let step = 0; step < 20; step += 1) {
       await page.mouse.wheel(0, 500);
       await page.waitForTimeout(30);
     }
@@ -150,8 +151,8 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
 
   'records of killed brokers and of the history can be read': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
-    await growing(page);
-    await growing(page, await highWatermarks(page));
+    await waitForNewRecords(page);
+    await waitForNewRecords(page, await highWatermarks(page));
     for (const id of [1, 2, 3]) await broker(page, id).getByRole('button', { name: 'Kill' }).click();
     await openTopic(page, 'orders');
     await record(page, 0).first().waitFor();

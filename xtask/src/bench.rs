@@ -1,8 +1,8 @@
 //! `cargo xtask bench [--rounds N] [--megabytes N] [NAME]...` compares our speed with references that are measured in the
 //! same run, and prints a table. Each benchmark prints its rows, and its progress on stderr.
 
-use crate::runner::{Outcome, Run};
-use crate::{page, setup};
+use crate::runner::{Outcome, Profile, Run, target_directory};
+use crate::{package, page, setup};
 
 struct Bench {
     name: &'static str,
@@ -64,7 +64,7 @@ const BENCHES: &[Bench] = &[
     },
     Bench {
         name: "page",
-        about: "How long the page needs to show a running cluster after a reload, and how long its frames take",
+        about: "How long the page needs to show a running cluster, on a first visit and after a reload, and its frame times",
         run: page,
     },
     Bench {
@@ -133,33 +133,31 @@ fn brokers(name: &str, options: &Options) -> Outcome<String> {
 }
 
 fn clients(options: &Options) -> Outcome<String> {
-    setup::wasm_target()?;
-    setup::npm_packages("js")?;
+    package::build(Profile::Release)?;
     Run::line("cargo build --locked --release -p shore").go()?;
-    Run::line("npm run build").within("js").go()?;
     Run::line("node js/test/bench-clients.mjs").args(&options.rounds).stdout()
 }
 
 /// Runs a benchmark of `bench/wasm` natively and in Node.
 fn wasm(name: &str, options: &Options) -> Outcome<String> {
-    build_wasm("nodejs", "target/node")?;
+    build_wasm("nodejs", "target/bench-wasm/node")?;
     core(name, options)
 }
 
 /// Runs the native program of `bench/wasm`. If a benchmark has two sides, this program starts Node for the other.
 fn core(name: &str, options: &Options) -> Outcome<String> {
-    let run = Run::line("cargo run --locked --quiet --release --").within("bench/wasm");
+    let run = Run::line("cargo run --locked --quiet --release -p bench-wasm --");
     run.args(options.rounds.iter().flat_map(|rounds| ["--rounds", rounds])).args([name]).stdout()
 }
 
 fn tab(options: &Options) -> Outcome<String> {
-    build_wasm("web", "target/web-page")?;
+    build_wasm("web", "target/bench-wasm/web")?;
     setup::npm_packages("tests/web")?;
-    Run::line("node tests/web/bench.mjs bench/wasm/target/web-page").args(&options.rounds).stdout()
+    Run::line("node tests/web/bench.mjs target/bench-wasm/web").args(&options.rounds).stdout()
 }
 
 fn page(options: &Options) -> Outcome<String> {
-    page::build("wasm", &page::version())?;
+    page::build(Profile::Release)?;
     setup::npm_packages("tests/web")?;
     Run::line("node tests/web/bench-page.mjs dist").args(&options.rounds).stdout()
 }
@@ -167,11 +165,10 @@ fn page(options: &Options) -> Outcome<String> {
 /// Builds the WebAssembly like `js/scripts/build.mjs` does for the npm package, but keeps function names for profilers.
 fn build_wasm(target: &str, directory: &str) -> Outcome {
     setup::wasm_target()?;
-    let build = Run::line("cargo build --locked --lib --target wasm32-unknown-unknown --profile wasm");
-    build.within("bench/wasm").go()?;
-    let built = "bench/wasm/target/wasm32-unknown-unknown/wasm/bench_wasm.wasm";
-    let bindgen = Run::line("cargo run --locked --quiet --package shore-bindgen --").args([target, built]);
-    bindgen.args([&format!("bench/wasm/{directory}"), "bench_wasm", "--keep-names"]).go()
+    setup::wasm_bindgen()?;
+    Run::line("cargo build --locked -p bench-wasm --lib --target wasm32-unknown-unknown --profile wasm").go()?;
+    let built = target_directory().join("wasm32-unknown-unknown/wasm/bench_wasm.wasm");
+    Run::line(&format!("wasm-bindgen --target {target} --out-dir {directory}")).args([built]).go()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! `cargo xtask bugs [WORD]...` plants known bugs and tells which of them the simulated runs find.
+//! `cargo xtask bugs [WORD]...` plants known bugs, and fails unless the simulated runs find each of them.
 //!
 //! All bugs of `crates/check/bugs.txt` are planted in one copy of the sources, each behind a switch. So one build is enough.
 
@@ -17,7 +17,7 @@ pub fn is_planted(bug: usize) -> bool {
 }
 "#;
 /// How many seeds of each kind may run until a bug is found.
-const SEEDS: &str = "200";
+const SEEDS: &str = "500";
 
 struct Bug<'a> {
     description: &'a str,
@@ -51,30 +51,45 @@ impl<'a> Bug<'a> {
 }
 
 pub fn run(words: &[String]) -> Outcome {
-    let text = fs::read_to_string(root().join(BUGS)).map_err(|error| format!("cannot read {BUGS}: {error}"))?;
-    let bugs: Vec<Bug<'_>> = text.trim_end().split("\n\n").skip(1).map(Bug::parse).collect::<Outcome<_>>()?;
-    plant(&bugs)?;
-    let build = Run::line("cargo build --locked --quiet --profile sim -p shore-check").within(COPY);
-    build.env("RUSTFLAGS", "--allow warnings").go()?;
-    let (mut tried, mut found) = (0, 0);
-    for (number, bug) in bugs.iter().enumerate() {
-        if !words.is_empty() && !words.iter().any(|word| bug.description.contains(word.as_str())) {
-            continue;
-        }
-        let hunt = Run::line("target/sim/shore-check hunt").args([SEEDS]).env("PLANTED_BUG", number.to_string());
-        let result = hunt.within(COPY).output()?;
-        tried += 1;
-        found += usize::from(result.trim() != "nothing found");
-        println!("{}\n    {}", bug.description, result.trim().chars().take(300).collect::<String>());
+    let text = read(BUGS)?;
+    let bugs = parse(&text)?;
+    let is_chosen = |bug: &Bug<'_>| words.is_empty() || words.iter().any(|word| bug.description.contains(word));
+    if !bugs.iter().any(is_chosen) {
+        return Err(format!("no description in {BUGS} contains one of these words"));
     }
-    println!("{found} of {tried} bugs were found");
-    Ok(())
+    plant(&bugs)?;
+    let build = Run::line("cargo build --locked --quiet --profile sim -p shore-check --target-dir target").within(COPY);
+    build.env("RUSTFLAGS", "--allow warnings").go()?;
+    let program = root().join(COPY).join("target/sim/shore-check");
+    let mut missed = Vec::new();
+    for (number, bug) in bugs.iter().enumerate().filter(|(_, bug)| is_chosen(bug)) {
+        let hunt = Run::new(&program.to_string_lossy()).args(["hunt", SEEDS]);
+        let result = hunt.env("PLANTED_BUG", number.to_string()).output()?;
+        println!("{}\n    {}", bug.description, result.trim().chars().take(300).collect::<String>());
+        if result.trim() == "nothing found" {
+            missed.push(bug.description);
+        }
+    }
+    if missed.is_empty() {
+        println!("All planted bugs were found");
+        return Ok(());
+    }
+    Err(format!("{SEEDS} seeds did not find these planted bugs:\n  {}", missed.join("\n  ")))
+}
+
+fn parse(text: &str) -> Outcome<Vec<Bug<'_>>> {
+    text.trim_end().split("\n\n").skip(1).map(Bug::parse).collect()
+}
+
+fn read(file: &str) -> Outcome<String> {
+    fs::read_to_string(root().join(file)).map_err(|error| format!("cannot read {file}: {error}"))
 }
 
 /// Copies the sources and plants the bugs. Files that stay the same are not written again, so the next build is faster.
 fn plant(bugs: &[Bug<'_>]) -> Outcome {
     let failed = |path: &Path, error: std::io::Error| format!("cannot copy {}: {error}", path.display());
-    for file in Run::line("git ls-files crates src xtask Cargo.toml Cargo.lock rust-toolchain.toml").output()?.lines() {
+    let workspace = "bench/wasm crates fuzz src xtask Cargo.toml Cargo.lock rust-toolchain.toml";
+    for file in Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?.lines() {
         let (from, to) = (root().join(file), root().join(COPY).join(file));
         let Ok(mut content) = fs::read(&from) else { continue };
         for (number, bug) in bugs.iter().enumerate().filter(|(_, bug)| bug.file == file) {
@@ -89,4 +104,20 @@ fn plant(bugs: &[Bug<'_>]) -> Outcome {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Otherwise only the long run would notice that a refactoring has changed one of the expressions.
+    #[test]
+    fn each_bug_can_be_planted() {
+        let text = read(BUGS).unwrap();
+        let bugs = parse(&text).unwrap();
+        assert!(!bugs.is_empty());
+        for bug in bugs {
+            bug.plant(0, &read(bug.file).unwrap()).unwrap();
+        }
+    }
 }

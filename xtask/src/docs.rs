@@ -3,18 +3,19 @@
 use std::fs;
 use std::path::Path;
 
+use crate::native;
 use crate::runner::{Outcome, Run, root};
 
 struct Document {
     path: &'static str,
-    /// Prints the document.
-    command: &'static str,
+    /// The program that prints the document.
+    generator: &'static str,
 }
 
 const DOCUMENTS: &[Document] = &[
-    Document { path: "docs/apis.md", command: "cargo run --locked --quiet -p shore-broker --example apis" },
-    Document { path: "docs/configs.md", command: "cargo run --locked --quiet -p shore-broker --example configs" },
-    Document { path: "docs/goals.md", command: "cargo run --locked --quiet -p shore-lesson --example goals" },
+    Document { path: "docs/apis.md", generator: "examples/apis" },
+    Document { path: "docs/configs.md", generator: "examples/configs" },
+    Document { path: "docs/goals.md", generator: "examples/goals" },
 ];
 
 pub fn run(arguments: &[String]) -> Outcome {
@@ -23,9 +24,9 @@ pub fn run(arguments: &[String]) -> Outcome {
         [flag] if flag == "--check" => true,
         _ => return Err("the only option is --check".to_owned()),
     };
-    for Document { path, command } in DOCUMENTS {
+    for Document { path, generator } in DOCUMENTS {
         let file = root().join(path);
-        let text = Run::line(command).output()?;
+        let text = native::program(generator)?.output()?;
         if fs::read_to_string(&file).is_ok_and(|old| old == text) {
             continue;
         }

@@ -21,21 +21,30 @@ pub fn run(arguments: &[String]) -> Outcome {
         Some((first, rest)) if first == "keep" || first.parse::<u32>().is_ok() => (first.as_str(), rest),
         _ => ("60", arguments),
     };
-    let all = Run::line("cargo +nightly fuzz list").output()?;
-    let known: Vec<&str> = all.split_whitespace().collect();
-    if let Some(unknown) = targets.iter().find(|target| !known.contains(&target.as_str())) {
+    let known: Vec<String> = files(&root().join("fuzz/found"))?.iter().map(|file| stem(file)).collect();
+    if let Some(unknown) = targets.iter().find(|target| !known.contains(target)) {
         return Err(format!("there is no fuzz target `{unknown}`; the targets are {}", known.join(", ")));
     }
     write_corpus()?;
-    for target in known.iter().filter(|name| targets.is_empty() || targets.iter().any(|target| target == *name)) {
+    for target in known.iter().filter(|name| targets.is_empty() || targets.contains(name)) {
+        let cargo_fuzz = |command: &str| {
+            let line = format!("cargo +nightly fuzz {command} --features libfuzzer-sys fuzzer fuzz/corpus/{target}");
+            Run::line(&line).env("SHORE_FUZZ_TARGET", target)
+        };
         if seconds == "keep" {
-            Run::line("cargo +nightly fuzz cmin").args([*target]).go()?;
+            cargo_fuzz("cmin").go()?;
             keep(target)?;
         } else {
-            Run::line("cargo +nightly fuzz run").args([*target, "--", &format!("-max_total_time={seconds}")]).go()?;
+            cargo_fuzz("run --debug-assertions").args(["--", &format!("-max_total_time={seconds}")]).go()?;
         }
     }
     Ok(())
+}
+
+/// Runs each target once on each input of its corpus.
+pub fn replay() -> Outcome {
+    write_corpus()?;
+    Run::line("cargo test --locked --quiet -p shore-fuzz --test replay -- --include-ignored --nocapture").go()
 }
 
 /// A recorded frame, without its length prefix.
@@ -164,7 +173,7 @@ fn add_faults() -> Outcome {
             for fault in 0..8 {
                 let name = format!("{client}-{response}-{fault}");
                 add_input(
-                    "answers_to_clients",
+                    "responses_to_clients",
                     &name,
                     &[client, response, fault, 0, 20, 4, 0x7f, 0xff, 0xff, 0xff, 0],
                 )?;

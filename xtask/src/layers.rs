@@ -19,12 +19,12 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-view", &[CORE]),
     ("shore-web", &[CORE]),
     ("shore", &[CORE]),
+    ("shore-fuzz", &[CORE]),
+    ("bench-wasm", &[CORE, &["shore-web"]]),
+    ("xtask", &[]),
     ("shore-js", &[CORE, &["shore-web"]]),
     ("kafka-shore", &[CORE, &["shore-lesson", "shore-view", "shore-web"]]),
 ];
-
-/// Developer tools, which use no other crate of the workspace.
-const TOOLS: &[&str] = &["xtask", "shore-bindgen"];
 
 /// Crates that do no I/O, on any target.
 const SANS_IO: &[&str] = &[
@@ -79,7 +79,7 @@ pub fn run(_: &[String]) -> Outcome {
 fn forbidden_dependencies(packages: &[Package]) -> Vec<String> {
     let ours = |name: &str| packages.iter().any(|package| package.is_ours() && package.name == name);
     let mut wrong = Vec::new();
-    for package in packages.iter().filter(|package| package.is_ours() && !TOOLS.contains(&package.name.as_str())) {
+    for package in packages.iter().filter(|package| package.is_ours()) {
         let Some((_, allowed)) = MAY_USE.iter().find(|(name, _)| *name == package.name) else {
             wrong.push(format!("{} is missing in MAY_USE (xtask/src/layers.rs)", package.name));
             continue;

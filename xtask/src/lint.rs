@@ -2,7 +2,7 @@
 //! installed, it checks security advisories too.
 
 use crate::crates::{Package, duplicates, packages};
-use crate::runner::{Outcome, Run, root};
+use crate::runner::{Outcome, Run, target_directory};
 use crate::setup;
 
 /// The allowed licences.
@@ -33,59 +33,31 @@ const DUPLICATES: &[(&str, &str)] = &[
     ("thiserror-impl", "as thiserror"),
 ];
 
-/// A workspace besides the main one.
-struct OtherWorkspace {
-    directory: &'static str,
-    options: &'static str,
-    /// Environment variables that keep build scripts from compiling libFuzzer and librdkafka, which clippy does not need.
-    variables: &'static [(&'static str, &'static str)],
-}
-
-const OTHER_WORKSPACES: &[OtherWorkspace] = &[
-    OtherWorkspace { directory: "fuzz", options: "", variables: &[("CUSTOM_LIBFUZZER_PATH", "/nowhere/libfuzzer.a")] },
-    OtherWorkspace {
-        directory: "bench",
-        options: "",
-        variables: &[("CARGO_FEATURE_STATIC_EXTERNAL", "1"), ("DEP_LIBRDKAFKA_STATIC_ROOT", "/nowhere")],
-    },
-    OtherWorkspace { directory: "bench/wasm", options: "", variables: &[] },
-    OtherWorkspace { directory: "bench/wasm", options: "--lib --target wasm32-unknown-unknown", variables: &[] },
-];
-
-/// The crates that only a browser can run.
-const BROWSER_CRATES: &[&str] = &["kafka-shore", "shore-web", "shore-js"];
-
 pub fn run(_: &[String]) -> Outcome {
     Run::line("cargo fmt --all --check").go().map_err(|why| format!("{why}; run `cargo fmt --all`"))?;
     dependencies()?;
-    clippy()?;
-    lint_other_workspaces()
-}
-
-fn clippy() -> Outcome {
-    let packages = packages()?;
-    let excluded = BROWSER_CRATES.iter().flat_map(|name| ["--exclude", name]);
-    Run::line("cargo clippy --locked --quiet --workspace --all-targets")
-        .args(excluded)
-        .args(["--", "-D", "warnings"])
-        .go()?;
+    clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;
     setup::wasm_target()?;
-    let present = BROWSER_CRATES.iter().filter(|name| packages.iter().any(|package| package.name == **name));
-    Run::line("cargo clippy --locked --quiet --all-targets --target wasm32-unknown-unknown")
-        .args(present.flat_map(|name| ["-p", name]))
-        .args(["--", "-D", "warnings"])
-        .go()
+    // `--all-targets` would include the binary of bench-wasm, which is native.
+    let packages = "-p kafka-shore -p shore-web -p shore-js -p bench-wasm";
+    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin worker --test store")).go()?;
+    lint_benchmarks()
 }
 
-fn lint_other_workspaces() -> Outcome {
-    let target = root().join("target/other-workspaces");
-    for OtherWorkspace { directory, options, variables } in OTHER_WORKSPACES {
-        Run::line("cargo fmt --check").within(directory).go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
-        let clippy = Run::line("cargo clippy --locked --quiet").args(options.split_whitespace()).within(directory);
-        let clippy = variables.iter().fold(clippy, |run, (name, value)| run.env(name, value));
-        clippy.env("CARGO_TARGET_DIR", &target).args(["--", "-D", "warnings"]).go()?;
-    }
-    Ok(())
+fn clippy(selection: &str) -> Run {
+    Run::line(&format!("cargo clippy --locked --quiet {selection} -- -D warnings"))
+}
+
+/// `bench/` is a workspace of its own.
+fn lint_benchmarks() -> Outcome {
+    Run::line("cargo fmt --check").within("bench").go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
+    // These variables keep a build script from compiling librdkafka, which clippy does not need.
+    clippy("--all-targets")
+        .within("bench")
+        .env("CARGO_FEATURE_STATIC_EXTERNAL", "1")
+        .env("DEP_LIBRDKAFKA_STATIC_ROOT", "/nowhere")
+        .env("CARGO_TARGET_DIR", target_directory().join("bench-lint"))
+        .go()
 }
 
 fn dependencies() -> Outcome {

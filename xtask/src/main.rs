@@ -7,11 +7,12 @@ mod docs;
 mod fuzz;
 mod layers;
 mod lint;
+mod native;
+mod package;
 mod page;
-mod parts;
 mod runner;
-mod serve;
 mod setup;
+mod test;
 
 use std::process::ExitCode;
 
@@ -28,15 +29,21 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "serve",
         arguments: "[PORT]",
-        about: "Build the page, serve it on localhost:8080, and build it again after each change",
-        run: serve::run,
+        about: "Install what is missing, and run `trunk serve`: the page on localhost:8080",
+        run: page::serve,
     },
-    Command { name: "build", arguments: "", about: "Build the page for release into dist/", run: page::run },
+    Command { name: "build", arguments: "", about: "Build the page for release into dist/", run: page::build_release },
+    Command {
+        name: "package",
+        arguments: "",
+        about: "Build the npm package, and pack it into a tarball",
+        run: package::run,
+    },
     Command {
         name: "test",
-        arguments: "[--strict] [PART]...",
-        about: "Run the tests: all parts or some. --strict runs everything, and fails if a part cannot run",
-        run: parts::run,
+        arguments: "[--long] [--strict] [PART]...",
+        about: "Run the tests of CI, or with --long all others. --strict fails if a part cannot run",
+        run: test::run,
     },
     Command { name: "lint", arguments: "", about: "Check formatting, clippy and dependencies", run: lint::run },
     Command { name: "layers", arguments: "", about: "Check which crate uses which", run: layers::run },
@@ -44,25 +51,25 @@ const COMMANDS: &[Command] = &[
         name: "sim",
         arguments: "seed|cluster N | seeds|clusters COUNT",
         about: "Replay a simulated run with one broker or several, or many on all cores",
-        run: parts::sim,
+        run: native::sim,
     },
     Command {
         name: "bugs",
         arguments: "[WORD]...",
-        about: "Plant known bugs, and tell which of them the simulated runs find",
+        about: "Plant known bugs, and check that the simulated runs find them",
         run: bugs::run,
     },
     Command {
         name: "oracle",
         arguments: "[--record] [TRANSCRIPT]...",
         about: "Send requests to Apache Kafka and to us, and compare the responses",
-        run: parts::oracle,
+        run: native::oracle,
     },
     Command {
         name: "suites",
         arguments: "[--ours] [SUITE[:TEST]]...",
         about: "Run test suites of other projects on Apache Kafka and on us, and write docs/SUITES.md",
-        run: parts::suites,
+        run: native::suites,
     },
     Command {
         name: "bench",
@@ -74,19 +81,19 @@ const COMMANDS: &[Command] = &[
         name: "lesson",
         arguments: "NAME",
         about: "Play the solution of a lesson, and print which goals hold when",
-        run: parts::lesson,
+        run: native::lesson,
     },
     Command {
         name: "pictures",
         arguments: "",
         about: "Take the pictures of the README from the page, in light and dark",
-        run: parts::pictures,
+        run: page::pictures,
     },
     Command {
         name: "kills",
         arguments: "[COUNT]",
         about: "Kill a broker under load COUNT (100) times, and check that acknowledged records survive",
-        run: parts::kills,
+        run: native::kills,
     },
     Command {
         name: "fuzz",
@@ -123,11 +130,13 @@ fn main() -> ExitCode {
 fn help(_: &[String]) -> Outcome {
     println!("cargo xtask COMMAND\n");
     for Command { name, arguments, about, .. } in COMMANDS {
-        println!("  {:<34} {about}", format!("{name} {arguments}"));
+        println!("  {:<42} {about}", format!("{name} {arguments}"));
     }
-    println!("\nParts of `test`:\n");
-    for part in parts::PARTS {
-        println!("  {:<34} {}", part.name, part.about);
+    for (command, parts) in [("test", test::GATE), ("test --long", test::LONG_RUN)] {
+        println!("\nParts of `{command}`:\n");
+        for part in parts {
+            println!("  {:<42} {}", part.name, part.about);
+        }
     }
     Ok(())
 }

@@ -19,8 +19,17 @@ pub fn target_directory() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), |directory| root().join(directory))
 }
 
-/// Errors of programs contain the end of their output. `cargo xtask test` repeats it below everything that it ran.
-pub static KEEP_ENDS: AtomicBool = AtomicBool::new(false);
+/// How the page and the npm package are built.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Profile {
+    /// Compiles fast, and has assertions.
+    Dev,
+    /// Small and fast at run time.
+    Release,
+}
+
+/// Whether the error of a failed program includes the tail of its output. `cargo xtask test` repeats it in its summary.
+pub static KEEP_OUTPUT_TAILS: AtomicBool = AtomicBool::new(false);
 
 /// A program to run. It finds our own tools first in its PATH.
 pub struct Run {
@@ -69,11 +78,16 @@ impl Run {
     }
 
     /// Like `go`, but prints `what` instead of the command line: what the program does, and how long it usually takes.
-    pub fn step(mut self, what: &str) -> Outcome {
+    pub fn step(self, what: &str) -> Outcome {
         // On stderr, so that stdout has only the output of the program.
         eprintln!("{what}");
+        self.show()
+    }
+
+    /// Runs the program and shows its output.
+    pub fn show(mut self) -> Outcome {
         let mut end = Vec::new();
-        let keep = KEEP_ENDS.load(Ordering::Relaxed);
+        let keep = KEEP_OUTPUT_TAILS.load(Ordering::Relaxed);
         match if keep { show_and_keep(self.command, &mut end) } else { self.command.status() } {
             Ok(status) if status.success() => Ok(()),
             Ok(status) => Err(format!("`{}` failed with {status}\n{}", self.text, String::from_utf8_lossy(&end))
@@ -103,6 +117,18 @@ impl Run {
             let stderr = String::from_utf8_lossy(&output.stderr);
             Err(format!("`{}` failed with {}: {}", self.text, output.status, stderr.trim()))
         }
+    }
+
+    /// Prints `what`, and runs the program silently. If the program fails, the error has all of its output.
+    pub fn quiet_step(mut self, what: &str) -> Outcome {
+        eprintln!("{what}");
+        let output = self.command.stdin(Stdio::null()).output();
+        let output = output.map_err(|error| format!("cannot run `{}`: {error}", self.text))?;
+        if output.status.success() {
+            return Ok(());
+        }
+        let printed = [output.stderr, output.stdout].concat();
+        Err(format!("`{}` failed with {}\n{}", self.text, output.status, String::from_utf8_lossy(&printed).trim_end()))
     }
 
     /// Runs the program silently. Returns whether it succeeds.

@@ -7,93 +7,145 @@ use std::path::{Path, PathBuf};
 use crate::crates::locked_version;
 use crate::runner::{Outcome, Run, root};
 
+const TRUNK_VERSION: &str = "0.21.14";
+
+/// Where Cargo and conda install our tools. Both put programs into `bin`.
+const TOOLS: &str = "target/tools";
+const CONDA_ENVIRONMENT: &str = "target/tools/conda";
+
 /// PATH, with our own tools first.
 pub fn search_path() -> OsString {
-    let ours = root().join("target/tools/bin");
+    let ours = [TOOLS, CONDA_ENVIRONMENT].map(|directory| root().join(directory).join("bin"));
     let theirs = env::var_os("PATH").unwrap_or_default();
-    env::join_paths([ours].into_iter().chain(env::split_paths(&theirs))).unwrap_or(theirs)
+    env::join_paths(ours.into_iter().chain(env::split_paths(&theirs))).unwrap_or(theirs)
 }
 
 /// Finds a program in PATH.
 pub fn find(program: &str) -> Option<PathBuf> {
-    env::split_paths(&search_path()).map(|directory| directory.join(program)).find(|path| path.is_file())
+    let file = format!("{program}{}", env::consts::EXE_SUFFIX);
+    env::split_paths(&search_path()).map(|directory| directory.join(&file)).find(|path| path.is_file())
 }
 
 /// Fails with the remedy if a program is missing.
-pub fn require(program: &str, remedy: &str) -> Outcome {
+fn require(program: &str, remedy: &str) -> Outcome {
     find(program).map(drop).ok_or_else(|| format!("`{program}` is missing; {remedy}"))
 }
 
 pub fn wasm_target() -> Outcome {
-    let installed = root_of_target().is_some_and(|directory| directory.is_dir());
+    let installed = wasm_target_directory().is_some_and(|directory| directory.is_dir());
     if installed {
         return Ok(());
     }
     Run::line("rustup target add wasm32-unknown-unknown")
-        .step("Installing the Rust target wasm32-unknown-unknown (30 seconds, once)")
+        .quiet_step("Installing the Rust target wasm32-unknown-unknown (30 seconds, once)")
         .map_err(|why| format!("{why}; run `rustup target add wasm32-unknown-unknown`"))
 }
 
-fn root_of_target() -> Option<PathBuf> {
+fn wasm_target_directory() -> Option<PathBuf> {
     let sysroot = Run::line("rustc --print sysroot").output().ok()?;
     Some(Path::new(sysroot.trim()).join("lib/rustlib/wasm32-unknown-unknown/lib"))
 }
 
-/// Installs the runner for wasm tests, in the version of the crate `wasm-bindgen`.
-pub fn wasm_test_runner() -> Outcome {
-    let wanted = locked_version("wasm-bindgen")?;
-    let installed = Run::line("wasm-bindgen --version").output().is_ok_and(|text| text.trim().ends_with(&wanted));
-    if installed && find("wasm-bindgen-test-runner").is_some() {
+pub fn node() -> Outcome {
+    require("node", "install Node.js 20 or newer (https://nodejs.org)")
+}
+
+pub fn python() -> Outcome {
+    require("python3", "install Python 3 with its venv module")
+}
+
+pub fn java() -> Outcome {
+    require("javac", "install a JDK, version 17 or newer")?;
+    require("mvn", "install Maven")
+}
+
+pub fn go() -> Outcome {
+    require("go", "install Go (https://go.dev)")
+}
+
+pub fn cmake() -> Outcome {
+    require("cmake", "install CMake and a C++ compiler")
+}
+
+/// Installs Trunk unless it is on PATH: a prebuilt one if possible, because compiling it takes minutes.
+pub fn trunk() -> Outcome {
+    if find("trunk").is_some() {
         return Ok(());
     }
-    let package = format!("wasm-bindgen-cli@{wanted}");
-    if find("cargo-binstall").is_some()
-        && Run::line("cargo binstall --no-confirm --disable-strategies compile --root target/tools")
-            .args([&package])
-            .step("Downloading the runner for wasm tests (10 seconds, once)")
-            .is_ok()
-    {
+    let package = format!("trunk@{TRUNK_VERSION}");
+    if binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}")) {
         return Ok(());
     }
+    compile(&package, &[], "6 minutes")
+}
+
+/// Installs `wasm-bindgen` and its test runner, unless PATH has them in the version of the crate `wasm-bindgen`.
+pub fn wasm_bindgen() -> Outcome {
+    let version = locked_version("wasm-bindgen")?;
+    let has_version = |program| {
+        let printed = Run::new(program).args(["--version"]).output();
+        printed.is_ok_and(|text| text.split_whitespace().any(|word| word == version))
+    };
+    if has_version("wasm-bindgen") && has_version("wasm-bindgen-test-runner") {
+        return Ok(());
+    }
+    let package = format!("wasm-bindgen-cli@{version}");
+    if binstall(&package) {
+        return Ok(());
+    }
+    compile(&package, &["walrus", "wasmparser", "wasm-bindgen-cli-support"], "2 minutes")
+}
+
+/// Returns whether cargo-binstall is present and has downloaded the package.
+fn binstall(package: &str) -> bool {
+    let install = Run::line("cargo binstall --no-confirm --disable-strategies compile --root").args([TOOLS, package]);
+    find("cargo-binstall").is_some() && install.quiet_step(&format!("Downloading {package} (10 seconds, once)")).is_ok()
+}
+
+/// Returns whether micromamba or conda is present and has installed the package.
+fn install_from_conda_forge(package: &str) -> bool {
+    ["micromamba", "conda"].into_iter().filter(|program| find(program).is_some()).any(|program| {
+        let create = Run::new(program).args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
+        let create = create.args(["--prefix"]).args([root().join(CONDA_ENVIRONMENT)]).args([package]);
+        create.quiet_step(&format!("Downloading {package} from conda-forge (10 seconds, once)")).is_ok()
+    })
+}
+
+/// Compiles a tool. Optimizing more than its `hot_crates` would double the time.
+fn compile(package: &str, hot_crates: &[&str], usual_time: &str) -> Outcome {
+    eprintln!("Compiling {package} ({usual_time}, once)");
     let install = |locked: Option<&str>| {
-        Run::line("cargo install --quiet --root target/tools")
-            .args(locked)
-            .args([&package])
-            // Link-time optimisation would double the time.
-            .env("CARGO_PROFILE_RELEASE_LTO", "off")
-            .step("Compiling the runner for wasm tests (3 minutes, once)")
+        Run::line(
+            "cargo install --quiet --force --config profile.release.opt-level=0 --config profile.release.lto='off'",
+        )
+        .args(hot_crates.iter().map(|name| format!("--config=profile.release.package.{name}.opt-level=1")))
+        .args(["--config=profile.release.codegen-units=16", "--root", TOOLS, package])
+        .args(locked)
+        .output()
     };
     // Some registries lack a version that the package's own lock file names.
-    install(Some("--locked")).or_else(|_| install(None))
+    install(Some("--locked")).or_else(|_| install(None)).map(drop)
 }
 
 /// Installs the npm packages of a directory if its lock file has changed.
 pub fn npm_packages(directory: &str) -> Outcome {
-    require("npm", "install Node.js 18 or newer (https://nodejs.org)")?;
-    let lock = root().join(directory).join("package-lock.json");
-    let installed = root().join(directory).join("node_modules/.package-lock.json");
-    let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
-    if modified(&installed).is_some_and(|then| Some(then) >= modified(&lock)) {
-        return Ok(());
-    }
-    Run::line("npm ci --no-audit --no-fund --loglevel error")
-        .within(directory)
-        .step(&format!("Installing the npm packages of {directory} (10 seconds, once)"))
+    node()?;
+    Run::line("node scripts/install-packages.mjs").args([directory]).show()
 }
 
 /// Installs Chromium and its driver.
 pub fn chromium() -> Outcome {
     const REMEDY: &str = "apt-get install -y chromium chromium-driver";
-    if find("chromium").is_some() && find("chromedriver").is_some() {
+    if (env::var_os("CHROMIUM").is_some() || find("chromium").is_some()) && find("chromedriver").is_some() {
         return Ok(());
     }
     let is_root = Run::line("id -u").output().is_ok_and(|id| id.trim() == "0");
     if find("apt-get").is_none() || !is_root {
         return Err(format!("Chromium or its driver is missing; as root, run `{REMEDY}`"));
     }
-    println!("Installing Chromium and its driver with apt (1 to 2 minutes, once)");
-    let apt = |line: &str| Run::line(line).env("DEBIAN_FRONTEND", "noninteractive").go();
-    apt("apt-get update -q")
-        .and_then(|()| apt("apt-get install -q -y chromium chromium-driver"))
+    let apt = |line: &str| Run::line(line).env("DEBIAN_FRONTEND", "noninteractive");
+    apt("apt-get update")
+        .output()
+        .and_then(|_| apt(REMEDY).quiet_step("Installing Chromium and its driver with apt (1 minute, once)"))
         .map_err(|why| format!("{why}; run `{REMEDY}`"))
 }

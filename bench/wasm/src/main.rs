@@ -1,7 +1,7 @@
 //! Prints rows for the table of `cargo xtask bench`: each case as WebAssembly in Node, natively, and their ratio.
 //!
-//! `bench-wasm [--rounds N] [wire|wasm|growth]...` needs the WebAssembly in `target/node`. The two sides alternate;
-//! each round of the WebAssembly runs in a new process. `growth` is only measured natively.
+//! `bench-wasm [--rounds N] [wire|wasm|growth]...` needs the WebAssembly in `target/bench-wasm/node`. The two sides
+//! alternate, and each round of the WebAssembly runs in a new process. `growth` is only measured natively.
 
 use std::process::Command;
 use std::time::Instant;
@@ -98,8 +98,8 @@ fn compare(bench: &str, rounds: usize) {
 }
 
 fn in_node(bench: &str) -> Result<Vec<Measured>, String> {
-    let script = format!("process.stdout.write(require('./target/node/bench_wasm.js').round('{bench}'))");
-    let node = Command::new("node").args(["-e", &script]).current_dir(env!("CARGO_MANIFEST_DIR")).output();
+    let script = format!("process.stdout.write(require('./target/bench-wasm/node/bench_wasm.js').round('{bench}'))");
+    let node = Command::new("node").args(["-e", &script]).output();
     let output = node.map_err(|error| format!("node: {error}"))?;
     if !output.status.success() {
         return Err(format!("node: {}", String::from_utf8_lossy(&output.stderr)));

@@ -27,7 +27,7 @@ function run(start: Start, page: MessagePort, cluster: MessagePort): void {
     worker.terminate();
     cluster.postMessage(null);
   };
-  const stop = (why: string) => end({ kind: 'stopped', text: `Stopped: ${why}` });
+  const stop = (reason: string) => end({ kind: 'stopped', text: `Stopped: ${reason}` });
 
   worker.onmessage = ({ data }) => {
     if (data instanceof Uint8Array && mayReply) {

@@ -6,7 +6,7 @@ import { callSites, printer } from './output.js';
 export function kafkaModule(host: ClusterHost) {
   class Kafka extends api.Kafka {
     constructor(config: api.KafkaConfig) {
-      super({ logCreator: () => printBriefly, ...config });
+      super({ logCreator: () => printCompact, ...config });
     }
 
     override producer(...config: Parameters<api.Kafka['producer']>) {
@@ -28,9 +28,9 @@ export function kafkaModule(host: ClusterHost) {
 }
 
 /** The log lines of kafkajs are JSON, which would bury the output of the program in a narrow pane. */
-function printBriefly({ namespace, level, log }: api.LogEntry): void {
+function printCompact({ namespace, level, log }: api.LogEntry): void {
   const print = printer(level === api.logLevel.ERROR ? 'error' : level === api.logLevel.WARN ? 'warn' : 'note');
-  // Only the loggers of the clients have a namespace. What the program logs itself stays complete.
+  // Only the loggers of the clients have a namespace. The program's own log entries keep all their fields.
   const { timestamp, logger, message, ...fields } = log;
   const details = namespace ? [fields.error, fields.memberAssignment] : [Object.keys(fields).length > 0 && fields];
   print('%s', namespace ? `[${namespace}] ${message}` : message, ...details.filter(Boolean));

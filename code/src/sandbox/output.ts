@@ -25,7 +25,7 @@ export function replaceConsole(): void {
   Object.assign(console, {
     group: log,
     groupCollapsed: log,
-    assert: (holds: unknown, ...values: unknown[]) => void (holds || error('Assertion failed:', ...values)),
+    assert: (condition: unknown, ...values: unknown[]) => void (condition || error('Assertion failed:', ...values)),
     count: (label = 'default') => log('%s: %d', label, counts.set(label, (counts.get(label) ?? 0) + 1).get(label)),
     countReset: (label = 'default') => void counts.delete(label),
     time: (label = 'default') => void starts.set(label, clusterMillis()),

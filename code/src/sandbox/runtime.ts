@@ -12,7 +12,9 @@ import { FILE, end, finishTickOutput, fail, replaceConsole } from './output.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
 import * as upstash from './upstash.js';
 
-/** How often to yield to the event loop before replying to a tick, so that the host and the program can both react. */
+/**
+ * How many times to yield to the event loop before replying to a tick, so that the host and the program can both react.
+ */
 const YIELDS_PER_TICK = 4;
 
 const yieldToEventLoop = () => new Promise<void>((resolve) => browser.soon(resolve));

@@ -13,12 +13,12 @@ let now = 0;
 
 export function replaceTimers(): void {
   const clear = (id: number) => void timers.delete(id);
-  Object.assign(globalThis, { setTimeout: starter(false), setInterval: starter(true), clearTimeout: clear, clearInterval: clear });
-  const setImmediate = (callback: () => void, ...values: unknown[]) => starter(false)(callback, 0, ...values);
+  Object.assign(globalThis, { setTimeout: timerFactory(false), setInterval: timerFactory(true), clearTimeout: clear, clearInterval: clear });
+  const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
   Object.assign(globalThis, { setImmediate, clearImmediate: clear });
 }
 
-function starter(repeats: boolean) {
+function timerFactory(repeats: boolean) {
   return (callback: (...values: unknown[]) => void, millis?: number, ...values: unknown[]): number => {
     const delay = Math.max(1, Number(millis) || 0);
     timers.set(++lastId, { due: now + delay, interval: repeats ? delay : undefined, call: () => callback(...values) });
@@ -26,7 +26,7 @@ function starter(repeats: boolean) {
   };
 }
 
-export const sleep = (millis: number, value?: unknown) => new Promise((resolve) => starter(false)(resolve, millis, value));
+export const sleep = (millis: number, value?: unknown) => new Promise((resolve) => timerFactory(false)(resolve, millis, value));
 
 export const clusterMillis = (): number => now;
 

@@ -62,24 +62,24 @@ export function upstashModule(Clients: typeof Kafka): object {
   }
 
   async function consume({ consumerGroupId, instanceId, topics, timeout = 1_000, autoOffsetReset = 'latest', ...others }: ConsumeRequest) {
-    for (const option of Object.keys(others)) missing(`The option ${option}`)();
-    if (autoOffsetReset === 'none') missing("autoOffsetReset: 'none'")();
+    for (const option of Object.keys(others)) unsupported(`The option ${option}`)();
+    if (autoOffsetReset === 'none') unsupported("autoOffsetReset: 'none'")();
     const name = JSON.stringify([consumerGroupId, instanceId, topics]);
     const instance = instances.get(name);
     if (instance) return takeRecords(await instance, timeout);
     // The first call only creates the consumer, which has yet to join its group.
     const consumer = clients(instanceId).consumer({ groupId: consumerGroupId, allowAutoTopicCreation: false });
-    instances.set(name, counted(join)(consumer, topics, autoOffsetReset === 'earliest'));
+    instances.set(name, trackInFlight(join)(consumer, topics, autoOffsetReset === 'earliest'));
     return [];
   }
 
   return {
     // Any address and password lead to the cluster on the stage.
     Kafka: class {
-      producer = () => trackCallSites({ produce: counted(produce), produceMany: counted(produceMany) });
+      producer = () => trackCallSites({ produce: trackInFlight(produce), produceMany: trackInFlight(produceMany) });
       consumer = () =>
-        trackCallSites({ consume: counted(consume), fetch: missing('fetch()'), commit: missing('commit()'), committed: missing('committed()') });
-      admin = missing('admin()');
+        trackCallSites({ consume: trackInFlight(consume), fetch: unsupported('fetch()'), commit: unsupported('commit()'), committed: unsupported('committed()') });
+      admin = unsupported('admin()');
     },
   };
 }
@@ -117,20 +117,20 @@ async function join(consumer: Consumer, topics: string[], fromBeginning: boolean
 /** Waits for records, and commits those that it returns. */
 async function takeRecords({ consumer, fetched }: Instance, timeout: number): Promise<Message[]> {
   for (let waited = 0; fetched.length === 0 && waited < timeout; waited += POLL_MILLIS) await sleep(POLL_MILLIS);
-  const taken = fetched.splice(0);
-  const next = new Map(taken.map(({ topic, partition, offset }) => [`${topic}-${partition}`, { topic, partition, offset: `${offset + 1}` }]));
+  const messages = fetched.splice(0);
+  const next = new Map(messages.map(({ topic, partition, offset }) => [`${topic}-${partition}`, { topic, partition, offset: `${offset + 1}` }]));
   if (next.size > 0) await consumer.commitOffsets([...next.values()]);
-  return taken;
+  return messages;
 }
 
-function counted<A extends unknown[], R>(call: (...values: A) => Promise<R>): (...values: A) => Promise<R> {
+function trackInFlight<A extends unknown[], R>(call: (...values: A) => Promise<R>): (...values: A) => Promise<R> {
   return (...values) => {
     callsInFlight += 1;
     return call(...values).finally(() => (callsInFlight -= 1));
   };
 }
 
-function missing(what: string): () => never {
+function unsupported(what: string): () => never {
   return () => {
     throw new Error(`${what} of @upstash/kafka is not available here. Use the clients of 'kafkajs' for that.`);
   };

@@ -10,7 +10,7 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// The id of a connection. The host assigns it and never uses it again.
+/// The id of a connection. The host assigns it and never reuses it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
@@ -43,7 +43,7 @@ impl Uuid {
         }
         let mut bits = 0_u128;
         for (index, byte) in text.bytes().enumerate() {
-            let digit = ALPHABET.iter().position(|&letter| letter == byte)? as u128;
+            let digit = ALPHABET.iter().position(|&ch| ch == byte)? as u128;
             // 22 digits hold 132 bits, so the lowest four bits of the last digit must be zero.
             if index == 21 {
                 if digit & 0xf != 0 {
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn random_ids_survive_printing_and_parsing() {
+    fn random_ids_round_trip_through_text() {
         let mut random = Random::stream(1, "ids");
         for _ in 0..1_000 {
             let id = Uuid::random(&mut random);

@@ -10,6 +10,6 @@ mod time;
 
 pub use id::{ConnId, NodeId, Uuid};
 pub use random::Random;
-pub use time::{Instant, Wall};
+pub use time::{Instant, WallTime};
 
 pub use core::time::Duration;

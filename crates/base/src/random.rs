@@ -14,8 +14,8 @@ impl Random {
         let salt = name
             .bytes()
             .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3));
-        let mut filler = seed ^ salt.rotate_left(32);
-        Self { state: core::array::from_fn(|_| split_mix(&mut filler)) }
+        let mut mix_state = seed ^ salt.rotate_left(32);
+        Self { state: core::array::from_fn(|_| split_mix(&mut mix_state)) }
     }
 
     pub fn next_u64(&mut self) -> u64 {

@@ -1,5 +1,5 @@
-//! The two clocks. [`Instant`] is virtual, monotonic time and drives every timer. [`Wall`] is the date and time that
-//! record timestamps use: an `Instant` plus an offset that only an input can change.
+//! Two kinds of time. [`Instant`] is virtual, monotonic time and drives every timer. [`WallTime`] is the date and time
+//! that record timestamps use: an `Instant` plus an offset that only an input can change.
 
 use core::fmt;
 use core::ops::{Add, Sub};
@@ -59,9 +59,9 @@ impl fmt::Display for Instant {
 
 /// A reading of the wall clock in milliseconds since 1970, the unit of Kafka's record timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Wall(i64);
+pub struct WallTime(i64);
 
-impl Wall {
+impl WallTime {
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis)
     }
@@ -87,9 +87,9 @@ mod tests {
 
     #[test]
     fn the_wall_clock_advances_with_virtual_time() {
-        let offset = Wall::from_millis(1_700_000_000_000).offset_from(Instant::from_millis(40));
-        assert_eq!(offset.at(Instant::from_millis(40)), Wall::from_millis(1_700_000_000_000));
-        assert_eq!(offset.at(Instant::from_millis(1_040)), Wall::from_millis(1_700_000_001_000));
+        let offset = WallTime::from_millis(1_700_000_000_000).offset_from(Instant::from_millis(40));
+        assert_eq!(offset.at(Instant::from_millis(40)), WallTime::from_millis(1_700_000_000_000));
+        assert_eq!(offset.at(Instant::from_millis(1_040)), WallTime::from_millis(1_700_000_001_000));
     }
 
     #[test]

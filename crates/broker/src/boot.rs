@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Random, Uuid, Wall};
+use shore_base::{Random, Uuid, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{CLEANER_OFFSET_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, OffsetCheckpoint, START_OFFSET_CHECKPOINT};
 
@@ -21,7 +21,7 @@ pub(crate) struct Boot {
     node: Arc<NodeConfig>,
     stage: Stage,
     files: Vec<FileEntry>,
-    small_files: SmallFiles,
+    state_files: StateFiles,
 }
 
 #[derive(Clone, Default)]
@@ -33,16 +33,16 @@ enum Stage {
     Recovering(Box<MetadataRecovery>),
 }
 
-/// The contents of the small files: `meta.properties`, `quorum-state`, `.kafka_cleanshutdown` and the offset
+/// The contents of the node's state files: `meta.properties`, `quorum-state`, `.kafka_cleanshutdown` and the offset
 /// checkpoints.
 #[derive(Clone, Debug, Default)]
-struct SmallFiles {
+struct StateFiles {
     directory_id: Option<Uuid>,
     election: Election,
     clean_epoch: Option<i64>,
-    starts: OffsetCheckpoint,
+    start_offsets: OffsetCheckpoint,
     high_watermarks: OffsetCheckpoint,
-    cleaned: OffsetCheckpoint,
+    cleaned_offsets: OffsetCheckpoint,
 }
 
 /// What the boot needs next.
@@ -74,23 +74,23 @@ const META_PROPERTIES: &str = "meta.properties";
 /// Exists after a clean shutdown, until the next start.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 const METADATA_DIR: &str = "__cluster_metadata-0";
-/// The read limit for a small file. Enough for an offset checkpoint with a hundred thousand partitions.
-const SMALL_FILE_BYTES: u64 = 16 << 20;
+/// The read limit for a state file. Enough for an offset checkpoint with a hundred thousand partitions.
+const MAX_STATE_FILE_BYTES: u64 = 16 << 20;
 
 impl Boot {
     pub fn new(node: Arc<NodeConfig>) -> Self {
-        Self { node, stage: Stage::Listing, files: Vec::new(), small_files: SmallFiles::default() }
+        Self { node, stage: Stage::Listing, files: Vec::new(), state_files: StateFiles::default() }
     }
 
     /// Continues until the boot needs the store or is done.
-    pub fn step(&mut self, new_token: impl FnOnce() -> Token, wall: Wall) -> Result<BootStep, BootError> {
+    pub fn step(&mut self, new_token: impl FnOnce() -> Token, wall: WallTime) -> Result<BootStep, BootError> {
         loop {
             let (stage, call) = match std::mem::take(&mut self.stage) {
                 Stage::Listing => {
                     (Stage::Listing, StoreCall::List { token: new_token(), directory: self.node.directory.clone() })
                 }
                 Stage::Reading => {
-                    let reads = self.small_reads();
+                    let reads = self.state_file_reads();
                     if reads.is_empty() {
                         self.stage = self.recover_metadata(wall);
                         continue;
@@ -126,11 +126,11 @@ impl Boot {
         self.stage = match std::mem::take(&mut self.stage) {
             Stage::Listing => unreachable!("the first call lists the files"),
             Stage::Reading => {
-                for (read, bytes) in self.small_reads().iter().zip(&loaded) {
-                    self.small_files.read(read.file.base_name(), bytes, &self.node).map_err(BootError::Refused)?;
+                for (read, bytes) in self.state_file_reads().iter().zip(&loaded) {
+                    self.state_files.read(read.file.base_name(), bytes, &self.node).map_err(BootError::Refused)?;
                 }
                 // Only a new log uses the wall clock, and this log exists.
-                self.recover_metadata(Wall::default())
+                self.recover_metadata(WallTime::default())
             }
             Stage::Recovering(mut recovery) => {
                 recovery.add_loaded(loaded).map_err(BootError::Refused)?;
@@ -140,10 +140,10 @@ impl Boot {
         Ok(())
     }
 
-    /// The small files that exist.
-    fn small_reads(&self) -> Vec<ReadRange> {
+    /// The reads of the state files that exist.
+    fn state_file_reads(&self) -> Vec<ReadRange> {
         let directory = &self.node.directory;
-        let wanted = [
+        let candidates = [
             directory.join(META_PROPERTIES),
             directory.join(CLEAN_SHUTDOWN),
             directory.join(METADATA_DIR).join("quorum-state"),
@@ -151,18 +151,18 @@ impl Boot {
             directory.join(HIGH_WATERMARK_CHECKPOINT),
             directory.join(CLEANER_OFFSET_CHECKPOINT),
         ];
-        let existing = wanted.into_iter().filter(|name| self.files.iter().any(|entry| entry.file == *name));
-        existing.map(|file| ReadRange { file, position: 0, len: SMALL_FILE_BYTES }).collect()
+        let existing = candidates.into_iter().filter(|name| self.files.iter().any(|entry| entry.file == *name));
+        existing.map(|file| ReadRange { file, position: 0, len: MAX_STATE_FILE_BYTES }).collect()
     }
 
-    fn recover_metadata(&self, wall: Wall) -> Stage {
+    fn recover_metadata(&self, wall: WallTime) -> Stage {
         let directory = self.node.directory.join(METADATA_DIR);
         Stage::Recovering(Box::new(MetadataRecovery::start(directory, &self.files, i64::MAX, wall)))
     }
 
-    fn finish(&self, metadata: RecoveredMetadata, wall: Wall) -> Result<Booted, String> {
+    fn finish(&self, metadata: RecoveredMetadata, wall: WallTime) -> Result<Booted, String> {
         let mut ops = Vec::new();
-        let directory_id = self.small_files.directory_id.unwrap_or_else(|| {
+        let directory_id = self.state_files.directory_id.unwrap_or_else(|| {
             let id = Uuid::random(&mut Random::stream(self.node.seed, "directory id"));
             let text = format!(
                 "#\nnode.id={}\ndirectory.id={id}\nversion=1\ncluster.id={}\n",
@@ -174,20 +174,20 @@ impl Boot {
             ops.push(StoreOp::Replace { file, bytes: bootstrap_checkpoint(wall) });
             id
         });
-        if self.small_files.clean_epoch.is_some() {
+        if self.state_files.clean_epoch.is_some() {
             ops.push(StoreOp::Delete { file: self.node.directory.join(CLEAN_SHUTDOWN) });
         }
-        let mut election = self.small_files.election;
+        let mut election = self.state_files.election;
         if let Some(epoch) = metadata.log.latest_epoch().filter(|&epoch| epoch > election.epoch) {
             election = Election { epoch, ..Election::default() };
         }
         let disk = DiskState {
             directory_id,
-            clean_epoch: self.small_files.clean_epoch.unwrap_or(-1),
+            clean_epoch: self.state_files.clean_epoch.unwrap_or(-1),
             partition_files: self.partition_files(),
-            starts: self.small_files.starts.clone(),
-            high_watermarks: self.small_files.high_watermarks.clone(),
-            cleaned: self.small_files.cleaned.clone(),
+            start_offsets: self.state_files.start_offsets.clone(),
+            high_watermarks: self.state_files.high_watermarks.clone(),
+            cleaned_offsets: self.state_files.cleaned_offsets.clone(),
         };
         check_features(&metadata.image)?;
         self.check_directories(&metadata.image, directory_id)?;
@@ -196,15 +196,15 @@ impl Boot {
 
     /// Apache Kafka supports several log directories, this node has one. A partition whose files are in another
     /// directory must not start empty here.
-    fn check_directories(&self, image: &MetadataImage, own: Uuid) -> Result<(), String> {
+    fn check_directories(&self, image: &MetadataImage, directory_id: Uuid) -> Result<(), String> {
         for (name, _, topic) in image.named_topics() {
             for partition in &topic.partitions {
-                let at = partition.replicas.iter().position(|&replica| replica == self.node.node_id.0);
-                let found = at.and_then(|at| partition.directories.get(at)).copied();
-                if let Some(other) = found.filter(|&id| id != own && id.0[..15] != [0; 15]) {
+                let index = partition.replicas.iter().position(|&replica| replica == self.node.node_id.0);
+                let found = index.and_then(|index| partition.directories.get(index)).copied();
+                if let Some(other) = found.filter(|&id| id != directory_id && id.0[..15] != [0; 15]) {
                     let number = partition.partition;
                     return Err(format!(
-                        "{name}-{number} is in the log directory {other}, but this directory is {own}"
+                        "{name}-{number} is in the log directory {other}, but this directory is {directory_id}"
                     ));
                 }
             }
@@ -231,15 +231,15 @@ impl Boot {
 /// Refuses a cluster with feature levels that only a newer release supports.
 fn check_features(image: &MetadataImage) -> Result<(), String> {
     for (name, &level) in image.features.iter().filter(|(_, level)| **level > 0) {
-        let newest = FEATURES.iter().find(|feature| feature.name == name).map_or(0, |feature| feature.max);
-        if level > newest {
-            return Err(format!("the cluster is at {name}={level}; this release supports it up to {newest}"));
+        let max_level = FEATURES.iter().find(|feature| feature.name == name).map_or(0, |feature| feature.max);
+        if level > max_level {
+            return Err(format!("the cluster is at {name}={level}; this release supports it up to {max_level}"));
         }
     }
     Ok(())
 }
 
-impl SmallFiles {
+impl StateFiles {
     fn read(&mut self, file: &str, bytes: &[u8], node: &NodeConfig) -> Result<(), String> {
         let text = String::from_utf8_lossy(bytes);
         if file == META_PROPERTIES {
@@ -258,11 +258,11 @@ impl SmallFiles {
             }
             self.directory_id = property("directory.id").and_then(Uuid::parse);
         } else if file == START_OFFSET_CHECKPOINT {
-            self.starts = OffsetCheckpoint::decode(bytes).unwrap_or_default();
+            self.start_offsets = OffsetCheckpoint::decode(bytes).unwrap_or_default();
         } else if file == HIGH_WATERMARK_CHECKPOINT {
             self.high_watermarks = OffsetCheckpoint::decode(bytes).unwrap_or_default();
         } else if file == CLEANER_OFFSET_CHECKPOINT {
-            self.cleaned = OffsetCheckpoint::decode(bytes).unwrap_or_default();
+            self.cleaned_offsets = OffsetCheckpoint::decode(bytes).unwrap_or_default();
         } else if file == CLEAN_SHUTDOWN {
             self.clean_epoch = Some(json_number(&text, "brokerEpoch").unwrap_or(-1));
         } else {

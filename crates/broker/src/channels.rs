@@ -1,4 +1,4 @@
-//! Connections that this node opens to other nodes and to itself, and the requests that it sends over them.
+//! Outbound connections to other nodes and to this node itself, and the requests that it sends over them.
 //!
 //! There is one connection for each destination and lane. It carries one request at a time, and the other requests of
 //! the lane wait. Every request ends exactly once: it gets a response, or it is lost. A lost request may or may not
@@ -105,7 +105,7 @@ pub(crate) enum ChannelOutput {
         conn: ConnId,
         frame: Bytes,
     },
-    Hangup {
+    Disconnect {
         conn: ConnId,
     },
 }
@@ -126,20 +126,20 @@ pub(crate) struct Channels<T> {
 #[derive(Clone, Debug)]
 struct Channel<T> {
     state: State,
-    /// Oldest first. The first one is in flight if the state says so.
+    /// Oldest first. In the state `Busy`, the first one is in flight.
     requests: VecDeque<Outgoing<T>>,
-    /// The number of connections that failed in a row.
+    /// The number of consecutive connection failures.
     failures: u32,
 }
 
-/// Closed -> Dialling -> Idle <-> Busy. A broken connection leads back to Closed.
+/// Closed -> Connecting -> Idle <-> Busy. A broken connection leads back to Closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     /// The next connection may be opened at this time.
     Closed {
         retry_at: Instant,
     },
-    Dialling {
+    Connecting {
         conn: ConnId,
     },
     Idle {
@@ -156,12 +156,12 @@ impl State {
     fn conn(self) -> Option<ConnId> {
         match self {
             Self::Closed { .. } => None,
-            Self::Dialling { conn } | Self::Idle { conn } | Self::Busy { conn, .. } => Some(conn),
+            Self::Connecting { conn } | Self::Idle { conn } | Self::Busy { conn, .. } => Some(conn),
         }
     }
 }
 
-const FIRST_BACKOFF: Duration = Duration::from_millis(50);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 impl<T> Default for Channels<T> {
@@ -182,7 +182,7 @@ impl<T> Channels<T> {
         let key = (request.to, request.lane);
         let closed = || Channel { state: State::Closed { retry_at: now }, requests: VecDeque::new(), failures: 0 };
         self.channels.entry(key).or_insert_with(closed).requests.push_back(request);
-        self.proceed(now, key);
+        self.advance_channel(now, key);
     }
 
     pub fn opened(&mut self, now: Instant, conn: ConnId) {
@@ -191,7 +191,7 @@ impl<T> Channels<T> {
             channel.state = State::Idle { conn };
             channel.failures = 0;
         }
-        self.proceed(now, key);
+        self.advance_channel(now, key);
     }
 
     pub fn handle_response(&mut self, now: Instant, conn: ConnId, response: Bytes) {
@@ -199,13 +199,13 @@ impl<T> Channels<T> {
         let Some(channel) = self.channels.get_mut(&key) else { return };
         let State::Busy { correlation_id, .. } = channel.state else { return };
         if frame::response_correlation_id(&response) != Some(correlation_id) {
-            return self.hang_up(now, key);
+            return self.disconnect(now, key);
         }
         channel.state = State::Idle { conn };
         if let Some(request) = channel.requests.pop_front() {
             self.completions.push_back(Completion { request, response: Some(response) });
         }
-        self.proceed(now, key);
+        self.advance_channel(now, key);
     }
 
     /// The connection broke, or could not be opened.
@@ -213,17 +213,17 @@ impl<T> Channels<T> {
         let Some(key) = self.owners.remove(&conn) else { return };
         let Some(channel) = self.channels.get_mut(&key) else { return };
         let lost = match channel.state {
-            State::Dialling { .. } => channel.requests.len(),
+            State::Connecting { .. } => channel.requests.len(),
             State::Busy { .. } => 1,
             State::Idle { .. } | State::Closed { .. } => 0,
         };
-        let backoff = FIRST_BACKOFF.saturating_mul(1 << channel.failures.min(5)).min(MAX_BACKOFF);
+        let backoff = INITIAL_BACKOFF.saturating_mul(1 << channel.failures.min(5)).min(MAX_BACKOFF);
         channel.failures += 1;
         channel.state = State::Closed { retry_at: now + backoff };
         if key.0 != Destination::Controller {
             self.completions.extend(channel.requests.drain(..lost).map(Completion::lost));
         }
-        self.proceed(now, key);
+        self.advance_channel(now, key);
     }
 
     /// Sends a request again after a backoff, because the node at the other end does not lead the quorum.
@@ -231,7 +231,7 @@ impl<T> Channels<T> {
         let key = (request.to, request.lane);
         let Some(channel) = self.channels.get_mut(&key) else { return };
         if let Some(conn) = channel.state.conn() {
-            self.outputs.push_back(ChannelOutput::Hangup { conn });
+            self.outputs.push_back(ChannelOutput::Disconnect { conn });
             self.closed(now, conn);
         }
         if let Some(channel) = self.channels.get_mut(&key) {
@@ -242,26 +242,26 @@ impl<T> Channels<T> {
     /// Redirects controller requests to the new quorum leader.
     pub fn change_controller(&mut self, now: Instant) {
         for key in self.channels.keys().copied().filter(|key| key.0 == Destination::Controller).collect::<Vec<_>>() {
-            self.hang_up(now, key);
+            self.disconnect(now, key);
         }
     }
 
-    /// Hangs up and allows a new connection at once.
-    fn hang_up(&mut self, now: Instant, key: Key) {
+    /// Closes the connection and resets the reconnect backoff.
+    fn disconnect(&mut self, now: Instant, key: Key) {
         let Some(channel) = self.channels.get_mut(&key) else { return };
         if let Some(conn) = channel.state.conn() {
-            self.outputs.push_back(ChannelOutput::Hangup { conn });
+            self.outputs.push_back(ChannelOutput::Disconnect { conn });
             self.closed(now, conn);
         }
         if let Some(channel) = self.channels.get_mut(&key) {
             channel.state = State::Closed { retry_at: now };
             channel.failures = 0;
         }
-        self.proceed(now, key);
+        self.advance_channel(now, key);
     }
 
-    /// Opens a connection or sends the next request, if it is time for that.
-    fn proceed(&mut self, now: Instant, key: Key) {
+    /// Connects if the backoff has expired, or sends the next request if the connection is idle.
+    fn advance_channel(&mut self, now: Instant, key: Key) {
         let Some(channel) = self.channels.get_mut(&key) else { return };
         let Some(request) = channel.requests.front() else { return };
         match channel.state {
@@ -269,7 +269,7 @@ impl<T> Channels<T> {
                 let conn = ConnId(self.next_conn);
                 self.next_conn += 1;
                 self.owners.insert(conn, key);
-                channel.state = State::Dialling { conn };
+                channel.state = State::Connecting { conn };
                 self.outputs.push_back(ChannelOutput::Dial { conn, to: key.0 });
             }
             State::Idle { conn } => {
@@ -279,7 +279,7 @@ impl<T> Channels<T> {
                 self.outputs
                     .push_back(ChannelOutput::Send { conn, frame: request.with_correlation_id(correlation_id) });
             }
-            State::Closed { .. } | State::Dialling { .. } | State::Busy { .. } => {}
+            State::Closed { .. } | State::Connecting { .. } | State::Busy { .. } => {}
         }
     }
 
@@ -300,9 +300,9 @@ impl<T> Channels<T> {
             if is_stuck {
                 let State::Busy { conn, .. } = channel.state else { continue };
                 channel.state = State::Idle { conn };
-                self.hang_up(now, key);
+                self.disconnect(now, key);
             }
-            self.proceed(now, key);
+            self.advance_channel(now, key);
         }
     }
 
@@ -369,7 +369,7 @@ mod tests {
                 log.push(match output {
                     ChannelOutput::Dial { conn, .. } => format!("dial{}", conn.0),
                     ChannelOutput::Send { conn, .. } => format!("send{}", conn.0),
-                    ChannelOutput::Hangup { conn } => format!("hangup{}", conn.0),
+                    ChannelOutput::Disconnect { conn } => format!("disconnect{}", conn.0),
                 });
             }
             while let Some(Completion { request, response }) = self.channels.next_completion() {
@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_to_the_controller_are_sent_again_until_their_deadline() {
+    fn controller_requests_are_retried_until_their_deadline() {
         let mut fixture = Fixture::new();
         fixture.send(CONTROLLER, 7, 1_000);
         fixture.channels.opened(fixture.now, ConnId(0));
@@ -418,7 +418,7 @@ mod tests {
         fixture.channels.opened(fixture.now, ConnId(1));
         assert_eq!(fixture.log(), "dial1 send1");
         fixture.advance(950);
-        assert_eq!(fixture.log(), "hangup1 lost7");
+        assert_eq!(fixture.log(), "disconnect1 lost7");
     }
 
     #[test]
@@ -429,7 +429,7 @@ mod tests {
         fixture.channels.opened(fixture.now, ConnId(0));
         assert_eq!(fixture.channels.next_wake(), Some(Instant::from_millis(100)));
         fixture.advance(100);
-        assert_eq!(fixture.log(), "dial0 send0 hangup0 dial1 lost7");
+        assert_eq!(fixture.log(), "dial0 send0 disconnect0 dial1 lost7");
         fixture.respond(0, 0);
         fixture.channels.opened(fixture.now, ConnId(1));
         fixture.respond(1, 1);

@@ -17,7 +17,7 @@ use crate::view::ConnectionView;
 
 /// The maximum number of Produce requests that a connection serves together.
 const MAX_PIPELINED: usize = 64;
-/// The API key of Produce, with which its requests begin.
+/// The API key of Produce: the first two bytes of its requests.
 const PRODUCE_KEY: [u8; 2] = [0, 0];
 
 #[derive(Clone, Default)]
@@ -27,7 +27,7 @@ pub(crate) struct Connections {
     owners: BTreeMap<RequestId, ConnId>,
     /// Connections that may have a request to serve, in the order of arrival.
     ready: VecDeque<ConnId>,
-    /// The same, for connections whose requests have to wait until the broker is ready.
+    /// Like `ready`, for client connections, whose requests have to wait until the broker is ready.
     ready_clients: VecDeque<ConnId>,
     next_request: u64,
 }

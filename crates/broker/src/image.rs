@@ -81,7 +81,7 @@ impl MetadataImage {
                 if let Some(topic) = self.topics.get_mut(&partition.topic_id) {
                     let index = partition.partition.max(0) as usize;
                     match topic.partitions.get_mut(index) {
-                        Some(known) => *known = partition.clone(),
+                        Some(existing) => *existing = partition.clone(),
                         None => topic.partitions.push(partition.clone()),
                     }
                 }
@@ -231,7 +231,7 @@ impl MetadataImage {
     }
 
     pub fn dynamic_configs(&self, broker: i32) -> Dynamic<'_> {
-        Dynamic { own: self.configs(BROKER, &broker.to_string()), all: self.configs(BROKER, "") }
+        Dynamic { per_broker: self.configs(BROKER, &broker.to_string()), cluster_wide: self.configs(BROKER, "") }
     }
 
     /// Whether a broker can lead partitions and be an in-sync replica.

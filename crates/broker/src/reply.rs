@@ -40,8 +40,8 @@ pub(crate) struct Received {
 }
 
 impl Received {
-    /// Reads the header of a request, and takes a forwarded request out of its envelope. The error is how the request
-    /// ends.
+    /// Reads the header of a request, and takes a forwarded request out of its envelope. On failure, returns the error
+    /// response or the reason to close the connection.
     pub fn read(request: RequestId, frame: &Bytes) -> Result<Self, End> {
         let close = |error: DecodeError| End::Close(error.to_string());
         let outer = Self::read_header(request, frame, None).map_err(close)?;

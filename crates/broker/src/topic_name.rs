@@ -13,8 +13,8 @@ pub(crate) fn is_internal(name: &str) -> bool {
 
 /// Checks a name. The error messages are Kafka's.
 pub(crate) fn check(name: &str) -> Result<(), String> {
-    let legal = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-');
-    let why = match name {
+    let is_legal = |ch: char| ch.is_ascii_alphanumeric() || matches!(ch, '.' | '_' | '-');
+    let message = match name {
         "" => "the empty string is not allowed".to_owned(),
         "." => "'.' is not allowed".to_owned(),
         ".." => "'..' is not allowed".to_owned(),
@@ -22,19 +22,19 @@ pub(crate) fn check(name: &str) -> Result<(), String> {
         _ if name.encode_utf16().count() > MAX_NAME_LEN => {
             format!("the length of '{name}' is longer than the max allowed length {MAX_NAME_LEN}")
         }
-        _ if !name.chars().all(legal) => {
+        _ if !name.chars().all(is_legal) => {
             format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
         }
         _ => return Ok(()),
     };
-    Err(format!("Topic name is invalid: {why}"))
+    Err(format!("Topic name is invalid: {message}"))
 }
 
 /// Whether two names differ only in `.` and `_`. Kafka replaces `.` by `_` in the names of metrics, where such topics
 /// would collide.
 pub(crate) fn collides(name: &str, other: &str) -> bool {
-    let unified = |letter: u8| if letter == b'.' { b'_' } else { letter };
-    name.len() == other.len() && name.bytes().map(unified).eq(other.bytes().map(unified))
+    let normalize = |byte: u8| if byte == b'.' { b'_' } else { byte };
+    name.len() == other.len() && name.bytes().map(normalize).eq(other.bytes().map(normalize))
 }
 
 #[cfg(test)]
@@ -46,7 +46,7 @@ mod tests {
         for name in ["a", "a.b", "A_b-9", "__x", &"n".repeat(249)] {
             assert_eq!(check(name), Ok(()));
         }
-        for (name, why) in [
+        for (name, message) in [
             ("", "Topic name is invalid: the empty string is not allowed"),
             ("..", "Topic name is invalid: '..' is not allowed"),
             (
@@ -54,7 +54,7 @@ mod tests {
                 "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
             ),
         ] {
-            assert_eq!(check(name), Err(why.to_owned()));
+            assert_eq!(check(name), Err(message.to_owned()));
         }
         assert!(check(&"n".repeat(250)).is_err());
     }

@@ -6,44 +6,44 @@
 use std::collections::BTreeMap;
 
 /// A coordinator under test.
-pub trait Bench {
+pub trait Harness {
     fn new(options: &str) -> Self;
 
     /// Runs a command and returns its output.
-    fn play(&mut self, line: &str) -> Vec<String>;
+    fn execute(&mut self, line: &str) -> Vec<String>;
 }
 
-/// Plays transcripts, given with their names, and panics if any output differs.
-pub fn check_all<B: Bench>(transcripts: &[(&str, &str)]) {
+/// Runs `(name, transcript)` pairs, and panics if any output differs.
+pub fn check_all<B: Harness>(transcripts: &[(&str, &str)]) {
     let mut differences = String::new();
     for (name, text) in transcripts {
-        let played = play_all::<B>(text);
-        if played != *text {
-            differences += &format!("---- {name}.txt should read:\n{played}");
+        let actual = execute_all::<B>(text);
+        if actual != *text {
+            differences += &format!("---- {name}.txt should read:\n{actual}");
         }
     }
     assert!(differences.is_empty(), "{differences}");
 }
 
 /// Returns the transcript with the actual output.
-fn play_all<B: Bench>(text: &str) -> String {
-    let mut played = String::new();
-    let mut bench = B::new("");
+fn execute_all<B: Harness>(text: &str) -> String {
+    let mut actual = String::new();
+    let mut harness = B::new("");
     for line in text.lines() {
         if line.starts_with('=') {
             continue;
         }
-        played += line;
-        played.push('\n');
+        actual += line;
+        actual.push('\n');
         if let Some(options) = line.strip_prefix("##") {
-            bench = B::new(options);
+            harness = B::new(options);
         } else if !line.is_empty() && !line.starts_with('#') {
-            for output in bench.play(line) {
-                played += &format!("= {output}\n");
+            for output in harness.execute(line) {
+                actual += &format!("= {output}\n");
             }
         }
     }
-    played
+    actual
 }
 
 /// A command: its words, and its options. `key=value` is an option if the key is a lowercase word.
@@ -57,7 +57,7 @@ impl<'a> Line<'a> {
         let mut words = Vec::new();
         let mut options = BTreeMap::new();
         for word in line.split_whitespace() {
-            match word.split_once('=').filter(|(key, _)| key.chars().all(|letter| letter.is_ascii_lowercase())) {
+            match word.split_once('=').filter(|(key, _)| key.chars().all(|ch| ch.is_ascii_lowercase())) {
                 Some((key, value)) => {
                     options.insert(key, value);
                 }

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-/// Declares each count with the words that follow its number in a report.
+/// Declares each count with its label for reports.
 macro_rules! counts {
-    ($($(#[$doc:meta])* $name:ident: $words:literal,)*) => {
+    ($($(#[$doc:meta])* $name:ident: $label:literal,)*) => {
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
         pub struct Counts {
             $($(#[$doc])* pub $name: u64,)*
@@ -15,8 +15,8 @@ macro_rules! counts {
                 $(self.$name += other.$name;)*
             }
 
-            fn with_words(&self) -> Vec<(u64, &'static str)> {
-                vec![$((self.$name, $words)),*]
+            fn with_labels(&self) -> Vec<(u64, &'static str)> {
+                vec![$((self.$name, $label)),*]
             }
         }
     };
@@ -67,7 +67,7 @@ impl Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counts: Vec<String> = self.with_words().iter().map(|(count, words)| format!("{count} {words}")).collect();
+        let counts: Vec<String> = self.with_labels().iter().map(|(count, label)| format!("{count} {label}")).collect();
         f.write_str(&counts.join(", "))
     }
 }

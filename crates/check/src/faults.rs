@@ -1,4 +1,4 @@
-//! Draws the faults of a run from its seed. Links and disks are repaired later, mostly within the first 20 seconds.
+//! Generates the faults of a run from its seed. Links and disks are repaired later, mostly within the first 20 seconds.
 
 use core::time::Duration;
 use shore_base::NodeId;
@@ -22,11 +22,11 @@ fn plan_link_faults(plan: &mut Plan<'_>, node: NodeId) {
     plan.at(Duration::ZERO, Action::Link(LinkAction::SetLatency { of: None, latency, jitter }));
     if plan.percent(50) {
         for _ in 0..1 + plan.below(2) {
-            let client = any_client(plan);
+            let client = random_client(plan);
             let from = plan.millis(2_000..12_000);
             // A few cuts last longer than the request timeout, so that responses arrive after the client gave up.
-            let longest = if plan.percent(10) { 45_000 } else { 6_000 };
-            let until = from + plan.millis(100..longest);
+            let max_millis = if plan.percent(10) { 45_000 } else { 6_000 };
+            let until = from + plan.millis(100..max_millis);
             plan.at(
                 from,
                 Action::Link(LinkAction::Cut { from: client.clone(), to: LinkEnd::Node(node), oneway: false }),
@@ -35,7 +35,7 @@ fn plan_link_faults(plan: &mut Plan<'_>, node: NodeId) {
         }
     }
     if plan.percent(40) {
-        let of = Some(any_client(plan));
+        let of = Some(random_client(plan));
         let from = plan.millis(1_000..12_000);
         let until = from + plan.millis(500..7_000);
         let slow = plan.millis(50..1_500);
@@ -51,16 +51,16 @@ fn plan_dropped_connections(plan: &mut Plan<'_>, node: NodeId) {
         return;
     }
     for _ in 0..1 + plan.below(12) {
-        let from = any_client(plan);
-        let answers = if plan.percent(70) { 1 + plan.below(30) } else { 0 };
+        let from = random_client(plan);
+        let responses = if plan.percent(70) { 1 + plan.below(30) } else { 0 };
         plan.within(
             0..18_000,
-            Action::Link(LinkAction::DropConnections { from, to: Some(LinkEnd::Node(node)), answers }),
+            Action::Link(LinkAction::DropConnections { from, to: Some(LinkEnd::Node(node)), responses }),
         );
     }
 }
 
-fn any_client(plan: &mut Plan<'_>) -> LinkEnd {
+fn random_client(plan: &mut Plan<'_>) -> LinkEnd {
     if plan.percent(15) {
         return LinkEnd::Client(ADMIN.to_owned());
     }
@@ -94,7 +94,7 @@ fn plan_disk_faults(plan: &mut Plan<'_>, node: NodeId) {
 /// Breaks some connections during the seconds after a time, each with a response in flight.
 fn lose_responses(plan: &mut Plan<'_>, node: NodeId, after: Duration) {
     for _ in 0..plan.below(6) {
-        let (from, answers, at) = (any_client(plan), 1 + plan.below(4), after + plan.millis(0..4_000));
-        plan.at(at, Action::Link(LinkAction::DropConnections { from, to: Some(LinkEnd::Node(node)), answers }));
+        let (from, responses, at) = (random_client(plan), 1 + plan.below(4), after + plan.millis(0..4_000));
+        plan.at(at, Action::Link(LinkAction::DropConnections { from, to: Some(LinkEnd::Node(node)), responses }));
     }
 }

@@ -26,7 +26,7 @@ pub(crate) fn is_idle(world: &World, node: &NodeView, limits: &BTreeMap<String, 
     snapshot.nodes.iter().all(|node| node.state == NodeState::Ready)
         && snapshot.actors.iter().all(|actor| is_finished(actor, limits))
         && user_topics(node).flat_map(logs).all(|log| log.last_stable_offset == log.high_watermark)
-        && have_no_lag(snapshot.actors, node)
+        && members_have_no_lag(snapshot.actors, node)
 }
 
 fn is_finished(actor: &ActorSnapshot, limits: &BTreeMap<String, u64>) -> bool {
@@ -47,10 +47,10 @@ fn is_finished(actor: &ActorSnapshot, limits: &BTreeMap<String, u64>) -> bool {
 
 /// Whether every group has read all partitions of its topics to the end.
 pub(crate) fn has_no_lag(world: &World, node: &NodeView) -> bool {
-    have_no_lag(world.snapshot().actors, node)
+    members_have_no_lag(world.snapshot().actors, node)
 }
 
-fn have_no_lag(actors: Vec<ActorSnapshot>, node: &NodeView) -> bool {
+fn members_have_no_lag(actors: Vec<ActorSnapshot>, node: &NodeView) -> bool {
     let mut positions: BTreeMap<(String, String, i32), Option<i64>> = BTreeMap::new();
     let mut subscriptions: BTreeSet<GroupTopics> = BTreeSet::new();
     for member in members(actors) {

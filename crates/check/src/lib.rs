@@ -9,7 +9,7 @@
 //! equal, every acknowledged record is there once and in order, and a transactional copy of the topic has every record
 //! once.
 //!
-//! `cargo xtask bugs` shows that the rules find something: it plants the bugs of `bugs.txt` one after the other.
+//! `cargo xtask bugs` tests the rules: it injects the bugs of `bugs.txt` one at a time, and expects each to be caught.
 //!
 //! # Rules
 //!

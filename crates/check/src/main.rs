@@ -62,7 +62,7 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
             Ok(run_clusters(from, from + number(count)?))
         }
         ["hunt", count] => {
-            println!("{}", hunt(number(count)?).unwrap_or_else(|| "nothing found".to_owned()));
+            println!("{}", find_first_failure(number(count)?).unwrap_or_else(|| "nothing found".to_owned()));
             Ok(true)
         }
         ["trace", seed] => Ok(print_run(number(seed)?, |report| report.trace.clone())),
@@ -132,24 +132,24 @@ fn print_script(script: &[String]) {
 }
 
 /// Runs seeds with one broker and with several until one fails. Returns the problem.
-fn hunt(count: u64) -> Option<String> {
-    const AT_ONCE: u64 = 10;
-    for from in (0..count).step_by(AT_ONCE as usize) {
+fn find_first_failure(count: u64) -> Option<String> {
+    const BATCH_SIZE: u64 = 10;
+    for from in (0..count).step_by(BATCH_SIZE as usize) {
         let mut found = None;
-        let mut note = |name: &str, seed, problem: Option<Option<String>>| {
+        let mut record_problem = |name: &str, seed, problem: Option<Option<String>>| {
             let problem = problem.unwrap_or_else(|| Some("panicked".to_owned()));
             if let Some(problem) = problem.filter(|_| found.is_none()) {
                 found = Some(format!("{name} {seed}: {problem}"));
             }
         };
         let run_one = |seed| run(seed, Settings::of_seed(seed)).violations.first().map(ToString::to_string);
-        run_in_parallel(from, from + AT_ONCE, run_one, |seed, problem| note("seed", seed, problem));
+        run_in_parallel(from, from + BATCH_SIZE, run_one, |seed, problem| record_problem("seed", seed, problem));
         run_in_parallel(
             from,
-            from + AT_ONCE,
+            from + BATCH_SIZE,
             |seed| run_cluster(seed).problem,
             |seed, problem| {
-                note("cluster", seed, problem);
+                record_problem("cluster", seed, problem);
             },
         );
         if found.is_some() {
@@ -159,8 +159,8 @@ fn hunt(count: u64) -> Option<String> {
     None
 }
 
-/// Runs one seed on each core at a time. Reports are handed over in the order of their seeds, so that the output does
-/// not depend on the number of cores. There is no report if the run panicked.
+/// Runs one seed on each core at a time. Reports are delivered in the order of their seeds, so that the output does not
+/// depend on the number of cores. There is no report if the run panicked.
 fn run_in_parallel<T: Send>(
     from: u64,
     to: u64,
@@ -186,11 +186,11 @@ fn run_in_parallel<T: Send>(
             });
         }
         drop(sender);
-        let mut early = BTreeMap::new();
+        let mut out_of_order = BTreeMap::new();
         let mut next = from;
         for (seed, report) in reports {
-            early.insert(seed, report);
-            while let Some(report) = early.remove(&next) {
+            out_of_order.insert(seed, report);
+            while let Some(report) = out_of_order.remove(&next) {
                 handle_report(next, report);
                 next += 1;
             }

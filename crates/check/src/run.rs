@@ -17,7 +17,7 @@ use crate::faults::{self, ADMIN};
 use crate::idle::{self, GroupTopics};
 use crate::shrink::shrink;
 use crate::supervisor::Supervisor;
-use crate::workloads::versions::{self, Kind};
+use crate::workloads::versions::{self, ClientKind};
 use crate::workloads::{Plan, Script, WORKLOADS};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub enum Crash {
     Never,
 }
 
-/// The seeds below this one crash first at the disk call after their own number: seed 0 at the first call.
+/// For each seed N below this limit, the first crash happens at disk call N + 1.
 const SEEDS_WITH_FIXED_CRASH: u64 = 150;
 
 impl Settings {
@@ -62,7 +62,7 @@ impl Settings {
 pub struct Report {
     pub seed: u64,
     pub settings: Settings,
-    /// The hash of the trace. Two runs with the same hash did the same.
+    /// The hash of the trace. Runs with the same hash are identical.
     pub hash: u64,
     pub virtual_time: Instant,
     pub event_count: u64,
@@ -73,13 +73,13 @@ pub struct Report {
     pub all_records: ReadRecords,
     /// The same for a consumer with `read_committed`.
     pub committed_records: ReadRecords,
-    /// Empty unless the settings ask for it, as are the events.
+    /// The trace and the events are empty unless `keeps_trace` is set.
     pub trace: Vec<String>,
     pub events: Vec<Event>,
 }
 
 impl Report {
-    /// How to run the same again. Tests may use settings that the command line does not have.
+    /// The command that reproduces this run. Tests may use settings that the command line does not have.
     fn replay_command(&self) -> String {
         let Self { seed, settings, .. } = self;
         match *settings == (Settings { keeps_trace: settings.keeps_trace, ..Settings::of_seed(*seed) }) {
@@ -89,7 +89,7 @@ impl Report {
     }
 }
 
-/// The most violations that a report prints.
+/// The maximum number of violations that a report prints.
 const MAX_PRINTED_VIOLATIONS: usize = 10;
 
 impl fmt::Display for Report {
@@ -123,13 +123,13 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const RECOVERY_CHECK_INTERVAL: Duration = Duration::from_millis(1_000);
 
 pub fn run(seed: u64, settings: Settings) -> Report {
-    let (workloads, faults) = draw_scripts(seed);
+    let (workloads, faults) = generate_scripts(seed);
     run_script(seed, settings, [workloads, faults].concat())
 }
 
-/// The faults that a seed needs to fail, beside its workloads and its crashes.
+/// Shrinks the faults of a failing seed to a minimal set. Workloads and crashes stay unchanged.
 pub fn shortest_script(seed: u64) -> Vec<String> {
-    let (workloads, faults) = draw_scripts(seed);
+    let (workloads, faults) = generate_scripts(seed);
     // A link that stays cut would fail any run.
     let is_repair = |index: usize| matches!(faults[index].1, Action::Link(LinkAction::Heal { .. }));
     let script_of = |kept: &[usize]| -> Script {
@@ -147,23 +147,23 @@ pub fn shortest_script(seed: u64) -> Vec<String> {
 
 /// The workloads and the faults of a seed. Each part has a random stream of its own, so that a change to one does not
 /// change the others.
-fn draw_scripts(seed: u64) -> (Script, Script) {
+fn generate_scripts(seed: u64) -> (Script, Script) {
     let mut clients = Vec::new();
-    let mut draw = |stream: &str, fill: &dyn Fn(&mut Plan<'_>)| {
+    let mut generate = |stream: &str, fill: &dyn Fn(&mut Plan<'_>)| {
         let random = Random::stream(seed, stream);
         let mut plan = Plan { script: Vec::new(), random, clients: &mut clients, needs_topic_ids: false };
         fill(&mut plan);
         plan.script
     };
-    let mut workloads = draw(ADMIN, &|plan| versions::limit_versions(plan, ADMIN, Kind::Admin));
+    let mut workloads = generate(ADMIN, &|plan| versions::limit_versions(plan, ADMIN, ClientKind::Admin));
     for workload in &WORKLOADS {
-        workloads.extend(draw(workload.name, &|plan| {
+        workloads.extend(generate(workload.name, &|plan| {
             if plan.percent(workload.percent) {
                 (workload.plan)(plan);
             }
         }));
     }
-    (workloads, draw("faults", &|plan| faults::plan(plan, NODE)))
+    (workloads, generate("faults", &|plan| faults::plan(plan, NODE)))
 }
 
 fn run_script(seed: u64, settings: Settings, script: Script) -> Report {
@@ -197,7 +197,9 @@ fn run_script(seed: u64, settings: Settings, script: Script) -> Report {
     if run.checker.violations().is_empty() {
         match recovery {
             Ok(groups) => run.checker.finish(at, &run.auditors[0].read, &run.auditors[1].read, &groups),
-            Err(what) => run.checker.report(at, [("55: the cluster becomes idle after all faults are repaired", what)]),
+            Err(details) => {
+                run.checker.report(at, [("55: the cluster becomes idle after all faults are repaired", details)])
+            }
         }
     }
     let [all, committed] = run.auditors;
@@ -246,7 +248,7 @@ impl Run {
         set("offsets.topic.num.partitions", ["1", "3", "5"][random.below(3) as usize]);
         set("transaction.state.log.num.partitions", ["1", "3"][random.below(2) as usize]);
         set("group.initial.rebalance.delay.ms", ["0", "100", "1000"][random.below(3) as usize]);
-        // Small responses end between batches.
+        // A small limit splits a log across many Fetch responses.
         set("fetch.max.bytes", ["1024", "57671680"][random.below(2) as usize]);
         set("auto.create.topics.enable", if random.percent(50) { "true" } else { "false" });
         if self.has_short_offsets_retention() {

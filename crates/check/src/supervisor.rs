@@ -14,7 +14,7 @@ pub(crate) struct Supervisor {
     /// How many transactional clients were replaced.
     replacements: u64,
     random: Random,
-    /// When the last planned action happens.
+    /// The time of the last scheduled action.
     busy_until: Instant,
 }
 
@@ -50,9 +50,11 @@ impl Supervisor {
             }
             EventKind::Actor { actor, event: ActorEvent::Transaction(TransactionStep::Fatal { .. }) } => {
                 let name = name(world, *actor);
-                self.plan(world, Duration::from_millis(100), Action::Client(name, ClientAction::Vanish));
+                self.schedule(world, Duration::from_millis(100), Action::Client(name, ClientAction::Vanish));
             }
-            EventKind::Actor { actor, event: ActorEvent::Problem(what) } if what.contains("FENCED_INSTANCE_ID") => {
+            EventKind::Actor { actor, event: ActorEvent::Problem(details) }
+                if details.contains("FENCED_INSTANCE_ID") =>
+            {
                 self.restart_consumer(world, &name(world, *actor));
             }
             _ => {}
@@ -73,8 +75,8 @@ impl Supervisor {
         if let TransactionalClient::Producer(spec) = &mut client {
             spec.limit = Some(40);
         }
-        let pause = Duration::from_millis(1 + self.random.below(2_000));
-        self.plan(world, pause, client.start());
+        let delay = Duration::from_millis(1 + self.random.below(2_000));
+        self.schedule(world, delay, client.start());
     }
 
     /// A static member knows its member id when it has joined, but the coordinator stores the id only after the leader
@@ -82,18 +84,18 @@ impl Supervisor {
     /// Apache Kafka behaves the same.
     fn restart_consumer(&mut self, world: &mut World, fenced: &str) {
         let Some(spec) = self.consumers.get(fenced).cloned() else { return };
-        self.plan(world, Duration::from_millis(200), Action::Client(spec.name.clone(), ClientAction::Vanish));
-        self.plan(world, Duration::from_millis(1_000), Action::add(spec));
+        self.schedule(world, Duration::from_millis(200), Action::Client(spec.name.clone(), ClientAction::Vanish));
+        self.schedule(world, Duration::from_millis(1_000), Action::add(spec));
     }
 
     /// Adds a member to a group, which starts a rebalance.
     pub fn add_member(&mut self, world: &mut World, group: &str) {
         let Some(spec) = self.consumers.values().find(|spec| spec.group == group).cloned() else { return };
         let spec = ConsumerSpec { name: format!("{group}-newcomer"), instance_id: None, ..spec };
-        self.plan(world, Duration::ZERO, Action::add(spec));
+        self.schedule(world, Duration::ZERO, Action::add(spec));
     }
 
-    fn plan(&mut self, world: &mut World, after: Duration, action: Action) {
+    fn schedule(&mut self, world: &mut World, after: Duration, action: Action) {
         let at = world.now() + after;
         self.busy_until = self.busy_until.max(at);
         world.act_at(at, action);

@@ -19,7 +19,7 @@ pub struct ClientConfig {
     pub metadata_max_age: Duration,
     /// `allow.auto.create.topics`. A producer always creates topics.
     pub allow_auto_create_topics: bool,
-    /// Limits the versions of single APIs, to behave like an older client.
+    /// Limits the versions of individual APIs, to behave like an older client.
     pub newest_versions: Vec<(ApiKey, i16)>,
 }
 

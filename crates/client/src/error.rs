@@ -11,7 +11,7 @@ pub enum ClientError {
     Broker(ErrorCode),
     /// An error code that this version does not define.
     UnknownCode(i16),
-    /// The timeout expired. The text names the timeout, or what the client waited for.
+    /// The timeout expired. The string names the timeout, or what the client waited for.
     Timeout(&'static str),
     /// Client and broker support no common version of this API.
     Unsupported(&'static str),
@@ -42,7 +42,7 @@ impl fmt::Display for ClientError {
             Self::UnknownCode(code) => write!(f, "error code {code}"),
             Self::Timeout(what) => write!(f, "timed out: {what}"),
             Self::Unsupported(api) => write!(f, "the client and the broker support no common version of {api}"),
-            Self::BadResponse(why) => write!(f, "malformed response: {why}"),
+            Self::BadResponse(reason) => write!(f, "malformed response: {reason}"),
             Self::Aborted => f.write_str("the transaction was aborted"),
         }
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use shore_base::ConnId;
 use shore_wire::frame::Frame;
 
-/// What a client is notified of.
+/// An event that the owner passes to a client.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// A connection that the client dialled is open.
@@ -30,7 +30,7 @@ pub enum Output<E> {
         frame: Frame,
     },
     /// Close the connection; no [`Input::Closed`] follows.
-    Hangup {
+    Disconnect {
         conn: ConnId,
     },
     Event(E),

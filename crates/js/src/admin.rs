@@ -159,8 +159,8 @@ pub fn describe_transactions_request(transactional_ids: Vec<String>) -> Result<V
 #[wasm_bindgen(js_name = describeTransactionsOutcome, unchecked_return_type = "Outcome<TransactionState[]>")]
 pub fn describe_transactions_outcome(frame: Vec<u8>) -> Result<JsValue, String> {
     let response: DescribeTransactionsResponse = decode(DESCRIBE_TRANSACTIONS, frame)?;
-    let known = response.transaction_states.iter().filter(|transaction| transaction.error_code == 0);
-    let transactions = known.map(|transaction| TransactionState {
+    let existing = response.transaction_states.iter().filter(|transaction| transaction.error_code == 0);
+    let transactions = existing.map(|transaction| TransactionState {
         transactional_id: transaction.transactional_id.to_string(),
         state: transaction.transaction_state.to_string(),
         timeout_ms: transaction.transaction_timeout_ms,
@@ -236,13 +236,13 @@ pub fn fetch_request(topic: &str, partition: i32, offset: f64, read_uncommitted:
 pub fn fetch_outcome(frame: Vec<u8>, offset: f64) -> Result<JsValue, String> {
     let mut topic = decode::<FetchResponse>(FETCH, frame)?.responses.pop().ok_or("the response has no topic")?;
     let data = topic.partitions.pop().ok_or("the response has no partition")?;
-    let at = TopicPartition::new(topic.topic.as_str(), data.partition_index);
+    let tp = TopicPartition::new(topic.topic.as_str(), data.partition_index);
     let (code, high_watermark) = (data.error_code, data.high_watermark);
     // The response lists aborted transactions only if the request has asked to skip them.
     let (records, end) =
         read_partition(data, offset as i64, Isolation::ReadCommitted).map_err(|error| error.to_string())?;
     let mut buffer = Vec::new();
-    records::encode(&mut buffer, &Records { at, records }, end, high_watermark);
+    records::encode(&mut buffer, &Records { tp, records }, end, high_watermark);
     outcome(code, None, ByteBuf::from(buffer))
 }
 

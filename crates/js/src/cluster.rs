@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Uint8Array;
-use shore_base::{ConnId, Duration, NodeId, Wall};
+use shore_base::{ConnId, Duration, NodeId, WallTime};
 use shore_broker::Role;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{Action, LinkAction, ParseActionError, World, WorldOutput};
@@ -107,7 +107,7 @@ impl Cluster {
         let has_seed = options.seed.is_some();
         let nodes = options.node_configs(&store)?;
         let mut world = World::new(nodes[0].seed);
-        world.set_wall(Wall::from_millis(wall as i64));
+        world.set_wall(WallTime::from_millis(wall as i64));
         // In-process links have no latency.
         let no_latency = LinkAction::SetLatency { of: None, latency: Duration::ZERO, jitter: Duration::ZERO };
         world.act(Action::Link(no_latency))?;
@@ -151,9 +151,9 @@ impl Cluster {
     /// Runs the next scheduled event, and returns its description.
     pub fn step(&self) -> Result<Option<String>, String> {
         self.with_world(|world| {
-            let (_, what) = world.next_due()?;
+            let (_, description) = world.next_due()?;
             world.step();
-            Some(what.to_owned())
+            Some(description.to_owned())
         })
     }
 
@@ -196,7 +196,7 @@ impl Cluster {
     #[wasm_bindgen(js_name = runIteration)]
     pub fn run_iteration(&self, has_slept: bool) -> Option<f64> {
         self.state.borrow_mut().pass_time(has_slept);
-        self.state.borrow_mut().take_inputs();
+        self.state.borrow_mut().process_inputs();
         loop {
             let Some(output) = self.state.borrow_mut().poll() else { break };
             self.deliver(output);
@@ -241,13 +241,13 @@ impl State {
         }
     }
 
-    fn take_inputs(&mut self) {
+    fn process_inputs(&mut self) {
         if self.is_ready {
-            std::mem::take(&mut self.inputs).into_iter().for_each(|input| self.take_input(input));
+            std::mem::take(&mut self.inputs).into_iter().for_each(|input| self.process_input(input));
         }
     }
 
-    fn take_input(&mut self, input: Input) {
+    fn process_input(&mut self, input: Input) {
         match input {
             Input::Connect { connection, broker, address } => {
                 let Some(host) = &mut self.host else { return };
@@ -318,11 +318,11 @@ impl State {
                 self.is_ready = true;
                 self.outputs.push_back(Output::Booted { failure: None });
                 // Process the input that was queued during the boot.
-                self.take_inputs();
+                self.process_inputs();
             }
             WorldOutput::BootFailed { reason, .. } => self.outputs.push_back(Output::Booted { failure: Some(reason) }),
             // The host has no network, so nodes open no outbound connections.
-            WorldOutput::Dial { .. } | WorldOutput::SendRequest { .. } | WorldOutput::HangUp { .. } => {}
+            WorldOutput::Dial { .. } | WorldOutput::SendRequest { .. } | WorldOutput::Disconnect { .. } => {}
             WorldOutput::Stopped { .. } => {}
             WorldOutput::Program { client, event } => {
                 let Some(world) = self.host.as_mut().map(Host::world) else { return };

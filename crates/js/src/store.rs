@@ -126,7 +126,7 @@ pub struct Layout(shore_sim::layout::Layout);
 
 #[wasm_bindgen]
 impl Layout {
-    /// Their ids are 1 to this number.
+    /// The number of brokers. Their ids start at 1.
     #[wasm_bindgen(getter)]
     pub fn brokers(&self) -> i32 {
         self.0.brokers

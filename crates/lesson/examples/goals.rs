@@ -13,7 +13,7 @@ fn main() {
     );
     println!("| fact | |\n|---|---|");
     for fact in FACTS {
-        let (call, meaning) = fact.about.split_once(": ").unwrap_or((fact.about, ""));
+        let (call, meaning) = fact.doc.split_once(": ").unwrap_or((fact.doc, ""));
         println!("| {call} | {meaning} |");
     }
 }

@@ -10,30 +10,30 @@ use shore_wire::batch::batches;
 use shore_wire::frame::{decode_request, decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::{ProduceRequest, ProduceResponse};
 
-/// Rates are averages over this time.
-pub(crate) const RATE_TIME: Duration = Duration::from_secs(10);
+/// Rates are averages over this sliding window.
+pub(crate) const RATE_WINDOW: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Facts {
     names: BTreeMap<ActorId, String>,
-    /// The groups of the clients that read.
+    /// The group of each consumer and processor, by client name.
     groups: BTreeMap<String, String>,
     /// The records that rate-limited consumers are still processing.
-    in_progress: BTreeMap<String, Work>,
-    sent: BTreeMap<(ActorId, u64), Sent>,
-    pub handled: BTreeMap<String, Handled>,
+    in_progress: BTreeMap<String, Backlog>,
+    sent: BTreeMap<(ActorId, u64), SentRecord>,
+    pub handled: BTreeMap<String, HandledRecords>,
     /// The recently finished records, by client or group name.
-    recent: BTreeMap<String, VecDeque<Done>>,
-    /// Crashes of clients.
+    recent: BTreeMap<String, VecDeque<Completion>>,
+    /// The number of crashes, by client name.
     pub crashes: BTreeMap<String, u64>,
-    /// Starts of nodes since the lesson began.
+    /// The number of starts since the lesson began, by node id.
     pub starts: BTreeMap<i32, u64>,
     /// The versions of Produce requests without a response.
     pending_produces: BTreeMap<(ConnId, i32), i16>,
-    /// Errors in responses to producers.
-    pub refused: BTreeMap<i16, u64>,
+    /// How often Produce responses had each error code.
+    pub produce_errors: BTreeMap<i16, u64>,
     /// Partitions that were revoked since a member last joined or left, by group.
-    pub moved: BTreeMap<String, u64>,
+    pub revoked_partitions: BTreeMap<String, u64>,
     /// The checksums of the batches that each client has sent.
     batches: BTreeMap<String, BTreeSet<u32>>,
     /// How often each client has retried a batch.
@@ -45,11 +45,11 @@ pub(crate) struct Facts {
 
 /// A record that an application has given to its producer.
 #[derive(Clone, Debug)]
-pub(crate) struct Sent {
+pub(crate) struct SentRecord {
     pub client: String,
     pub topic: String,
     pub value: Bytes,
-    /// When the producer reported it as stored.
+    /// When the record was acknowledged.
     pub acknowledged_at: Option<Instant>,
 }
 
@@ -58,7 +58,7 @@ pub(crate) type RecordPosition = (String, i32, i64);
 
 /// The records that the members of a group have handled.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Handled {
+pub(crate) struct HandledRecords {
     positions: BTreeSet<RecordPosition>,
     /// How often a record was handled again.
     pub repeated: u64,
@@ -70,29 +70,29 @@ pub(crate) struct Handled {
     steps: BTreeMap<String, u32>,
 }
 
-impl Handled {
+impl HandledRecords {
     pub fn count(&self) -> u64 {
         self.positions.len() as u64
     }
 
     /// How many of the newest records came after a later step of their order.
-    pub fn swapped(&self) -> usize {
-        self.newest.iter().filter(|(_, is_swapped)| *is_swapped).count()
+    pub fn out_of_order_count(&self) -> usize {
+        self.newest.iter().filter(|(_, is_out_of_order)| *is_out_of_order).count()
     }
 
-    /// Returns whether nobody has handled the record before.
+    /// Records a handled record. Returns whether it was handled for the first time.
     fn add(&mut self, position: RecordPosition, value: Bytes) -> bool {
         self.unhandled.remove(&position);
         let is_new = self.positions.insert(position);
         self.repeated += u64::from(!is_new);
-        let is_swapped = step(&value).is_some_and(|(order, step)| {
+        let is_out_of_order = step(&value).is_some_and(|(order, step)| {
             let last = self.steps.entry(order).or_default();
             let is_late = step < *last;
             *last = step.max(*last);
             is_late
         });
-        self.newest.push_back((value, is_swapped));
-        if self.newest.len() > NEWEST {
+        self.newest.push_back((value, is_out_of_order));
+        if self.newest.len() > RECENT_RECORDS {
             self.newest.pop_front();
         }
         is_new
@@ -100,26 +100,26 @@ impl Handled {
 }
 
 /// How many of a group's newest records `among` looks at.
-const NEWEST: usize = 50;
+const RECENT_RECORDS: usize = 50;
 
 /// Reads the order and its step from a value of the generator `steps`.
 fn step(value: &[u8]) -> Option<(String, u32)> {
     let text = str::from_utf8(value).ok()?;
     let (order, rest) = text.strip_prefix(r#"{"order":""#)?.split_once(r#"","step":"#)?;
-    let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next()?;
+    let digits = rest.split(|ch: char| !ch.is_ascii_digit()).next()?;
     Some((order.to_owned(), digits.parse().ok()?))
 }
 
 /// The records that a consumer has polled, with the time at which it finishes each. `None` for a record that was
 /// handled before.
 #[derive(Clone, Debug, Default)]
-struct Work {
+struct Backlog {
     /// 0 for no limit.
     records_per_second: u64,
     records: VecDeque<(Instant, Option<RecordPosition>)>,
 }
 
-impl Work {
+impl Backlog {
     /// Adds a record, which the consumer handles after all others.
     fn add(&mut self, now: Instant, position: Option<RecordPosition>) {
         while self.records.front().is_some_and(|(end, _)| *end <= now) {
@@ -132,46 +132,46 @@ impl Work {
     }
 }
 
-/// Records that a client or a group has finished together.
+/// A batch of records that was acknowledged or consumed.
 #[derive(Clone, Copy, Debug)]
-struct Done {
+struct Completion {
     at: Instant,
     records: u64,
 }
 
 impl Facts {
-    pub fn note(&mut self, event: &Event) {
+    pub fn observe(&mut self, event: &Event) {
         match &event.kind {
-            EventKind::Acted(action) => self.note_action(event.at, action),
+            EventKind::Acted(action) => self.on_action(event.at, action),
             EventKind::NodeStarted { node } => *self.starts.entry(node.0).or_default() += 1,
             EventKind::ProgramConsumerAdded { name, group } => {
                 self.groups.insert(name.clone(), group.clone());
-                self.moved.insert(group.clone(), 0);
+                self.revoked_partitions.insert(group.clone(), 0);
             }
             EventKind::ActorAdded { actor, name } => {
                 self.names.insert(*actor, name.clone());
             }
-            EventKind::Actor { actor, event: happened } => self.note_client(event.at, *actor, happened),
+            EventKind::Actor { actor, event: actor_event } => self.on_client_event(event.at, *actor, actor_event),
             EventKind::RequestSent { conn, frame } => {
                 if let Ok((head, body)) = decode_request_head(frame)
                     && head.api_key == ApiKey::Produce.key()
                 {
                     self.pending_produces.insert((*conn, head.correlation_id), head.api_version);
                     let client = head.client_id.map(|id| id.to_string()).unwrap_or_default();
-                    self.note_batches(client, body, head.api_version);
+                    self.count_retried_batches(client, body, head.api_version);
                 }
             }
-            EventKind::ResponseArrived { conn, frame } => self.note_response(*conn, frame),
+            EventKind::ResponseArrived { conn, frame } => self.on_response(*conn, frame),
             _ => {}
         }
     }
 
-    fn note_action(&mut self, now: Instant, action: &Action) {
+    fn on_action(&mut self, now: Instant, action: &Action) {
         let group = match action {
             Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => {
                 self.groups.insert(spec.name.clone(), spec.group.clone());
-                let work = Work { records_per_second: spec.records_per_second, records: VecDeque::new() };
-                self.in_progress.insert(spec.name.clone(), work);
+                let backlog = Backlog { records_per_second: spec.records_per_second, records: VecDeque::new() };
+                self.in_progress.insert(spec.name.clone(), backlog);
                 Some(spec.group.clone())
             }
             Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)) => {
@@ -185,38 +185,39 @@ impl Facts {
             Action::Client(name, change @ (ClientAction::Vanish | ClientAction::Stop)) => {
                 if *change == ClientAction::Vanish {
                     *self.crashes.entry(name.clone()).or_default() += 1;
-                    self.note_unhandled(now, name);
+                    self.mark_unhandled(now, name);
                 }
                 self.groups.get(name).cloned()
             }
             _ => None,
         };
         if let Some(group) = group {
-            self.moved.insert(group, 0);
+            self.revoked_partitions.insert(group, 0);
         }
     }
 
     /// Marks the records that a crashed client was still processing as unhandled.
-    fn note_unhandled(&mut self, now: Instant, name: &str) {
-        let Some(work) = self.in_progress.remove(name) else { return };
+    fn mark_unhandled(&mut self, now: Instant, name: &str) {
+        let Some(backlog) = self.in_progress.remove(name) else { return };
         let Some(handled) = self.groups.get(name).and_then(|group| self.handled.get_mut(group)) else { return };
-        for position in work.records.into_iter().filter(|(end, _)| *end > now).filter_map(|(_, position)| position) {
+        for position in backlog.records.into_iter().filter(|(end, _)| *end > now).filter_map(|(_, position)| position) {
             handled.positions.remove(&position);
             handled.unhandled.insert(position);
         }
     }
 
     /// Counts the batches of a Produce request that its client has sent before.
-    fn note_batches(&mut self, client: String, body: Bytes, version: i16) {
+    fn count_retried_batches(&mut self, client: String, body: Bytes, version: i16) {
         let Ok(request) = decode_request::<ProduceRequest>(body, version) else { return };
-        let known = self.batches.entry(client.clone()).or_default();
+        let checksums = self.batches.entry(client.clone()).or_default();
         let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
         let sent = partitions.filter_map(|partition| partition.records.as_ref());
-        let repeated = sent.flat_map(|records| batches(records)).flatten().filter(|batch| !known.insert(batch.crc()));
+        let repeated =
+            sent.flat_map(|records| batches(records)).flatten().filter(|batch| !checksums.insert(batch.crc()));
         *self.retried.entry(client).or_default() += repeated.count() as u64;
     }
 
-    fn note_client(&mut self, at: Instant, actor: ActorId, event: &ActorEvent) {
+    fn on_client_event(&mut self, at: Instant, actor: ActorId, event: &ActorEvent) {
         let Some(name) = self.names.get(&actor).cloned() else { return };
         match event {
             ActorEvent::Produced { topic, first, values, .. } => {
@@ -225,7 +226,7 @@ impl Facts {
                 }
                 for (number, value) in (*first..).zip(values) {
                     let (client, topic, value) = (name.clone(), topic.clone(), value.clone());
-                    self.sent.insert((actor, number), Sent { client, topic, value, acknowledged_at: None });
+                    self.sent.insert((actor, number), SentRecord { client, topic, value, acknowledged_at: None });
                 }
             }
             ActorEvent::Acknowledged { numbers, .. } => {
@@ -234,7 +235,7 @@ impl Facts {
                         sent.acknowledged_at = Some(at);
                     }
                 }
-                self.note_done(at, &name, numbers.len());
+                self.record_completion(at, &name, numbers.len());
             }
             ActorEvent::Consumed { topic, partition, records } => {
                 let Some(group) = self.groups.get(&name).cloned() else { return };
@@ -242,12 +243,12 @@ impl Facts {
                 for (offset, value) in records {
                     let position = (topic.clone(), *partition, *offset);
                     let is_new = handled.add(position.clone(), value.clone().unwrap_or_default());
-                    if let Some(work) = self.in_progress.get_mut(&name) {
-                        work.add(at, is_new.then_some(position));
+                    if let Some(backlog) = self.in_progress.get_mut(&name) {
+                        backlog.add(at, is_new.then_some(position));
                     }
                 }
-                self.note_done(at, &name, records.len());
-                self.note_done(at, &group, records.len());
+                self.record_completion(at, &name, records.len());
+                self.record_completion(at, &group, records.len());
             }
             ActorEvent::Transaction(TransactionStep::Began) => {
                 self.open.insert(actor, Vec::new());
@@ -260,28 +261,28 @@ impl Facts {
             }
             ActorEvent::Revoked { partitions } => {
                 if let Some(group) = self.groups.get(&name) {
-                    *self.moved.entry(group.clone()).or_default() += partitions.len() as u64;
+                    *self.revoked_partitions.entry(group.clone()).or_default() += partitions.len() as u64;
                 }
             }
             _ => {}
         }
     }
 
-    fn note_done(&mut self, at: Instant, name: &str, records: usize) {
+    fn record_completion(&mut self, at: Instant, name: &str, records: usize) {
         let recent = self.recent.entry(name.to_owned()).or_default();
-        recent.push_back(Done { at, records: records as u64 });
-        while recent.front().is_some_and(|done| done.at + RATE_TIME < at) {
+        recent.push_back(Completion { at, records: records as u64 });
+        while recent.front().is_some_and(|completion| completion.at + RATE_WINDOW < at) {
             recent.pop_front();
         }
     }
 
-    fn note_response(&mut self, conn: ConnId, frame: &Bytes) {
-        let Some(correlation) = response_correlation_id(frame) else { return };
-        let Some(version) = self.pending_produces.remove(&(conn, correlation)) else { return };
+    fn on_response(&mut self, conn: ConnId, frame: &Bytes) {
+        let Some(correlation_id) = response_correlation_id(frame) else { return };
+        let Some(version) = self.pending_produces.remove(&(conn, correlation_id)) else { return };
         let Ok((_, response)) = decode_response::<ProduceResponse>(frame.clone(), version) else { return };
         for partition in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
             if partition.error_code != 0 {
-                *self.refused.entry(partition.error_code).or_default() += 1;
+                *self.produce_errors.entry(partition.error_code).or_default() += 1;
             }
         }
     }
@@ -292,7 +293,7 @@ impl Facts {
     }
 
     /// The records that clients have sent to a topic.
-    pub fn sent_to<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a Sent> {
+    pub fn sent_to<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a SentRecord> {
         self.sent.values().filter(move |sent| sent.topic == topic)
     }
 
@@ -304,15 +305,15 @@ impl Facts {
 
     fn recent(&self, name: &str, now: Instant) -> impl Iterator<Item = u64> {
         let recent = self.recent.get(name).into_iter().flatten();
-        recent.filter(move |done| done.at + RATE_TIME > now).map(|done| done.records)
+        recent.filter(move |completion| completion.at + RATE_WINDOW > now).map(|completion| completion.records)
     }
 
     /// Records that a client or a group has finished per second.
     pub fn rate(&self, name: &str, now: Instant) -> f64 {
-        self.recent(name, now).sum::<u64>() as f64 / RATE_TIME.as_secs_f64()
+        self.recent(name, now).sum::<u64>() as f64 / RATE_WINDOW.as_secs_f64()
     }
 
-    /// Records in each batch of a producer.
+    /// A producer's average number of records per batch.
     pub fn records_per_batch(&self, name: &str, now: Instant) -> f64 {
         let batches = self.recent(name, now).count();
         if batches == 0 { 0.0 } else { self.recent(name, now).sum::<u64>() as f64 / batches as f64 }

@@ -136,15 +136,15 @@ impl Lesson {
         let [start, steps @ .., hints, solution, end] = &sections[..] else {
             return fail(1, &format!("a lesson has the sections {SECTIONS}"));
         };
-        let expected = |section: &Section, name: &str| match section.name == name {
+        let expect_name = |section: &Section, name: &str| match section.name == name {
             true => Ok(()),
             false => fail(section.line, &format!("\"{}\" cannot be here; a lesson has {SECTIONS}", section.name)),
         };
-        expected(start, "Start")?;
-        steps.iter().try_for_each(|step| expected(step, "Step"))?;
-        expected(hints, "Hints")?;
-        expected(solution, "Solution")?;
-        expected(end, "End")?;
+        expect_name(start, "Start")?;
+        steps.iter().try_for_each(|step| expect_name(step, "Step"))?;
+        expect_name(hints, "Hints")?;
+        expect_name(solution, "Solution")?;
+        expect_name(end, "End")?;
         if steps.is_empty() {
             return fail(hints.line, "a lesson needs a step");
         }
@@ -156,7 +156,7 @@ impl Lesson {
             steps: steps.iter().map(Step::parse).collect::<Result<_, _>>()?,
             hints: items(hints)?,
             solution: script(solution)?,
-            end: some(paragraphs(&end.lines), end.line, "a closing sentence")?,
+            end: require_non_empty(paragraphs(&end.lines), end.line, "a closing sentence")?,
         })
     }
 }
@@ -188,19 +188,19 @@ impl Step {
                     return fail(line, "a step has one prediction at most");
                 }
             } else if let Some(goals) = content.strip_prefix("goal:") {
-                let at = content.chars().count() - goals.trim_start().chars().count();
+                let column_offset = content.chars().count() - goals.trim_start().chars().count();
                 let goals = parse_goals(goals.trim_start());
                 step.goals.extend(goals.map_err(|(column, message)| LessonError {
                     line,
-                    column: at + column,
+                    column: column_offset + column,
                     message,
                 })?);
             } else {
                 text.push((line, content));
             }
         }
-        step.text = some(paragraphs(&text), section.line, "a text")?;
-        step.goals = some(step.goals, section.line, "a goal")?;
+        step.text = require_non_empty(paragraphs(&text), section.line, "a text")?;
+        step.goals = require_non_empty(step.goals, section.line, "a goal")?;
         Ok(step)
     }
 }
@@ -209,16 +209,16 @@ fn fail<T>(line: usize, message: &str) -> Result<T, LessonError> {
     Err(LessonError { line, column: 1, message: message.to_owned() })
 }
 
-fn some<T>(items: Vec<T>, line: usize, what: &str) -> Result<Vec<T>, LessonError> {
-    if items.is_empty() { fail(line, &format!("this section needs {what}")) } else { Ok(items) }
+fn require_non_empty<T>(items: Vec<T>, line: usize, description: &str) -> Result<Vec<T>, LessonError> {
+    if items.is_empty() { fail(line, &format!("this section needs {description}")) } else { Ok(items) }
 }
 
 fn paragraphs(lines: &[Line]) -> Vec<String> {
-    let texts = lines.split(|(_, text)| text.is_empty()).filter(|paragraph| !paragraph.is_empty());
-    texts.map(|paragraph| paragraph.iter().map(|(_, text)| text.trim()).collect::<Vec<_>>().join(" ")).collect()
+    let paragraphs = lines.split(|(_, text)| text.is_empty()).filter(|paragraph| !paragraph.is_empty());
+    paragraphs.map(|paragraph| paragraph.iter().map(|(_, text)| text.trim()).collect::<Vec<_>>().join(" ")).collect()
 }
 
-/// The items of a list. An item can go on in indented lines.
+/// The items of a list. An item can continue on indented lines.
 fn items(section: &Section) -> Result<Vec<String>, LessonError> {
     let mut items: Vec<String> = Vec::new();
     for &(line, text) in section.lines.iter().filter(|(_, text)| !text.is_empty()) {
@@ -231,12 +231,12 @@ fn items(section: &Section) -> Result<Vec<String>, LessonError> {
             _ => return fail(line, "this section is a list: each line begins with \"- \""),
         }
     }
-    some(items, section.line, "a list")
+    require_non_empty(items, section.line, "a list")
 }
 
 fn script(section: &Section) -> Result<Vec<ScriptLine>, LessonError> {
     let body: Vec<&str> = section.lines.iter().map(|(_, text)| *text).collect();
-    // The name of the section stands where a script has its header, so the line numbers match.
+    // The script's header takes the place of the section heading, so the line numbers match.
     let script = parse_script(&format!("shore-script 1\n{}", body.join("\n")));
     script.map_err(|error| LessonError {
         line: section.line + error.line - 1,

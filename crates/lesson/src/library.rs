@@ -56,7 +56,7 @@ pub fn chapters() -> impl Iterator<Item = Chapter> {
 
 /// The text of a lesson.
 pub fn find(name: &str) -> Option<&'static str> {
-    LESSONS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
+    LESSONS.iter().find(|(candidate, _)| *candidate == name).map(|(_, text)| *text)
 }
 
 /// The title in the text of a lesson.
@@ -64,7 +64,7 @@ pub fn title(text: &str) -> &str {
     text.lines().next().unwrap_or_default().trim_start_matches("# ")
 }
 
-/// The samples that a lesson opens in the Code tab, with spaces between them. Empty if there are none.
+/// The space-separated names of the samples that a lesson opens in the Code tab. Empty if there are none.
 pub fn programs(name: &str) -> &'static str {
     find(name).unwrap_or_default().lines().find_map(|line| line.strip_prefix("programs: ")).unwrap_or_default()
 }
@@ -76,14 +76,14 @@ fn chapter(text: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use shore_base::{Duration, Wall};
+    use shore_base::{Duration, WallTime};
 
     use super::*;
     use crate::{Lesson, Play};
 
     /// The longest time that a learner waits between the last action of a step and its end, at the speed that the
     /// lesson sets.
-    const LONGEST_WAIT: Duration = Duration::from_secs(10);
+    const MAX_WAIT: Duration = Duration::from_secs(10);
     const TICK: Duration = Duration::from_millis(500);
 
     #[test]
@@ -91,8 +91,8 @@ mod tests {
         for (name, text) in LESSONS {
             let lesson = Lesson::parse(text).unwrap_or_else(|error| panic!("lessons/{name}.md, {error}"));
             for seed in 1..=5 {
-                let start = Play::start(&lesson, seed, Wall::from_millis(1_800_000_000_000), |_, _| {})
-                    .unwrap_or_else(|why| panic!("{name}, seed {seed}: {why}"));
+                let start = Play::start(&lesson, seed, WallTime::from_millis(1_800_000_000_000), |_, _| {})
+                    .unwrap_or_else(|error| panic!("{name}, seed {seed}: {error}"));
                 assert_eq!(
                     start.progress.step(),
                     0,
@@ -101,7 +101,7 @@ mod tests {
                 let mut play = start.clone();
                 play.advance(Duration::from_secs(60));
                 assert!(!play.progress.is_done(), "{name}, seed {seed}: the goals are reached without the learner");
-                solve(&lesson, start).unwrap_or_else(|why| panic!("{name}, seed {seed}: {why}"));
+                solve(&lesson, start).unwrap_or_else(|error| panic!("{name}, seed {seed}: {error}"));
             }
         }
     }
@@ -117,10 +117,10 @@ mod tests {
             }
             let (step, goals) = (play.progress.step(), play.progress.goals().to_vec());
             play.advance(TICK);
-            let waits = play.world.speed().unscale(play.world.now().since(acted_at));
-            let must_be_over = play.progress.step() > step || script.peek().is_none();
-            if must_be_over && waits > LONGEST_WAIT {
-                return Err(format!("step {} takes {waits:?}: {goals:?}", step + 1));
+            let waited = play.world.speed().unscale(play.world.now().since(acted_at));
+            let should_have_finished = play.progress.step() > step || script.peek().is_none();
+            if should_have_finished && waited > MAX_WAIT {
+                return Err(format!("step {} takes {waited:?}: {goals:?}", step + 1));
             }
         }
         Ok(())

@@ -1,6 +1,6 @@
-//! A lesson that is being played: its cluster, and how far the learner has come.
+//! A lesson that is being played: its cluster, and the learner's progress.
 
-use shore_base::{Duration, Instant, Uuid, Wall};
+use shore_base::{Duration, Instant, Uuid, WallTime};
 use shore_broker::NodeConfig;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{Disk, DiskModel, Event, World};
@@ -31,12 +31,12 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Play {
     /// Starts the cluster of a lesson, and runs its start script. `wall` is the time of day
-    /// at the start. `watch` gets all events.
+    /// at the start. `on_events` gets all events.
     pub fn start(
         lesson: &Lesson,
         seed: u64,
-        wall: Wall,
-        mut watch: impl FnMut(&World, &[Event]),
+        wall: WallTime,
+        mut on_events: impl FnMut(&World, &[Event]),
     ) -> Result<Self, String> {
         let mut world = World::new(seed);
         world.subscribe();
@@ -47,8 +47,8 @@ impl Play {
         }
         let mut progress = Progress::new(lesson);
         world.start(&lesson.start, |world, events| {
-            events.iter().for_each(|event| progress.note(event));
-            watch(world, events);
+            events.iter().for_each(|event| progress.observe(event));
+            on_events(world, events);
         })?;
         progress.begin(&world);
         Ok(Self { world, progress })
@@ -57,24 +57,24 @@ impl Play {
     /// Advances the clock and returns the events. Nothing happens while the clock is paused.
     pub fn advance(&mut self, time: Duration) -> Vec<Event> {
         let end = self.world.now() + time;
-        let mut all = Vec::new();
+        let mut all_events = Vec::new();
         loop {
             self.world.advance(end.min(self.progress.next_check.max(self.world.now())));
             // The disks are modelled, so no output needs handling.
             while self.world.poll().is_some() {}
             let events = self.world.events();
-            events.iter().for_each(|event| self.progress.note(event));
-            all.extend(events);
+            events.iter().for_each(|event| self.progress.observe(event));
+            all_events.extend(events);
             self.progress.check(&self.world);
             if self.world.now() >= end || self.world.is_paused() {
-                return all;
+                return all_events;
             }
         }
     }
 }
 
 impl Progress {
-    /// Waits for goals such as `lag(billing) >= 10`, from now on.
+    /// Creates a single step that waits for goals such as `lag(billing) >= 10`, from now on.
     pub fn until(goals: &str, world: &World) -> Result<Self, String> {
         let goals = parse_goals(goals).map_err(|(_, message)| message)?;
         let (facts, next_check) = (Facts::default(), world.now());
@@ -94,7 +94,7 @@ impl Progress {
         }
     }
 
-    /// The learner begins. What happened before does not count as a crash or a start.
+    /// Starts checking goals. Crashes and node starts of the setup script do not count.
     fn begin(&mut self, world: &World) {
         self.facts.starts.clear();
         self.facts.crashes.clear();
@@ -102,12 +102,12 @@ impl Progress {
         self.check(world);
     }
 
-    pub fn note(&mut self, event: &Event) {
-        self.facts.note(event);
+    pub fn observe(&mut self, event: &Event) {
+        self.facts.observe(event);
     }
 
-    /// Checks the goals of the current step if it is time, and goes on to the next step if all are met. Returns whether
-    /// anything has changed.
+    /// Checks the goals of the current step if a check is due, and advances to the next step if all are met. Returns
+    /// whether anything has changed.
     pub fn check(&mut self, world: &World) -> bool {
         if world.now() < self.next_check {
             return false;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
 use crate::arena::Arena;
@@ -78,7 +78,7 @@ impl AppendError {
 
 impl Log {
     /// Appends either all batches or none.
-    pub fn append(&mut self, records: &[u8], origin: Origin, now: Wall) -> Result<Appended, AppendError> {
+    pub fn append(&mut self, records: &[u8], origin: Origin, now: WallTime) -> Result<Appended, AppendError> {
         match origin {
             Origin::Client { leader_epoch, .. }
             | Origin::Coordinator { leader_epoch, .. }
@@ -92,7 +92,7 @@ impl Log {
         records: &[u8],
         leader_epoch: i32,
         origin: Origin,
-        now: Wall,
+        now: WallTime,
     ) -> Result<Appended, AppendError> {
         let from_client = matches!(origin, Origin::Client { .. });
         let checked = validate::check_leader_batch(self, records, leader_epoch, from_client, now)?;
@@ -109,11 +109,11 @@ impl Log {
             ));
         }
         if header.producer_id >= 0 {
-            if let Some(known) = self.producers.duplicate_of(&header).filter(|_| from_client) {
+            if let Some(original) = self.producers.duplicate_of(&header).filter(|_| from_client) {
                 return Ok(Appended {
-                    base_offset: known.first_offset(),
-                    last_offset: known.last_offset,
-                    log_append_time: known.timestamp,
+                    base_offset: original.first_offset(),
+                    last_offset: original.last_offset,
+                    log_append_time: original.timestamp,
                     log_start_offset: self.start_offset,
                     duplicate: true,
                     bytes: 0,
@@ -138,7 +138,7 @@ impl Log {
         })
     }
 
-    fn append_as_follower(&mut self, records: &[u8], now: Wall) -> Result<Appended, AppendError> {
+    fn append_as_follower(&mut self, records: &[u8], now: WallTime) -> Result<Appended, AppendError> {
         let batches = validate::check_replica_batches(records, self.end_offset)?;
         let size: usize = batches.iter().map(|(batch, _)| batch.size as usize).sum();
         let (base_offset, last_offset) = match (batches.first(), batches.last()) {
@@ -162,7 +162,7 @@ impl Log {
         &mut self,
         batches: &[(BatchHeader, Option<EndMarker>)],
         copy: impl FnOnce(&mut Arena) -> Bytes,
-        now: Wall,
+        now: WallTime,
     ) {
         let (Some((first, _)), Some((last, _))) = (batches.first(), batches.last()) else { return };
         let size = batches.iter().map(|(batch, _)| u64::from(batch.size)).sum();

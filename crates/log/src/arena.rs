@@ -4,18 +4,18 @@ use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 
-/// Copies bytes into blocks of memory. A block is reused once all of its slices were dropped, because fresh memory
-/// costs more than copying into it. Clones of an arena start without blocks.
+/// Copies bytes into blocks of memory. A block is reused once all of its slices were dropped, because allocating a
+/// block costs more than filling it. Clones of an arena start without blocks.
 #[derive(Debug, Default)]
 pub(crate) struct Arena {
     /// The unused part of the current block.
     rest: BytesMut,
     /// The size of the latest block. Blocks double in size, so rarely used partitions need little memory.
-    last_block: usize,
+    last_block_size: usize,
     /// Full blocks of the largest size, oldest first. Each is an empty handle that can reclaim its block.
-    full: VecDeque<BytesMut>,
+    full_blocks: VecDeque<BytesMut>,
     /// The number of blocks filled since the last [`Arena::shrink`].
-    filled: usize,
+    filled_since_shrink: usize,
 }
 
 const SMALLEST_BLOCK: usize = 4 * 1024;
@@ -41,27 +41,29 @@ impl Arena {
     }
 
     fn next_block(&mut self, needed: usize) {
-        let full = std::mem::take(&mut self.rest);
-        if self.last_block == LARGEST_BLOCK {
-            self.full.push_back(full);
-            self.filled += 1;
+        let block = std::mem::take(&mut self.rest);
+        if self.last_block_size == LARGEST_BLOCK {
+            self.full_blocks.push_back(block);
+            self.filled_since_shrink += 1;
         }
-        let free =
-            self.full.iter_mut().take(REUSE_CANDIDATES).position(|block| block.try_reclaim(needed.max(LARGEST_BLOCK)));
-        self.rest = match free.and_then(|index| self.full.remove(index)) {
+        let free = self
+            .full_blocks
+            .iter_mut()
+            .take(REUSE_CANDIDATES)
+            .position(|block| block.try_reclaim(needed.max(LARGEST_BLOCK)));
+        self.rest = match free.and_then(|index| self.full_blocks.remove(index)) {
             Some(block) => block,
             None => {
-                self.last_block = (self.last_block * 2).clamp(SMALLEST_BLOCK, LARGEST_BLOCK);
-                BytesMut::with_capacity(self.last_block.max(needed))
+                self.last_block_size = (self.last_block_size * 2).clamp(SMALLEST_BLOCK, LARGEST_BLOCK);
+                BytesMut::with_capacity(self.last_block_size.max(needed))
             }
         };
     }
 
-    /// Frees unused blocks. Keeps as many of them as were filled since the last call. To be called after slices were
-    /// dropped.
+    /// Frees unused blocks. Keeps as many of them as were filled since the last call. Call it after dropping slices.
     pub fn shrink(&mut self) {
-        let mut kept = std::mem::take(&mut self.filled);
-        self.full.retain_mut(|block| {
+        let mut kept = std::mem::take(&mut self.filled_since_shrink);
+        self.full_blocks.retain_mut(|block| {
             if !block.try_reclaim(LARGEST_BLOCK) {
                 return true;
             }
@@ -99,13 +101,13 @@ mod tests {
         for _ in 0..100 {
             drop(arena.copy(&large, |_| {}));
         }
-        assert!(arena.full.len() <= 2, "{}", arena.full.len());
+        assert!(arena.full_blocks.len() <= 2, "{}", arena.full_blocks.len());
         let held: Vec<Bytes> = (0..20).map(|_| arena.copy(&large, |_| {})).collect();
-        assert!(arena.full.len() >= 9);
+        assert!(arena.full_blocks.len() >= 9);
         arena.shrink();
-        assert!(arena.full.len() >= 9, "blocks in use stay");
+        assert!(arena.full_blocks.len() >= 9, "blocks in use stay");
         drop(held);
         arena.shrink();
-        assert!(arena.full.is_empty(), "no block was filled since the last call");
+        assert!(arena.full_blocks.is_empty(), "no block was filled since the last call");
     }
 }

@@ -6,32 +6,32 @@ use bytes::{Bytes, BytesMut};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cache {
-    /// Sorted by position. Pieces do not overlap, and none is empty.
-    pieces: VecDeque<Piece>,
-    /// The size of all pieces.
+    /// Sorted by position. Chunks do not overlap, and none is empty.
+    chunks: VecDeque<Chunk>,
+    /// The size of all chunks.
     bytes: u64,
-    /// The number of small pieces at the end that are not joined yet.
-    small: usize,
+    /// The number of small chunks at the end that are not merged yet.
+    small_chunks: usize,
 }
 
 #[derive(Clone, Debug)]
-struct Piece {
+struct Chunk {
     position: u64,
     bytes: Bytes,
-    /// The bytes were loaded, not appended.
+    /// Whether the bytes were loaded from the store rather than appended.
     is_loaded: bool,
 }
 
-impl Piece {
+impl Chunk {
     fn end(&self) -> u64 {
         self.position + self.bytes.len() as u64
     }
 }
 
-/// Pieces below this size are merged, because the overhead of one slice equals that of copying a few kilobytes.
-const SMALL: usize = 4 * 1024;
-/// The number of small pieces that are joined at once.
-const SMALL_PIECES: usize = 64;
+/// Chunks below this size are merged, because the overhead of one slice equals that of copying a few kilobytes.
+const SMALL_CHUNK_BYTES: usize = 4 * 1024;
+/// The number of small chunks that are merged at once.
+const MERGE_COUNT: usize = 64;
 
 impl Cache {
     pub fn bytes(&self) -> u64 {
@@ -40,78 +40,78 @@ impl Cache {
 
     /// Adds bytes that were appended to the segment at `position`.
     pub fn append(&mut self, position: u64, bytes: Bytes) {
-        debug_assert!(self.pieces.back().is_none_or(|last| last.end() <= position));
-        let adjoins = self.pieces.back().is_none_or(|last| last.end() == position);
-        self.small = if bytes.len() >= SMALL {
+        debug_assert!(self.chunks.back().is_none_or(|last| last.end() <= position));
+        let is_adjacent = self.chunks.back().is_none_or(|last| last.end() == position);
+        self.small_chunks = if bytes.len() >= SMALL_CHUNK_BYTES {
             0
-        } else if adjoins {
-            self.small + 1
+        } else if is_adjacent {
+            self.small_chunks + 1
         } else {
             1
         };
         self.bytes += bytes.len() as u64;
-        self.pieces.push_back(Piece { position, bytes, is_loaded: false });
-        if self.small == SMALL_PIECES {
-            self.join_small();
+        self.chunks.push_back(Chunk { position, bytes, is_loaded: false });
+        if self.small_chunks == MERGE_COUNT {
+            self.merge_small_chunks();
         }
     }
 
-    fn join_small(&mut self) {
-        let first = self.pieces.len() - self.small;
-        let position = self.pieces[first].position;
-        let len = self.pieces.range(first..).map(|piece| piece.bytes.len()).sum();
-        let mut joined = BytesMut::with_capacity(len);
-        self.pieces.drain(first..).for_each(|piece| joined.extend_from_slice(&piece.bytes));
-        self.pieces.push_back(Piece { position, bytes: joined.freeze(), is_loaded: false });
-        self.small = 0;
+    fn merge_small_chunks(&mut self) {
+        let first = self.chunks.len() - self.small_chunks;
+        let position = self.chunks[first].position;
+        let len = self.chunks.range(first..).map(|chunk| chunk.bytes.len()).sum();
+        let mut merged = BytesMut::with_capacity(len);
+        self.chunks.drain(first..).for_each(|chunk| merged.extend_from_slice(&chunk.bytes));
+        self.chunks.push_back(Chunk { position, bytes: merged.freeze(), is_loaded: false });
+        self.small_chunks = 0;
     }
 
     /// Adds loaded bytes. Bytes that are already cached stay.
     pub fn insert(&mut self, position: u64, bytes: &Bytes) {
         let end = position + bytes.len() as u64;
-        let mut at = position;
-        let mut next = self.first_ending_after(at);
-        while at < end {
-            match self.pieces.get(next) {
-                Some(piece) if piece.position <= at => at = piece.end(),
+        let mut cursor = position;
+        let mut next = self.first_ending_after(cursor);
+        while cursor < end {
+            match self.chunks.get(next) {
+                Some(chunk) if chunk.position <= cursor => cursor = chunk.end(),
                 after => {
-                    let gap_end = after.map_or(end, |piece| piece.position.min(end));
-                    let missing = bytes.slice((at - position) as usize..(gap_end - position) as usize);
+                    let gap_end = after.map_or(end, |chunk| chunk.position.min(end));
+                    let missing = bytes.slice((cursor - position) as usize..(gap_end - position) as usize);
                     self.bytes += missing.len() as u64;
-                    self.pieces.insert(next, Piece { position: at, bytes: missing, is_loaded: true });
-                    at = gap_end;
+                    self.chunks.insert(next, Chunk { position: cursor, bytes: missing, is_loaded: true });
+                    cursor = gap_end;
                 }
             }
             next += 1;
         }
-        self.small = 0;
+        self.small_chunks = 0;
     }
 
-    /// Returns the bytes `from..to`, or the position of the first missing byte as error.
+    /// Returns the bytes `from..to`, or the position of the first missing byte as the error.
     pub fn slices(&self, from: u64, to: u64) -> Result<Vec<Bytes>, u64> {
         let mut slices = Vec::new();
-        let mut at = from;
-        for piece in self.pieces.range(self.first_ending_after(from)..) {
-            if at >= to || piece.position > at {
+        let mut cursor = from;
+        for chunk in self.chunks.range(self.first_ending_after(from)..) {
+            if cursor >= to || chunk.position > cursor {
                 break;
             }
-            let stop = piece.end().min(to);
-            slices.push(piece.bytes.slice((at - piece.position) as usize..(stop - piece.position) as usize));
-            at = stop;
+            let stop = chunk.end().min(to);
+            slices.push(chunk.bytes.slice((cursor - chunk.position) as usize..(stop - chunk.position) as usize));
+            cursor = stop;
         }
-        if at < to { Err(at) } else { Ok(slices) }
+        if cursor < to { Err(cursor) } else { Ok(slices) }
     }
 
-    /// Copies the `N` bytes at `position`, or returns the position of the first missing byte as error.
+    /// Copies the `N` bytes at `position`, or returns the position of the first missing byte as the error.
     pub fn gather<const N: usize>(&self, position: u64) -> Result<[u8; N], u64> {
         let mut out = [0; N];
         let mut filled = 0;
-        for piece in self.pieces.range(self.first_ending_after(position)..) {
-            let at = position + filled as u64;
-            if filled == N || piece.position > at {
+        for chunk in self.chunks.range(self.first_ending_after(position)..) {
+            let cursor = position + filled as u64;
+            if filled == N || chunk.position > cursor {
                 break;
             }
-            let rest = &piece.bytes[(at - piece.position) as usize..];
+            let rest = &chunk.bytes[(cursor - chunk.position) as usize..];
             let taken = rest.len().min(N - filled);
             out[filled..filled + taken].copy_from_slice(&rest[..taken]);
             filled += taken;
@@ -121,59 +121,59 @@ impl Cache {
 
     /// The position of the first byte in `from..to` that is not cached.
     pub fn first_missing(&self, from: u64, to: u64) -> Option<u64> {
-        let mut at = from;
-        for piece in self.pieces.range(self.first_ending_after(from)..) {
-            if at >= to || piece.position > at {
+        let mut cursor = from;
+        for chunk in self.chunks.range(self.first_ending_after(from)..) {
+            if cursor >= to || chunk.position > cursor {
                 break;
             }
-            at = piece.end();
+            cursor = chunk.end();
         }
-        (at < to).then_some(at)
+        (cursor < to).then_some(cursor)
     }
 
     /// The position of the next cached byte after a gap at `position`.
     pub fn gap_end(&self, position: u64) -> Option<u64> {
-        self.pieces.get(self.first_ending_after(position)).map(|piece| piece.position)
+        self.chunks.get(self.first_ending_after(position)).map(|chunk| chunk.position)
     }
 
     pub fn truncate(&mut self, len: u64) {
-        let keep = self.pieces.partition_point(|piece| piece.position < len);
-        self.pieces.truncate(keep);
-        if let Some(last) = self.pieces.back_mut().filter(|last| last.end() > len) {
+        let keep = self.chunks.partition_point(|chunk| chunk.position < len);
+        self.chunks.truncate(keep);
+        if let Some(last) = self.chunks.back_mut().filter(|last| last.end() > len) {
             last.bytes.truncate((len - last.position) as usize);
         }
-        self.bytes = self.pieces.iter().map(|piece| piece.bytes.len() as u64).sum();
-        self.small = 0;
+        self.bytes = self.chunks.iter().map(|chunk| chunk.bytes.len() as u64).sum();
+        self.small_chunks = 0;
     }
 
-    /// How many of the first bytes are the same as in `other`. Both must be without gaps.
-    pub fn common_len(&self, other: &Self) -> u64 {
-        let is_shared = |(one, other): &(&Piece, &Piece)| {
+    /// The length of the common prefix with `other`. Neither cache may have gaps.
+    pub fn common_prefix_len(&self, other: &Self) -> u64 {
+        let is_shared = |(one, other): &(&Chunk, &Chunk)| {
             (one.bytes.as_ptr(), one.bytes.len()) == (other.bytes.as_ptr(), other.bytes.len())
         };
-        let shared = self.pieces.iter().zip(&other.pieces).take_while(is_shared).count();
-        let (rest, other_rest) = (self.pieces.range(shared..), other.pieces.range(shared..));
-        let bytes = rest.flat_map(|piece| &piece.bytes).zip(other_rest.flat_map(|piece| &piece.bytes));
+        let shared = self.chunks.iter().zip(&other.chunks).take_while(is_shared).count();
+        let (rest, other_rest) = (self.chunks.range(shared..), other.chunks.range(shared..));
+        let bytes = rest.flat_map(|chunk| &chunk.bytes).zip(other_rest.flat_map(|chunk| &chunk.bytes));
         let equal = bytes.take_while(|(one, other)| one == other).count();
-        self.pieces.get(shared).map_or(self.bytes, |piece| piece.position) + equal as u64
+        self.chunks.get(shared).map_or(self.bytes, |chunk| chunk.position) + equal as u64
     }
 
-    /// Removes the first piece if it ends at or before `limit`. Returns its size.
+    /// Removes the first chunk if it ends at or before `limit`. Returns its size.
     pub fn evict_first(&mut self, limit: u64) -> Option<u64> {
-        let freed = self.pieces.front().filter(|first| first.end() <= limit)?.bytes.len() as u64;
-        self.pieces.pop_front();
-        self.small = self.small.min(self.pieces.len());
+        let freed = self.chunks.front().filter(|first| first.end() <= limit)?.bytes.len() as u64;
+        self.chunks.pop_front();
+        self.small_chunks = self.small_chunks.min(self.chunks.len());
         self.bytes -= freed;
         Some(freed)
     }
 
-    /// Removes the loaded pieces in `from..to`.
+    /// Removes the loaded chunks in `from..to`.
     pub fn drop_loaded(&mut self, from: u64, to: u64) {
         let mut index = self.first_ending_after(from);
-        while let Some(piece) = self.pieces.get(index).filter(|piece| piece.position < to) {
-            if piece.is_loaded {
-                self.bytes -= piece.bytes.len() as u64;
-                self.pieces.remove(index);
+        while let Some(chunk) = self.chunks.get(index).filter(|chunk| chunk.position < to) {
+            if chunk.is_loaded {
+                self.bytes -= chunk.bytes.len() as u64;
+                self.chunks.remove(index);
             } else {
                 index += 1;
             }
@@ -181,7 +181,7 @@ impl Cache {
     }
 
     fn first_ending_after(&self, position: u64) -> usize {
-        self.pieces.partition_point(|piece| piece.end() <= position)
+        self.chunks.partition_point(|chunk| chunk.end() <= position)
     }
 }
 
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn loaded_pieces_can_be_removed_without_appended_ones() {
+    fn dropping_loaded_chunks_keeps_appended_ones() {
         let file = file(1000);
         let mut cache = Cache::default();
         cache.append(600, file.slice(600..700));
@@ -236,13 +236,13 @@ mod tests {
     }
 
     #[test]
-    fn small_appends_are_joined() {
+    fn small_appends_are_merged() {
         let file = file(10_000);
         let mut cache = Cache::default();
-        for at in (0..file.len()).step_by(10) {
-            cache.append(at as u64, file.slice(at..at + 10));
+        for cursor in (0..file.len()).step_by(10) {
+            cache.append(cursor as u64, file.slice(cursor..cursor + 10));
         }
         assert_eq!(join(cache.slices(0, 10_000)), Ok(file.to_vec()));
-        assert!(cache.pieces.len() < 1000 / SMALL_PIECES + SMALL_PIECES);
+        assert!(cache.chunks.len() < 1000 / MERGE_COUNT + MERGE_COUNT);
     }
 }

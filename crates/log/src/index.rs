@@ -69,22 +69,22 @@ impl Entry for TimeEntry {
 /// The entries of an index. Clones share all blocks but the last one.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<T> {
-    full: Vec<Arc<[T]>>,
+    full_blocks: Vec<Arc<[T]>>,
     tail: Vec<T>,
 }
 
 /// The number of entries per block.
-const BLOCK: usize = 512;
+const BLOCK_ENTRIES: usize = 512;
 
 impl<T> Default for Index<T> {
     fn default() -> Self {
-        Self { full: Vec::new(), tail: Vec::new() }
+        Self { full_blocks: Vec::new(), tail: Vec::new() }
     }
 }
 
 impl<T: Entry> Index<T> {
     pub fn len(&self) -> usize {
-        self.full.len() * BLOCK + self.tail.len()
+        self.full_blocks.len() * BLOCK_ENTRIES + self.tail.len()
     }
 
     /// The size of the index file in bytes.
@@ -98,15 +98,15 @@ impl<T: Entry> Index<T> {
 
     pub fn push(&mut self, entry: T) {
         self.tail.push(entry);
-        if self.tail.len() == BLOCK {
-            self.full.push(Arc::from(std::mem::take(&mut self.tail)));
+        if self.tail.len() == BLOCK_ENTRIES {
+            self.full_blocks.push(Arc::from(std::mem::take(&mut self.tail)));
         }
     }
 
     pub fn get(&self, index: usize) -> Option<T> {
-        match self.full.get(index / BLOCK) {
-            Some(block) => block.get(index % BLOCK).copied(),
-            None => self.tail.get(index - self.full.len() * BLOCK).copied(),
+        match self.full_blocks.get(index / BLOCK_ENTRIES) {
+            Some(block) => block.get(index % BLOCK_ENTRIES).copied(),
+            None => self.tail.get(index - self.full_blocks.len() * BLOCK_ENTRIES).copied(),
         }
     }
 
@@ -118,27 +118,27 @@ impl<T: Entry> Index<T> {
         if len >= self.len() {
             return;
         }
-        if len / BLOCK < self.full.len() {
-            self.tail = self.full[len / BLOCK].to_vec();
-            self.full.truncate(len / BLOCK);
+        if len / BLOCK_ENTRIES < self.full_blocks.len() {
+            self.tail = self.full_blocks[len / BLOCK_ENTRIES].to_vec();
+            self.full_blocks.truncate(len / BLOCK_ENTRIES);
         }
-        self.tail.truncate(len % BLOCK);
+        self.tail.truncate(len % BLOCK_ENTRIES);
     }
 
-    /// Returns the last entry for which `holds` is true. The entries for which it is true must be a prefix of the
+    /// Returns the last entry for which `predicate` is true. The entries for which it is true must be a prefix of the
     /// index.
-    pub fn last_where(&self, holds: impl Fn(&T) -> bool) -> Option<T> {
-        self.get(self.count_where(holds).checked_sub(1)?)
+    pub fn last_matching(&self, predicate: impl Fn(&T) -> bool) -> Option<T> {
+        self.get(self.count_matching(predicate).checked_sub(1)?)
     }
 
-    /// Counts the entries for which `holds` is true. They must be a prefix of the index.
-    pub fn count_where(&self, holds: impl Fn(&T) -> bool) -> usize {
-        let blocks = self.full.partition_point(|block| block.last().is_some_and(&holds));
-        let rest = self.full.get(blocks).map_or(&self.tail[..], |block| &block[..]);
-        blocks * BLOCK + rest.partition_point(&holds)
+    /// Counts the entries for which `predicate` is true. They must be a prefix of the index.
+    pub fn count_matching(&self, predicate: impl Fn(&T) -> bool) -> usize {
+        let blocks = self.full_blocks.partition_point(|block| block.last().is_some_and(&predicate));
+        let rest = self.full_blocks.get(blocks).map_or(&self.tail[..], |block| &block[..]);
+        blocks * BLOCK_ENTRIES + rest.partition_point(&predicate)
     }
 
-    /// Encodes the entries from `from` on.
+    /// Encodes the entries starting at index `from`.
     pub fn encode_from(&self, from: usize) -> Bytes {
         let mut out = BytesMut::with_capacity(self.len().saturating_sub(from) * T::LEN);
         (from..self.len()).filter_map(|index| self.get(index)).for_each(|entry| entry.encode(&mut out));
@@ -179,21 +179,38 @@ mod tests {
 
     #[test]
     fn lookups_find_the_last_entry_at_or_before_an_offset() {
-        for len in [0, 1, 2, BLOCK as u32 - 1, BLOCK as u32, BLOCK as u32 + 1, 3 * BLOCK as u32 + 7] {
+        for len in [
+            0,
+            1,
+            2,
+            BLOCK_ENTRIES as u32 - 1,
+            BLOCK_ENTRIES as u32,
+            BLOCK_ENTRIES as u32 + 1,
+            3 * BLOCK_ENTRIES as u32 + 7,
+        ] {
             let index = filled(len);
             assert_eq!(index.len(), len as usize);
-            for wanted in (0..len * 10 + 20).step_by(7) {
-                let expected = (wanted + 1).checked_div(10).unwrap().min(len).checked_sub(1).map(|n| n * 5000);
-                let found = index.last_where(|entry| entry.relative_offset <= wanted).map(|entry| entry.position);
-                assert_eq!(found, expected, "{wanted} of {len}");
+            for target in (0..len * 10 + 20).step_by(7) {
+                let expected = (target + 1).checked_div(10).unwrap().min(len).checked_sub(1).map(|n| n * 5000);
+                let found = index.last_matching(|entry| entry.relative_offset <= target).map(|entry| entry.position);
+                assert_eq!(found, expected, "{target} of {len}");
             }
         }
     }
 
     #[test]
     fn truncation_keeps_the_first_entries() {
-        let len = 2 * BLOCK as u32 + 3;
-        for kept in [0, 1, BLOCK - 1, BLOCK, BLOCK + 1, 2 * BLOCK, len as usize, len as usize + 5] {
+        let len = 2 * BLOCK_ENTRIES as u32 + 3;
+        for kept in [
+            0,
+            1,
+            BLOCK_ENTRIES - 1,
+            BLOCK_ENTRIES,
+            BLOCK_ENTRIES + 1,
+            2 * BLOCK_ENTRIES,
+            len as usize,
+            len as usize + 5,
+        ] {
             let mut index = filled(len);
             index.truncate(kept);
             assert_eq!(index.len(), kept.min(len as usize));

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Uuid, Wall};
+use shore_base::{Uuid, WallTime};
 
 use crate::arena::Arena;
 use crate::config::LogConfig;
@@ -37,7 +37,7 @@ pub struct Log {
     /// Ops that the caller has not taken yet.
     pub(crate) ops: Vec<StoreOp>,
     /// Ops that the caller has taken and not yet reported as stored.
-    pub(crate) taken: Vec<StoreOp>,
+    pub(crate) in_flight_ops: Vec<StoreOp>,
     /// How to undo the changes that are not stored yet, oldest first.
     pub(crate) undo: VecDeque<Undo>,
     /// A store call failed and none has succeeded since, so the files may differ from the state in memory.
@@ -52,10 +52,10 @@ pub struct Log {
     pub(crate) bytes_since_checkpoint: u64,
     /// The log is being compacted. Its segments must not be deleted meanwhile.
     pub(crate) is_cleaning: bool,
-    /// Files to delete and the time of their deletion.
-    pub(crate) pending_deletions: VecDeque<(Wall, Vec<FileName>)>,
+    /// Files to delete, with the time at which each deletion is due.
+    pub(crate) pending_deletions: VecDeque<(WallTime, Vec<FileName>)>,
     /// When expired producers were last removed.
-    pub(crate) producers_checked: Wall,
+    pub(crate) last_producer_expiry_check: WallTime,
 }
 
 /// The state before an append or a roll. Changes are undone in reverse order.
@@ -90,7 +90,7 @@ pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 
 impl Log {
     /// Creates an empty log.
-    pub fn create(dir: FileName, config: LogConfig, now: Wall) -> Self {
+    pub fn create(dir: FileName, config: LogConfig, now: WallTime) -> Self {
         let mut log = Self::empty(dir, config, now);
         let first = Segment::new(&log.dir, 0, now);
         log.ops.push(StoreOp::Append { file: first.log.clone(), position: 0, bytes: Bytes::new() });
@@ -100,7 +100,7 @@ impl Log {
     }
 
     /// Creates a log without segments. The caller must add one.
-    pub(crate) fn empty(dir: FileName, config: LogConfig, now: Wall) -> Self {
+    pub(crate) fn empty(dir: FileName, config: LogConfig, now: WallTime) -> Self {
         Self {
             dir,
             config,
@@ -114,7 +114,7 @@ impl Log {
             producers: ProducerStates::default(),
             arena: Arena::default(),
             ops: Vec::new(),
-            taken: Vec::new(),
+            in_flight_ops: Vec::new(),
             undo: VecDeque::new(),
             is_repairing: false,
             maybe_created: Vec::new(),
@@ -123,7 +123,7 @@ impl Log {
             bytes_since_checkpoint: 0,
             is_cleaning: false,
             pending_deletions: VecDeque::new(),
-            producers_checked: now,
+            last_producer_expiry_check: now,
         }
     }
 
@@ -168,10 +168,10 @@ impl Log {
         self.high_watermark
     }
 
-    /// Sets the high watermark. Offsets outside the log are replaced by its start or end.
+    /// Sets the high watermark. The offset is clamped to the range of the log.
     pub fn set_high_watermark(&mut self, offset: i64) {
         self.high_watermark = offset.clamp(self.start_offset, self.end_offset);
-        self.producers.forget_stable_transactions(self.high_watermark);
+        self.producers.remove_stable_transactions(self.high_watermark);
     }
 
     /// The end of the records that `read_committed` consumers may read.
@@ -208,7 +208,7 @@ impl Log {
     }
 
     /// Removes the epochs that began at the end of the log, because their leaders appended no records.
-    pub fn forget_empty_epochs(&mut self) {
+    pub fn remove_empty_epochs(&mut self) {
         if self.epochs.truncate_from_end(self.end_offset) {
             self.write_epochs();
         }
@@ -216,7 +216,7 @@ impl Log {
 
     /// Returns the ops that bring the files up to date since the last call.
     pub fn take_ops(&mut self) -> Vec<StoreOp> {
-        self.taken.extend_from_slice(&self.ops);
+        self.in_flight_ops.extend_from_slice(&self.ops);
         std::mem::take(&mut self.ops)
     }
 
@@ -229,7 +229,7 @@ impl Log {
     /// Reports that all taken ops are stored. `end` is the end offset of the log when they were taken.
     pub fn mark_stored(&mut self, end: i64) {
         self.mark_durable(end);
-        self.taken.clear();
+        self.in_flight_ops.clear();
         while self.undo.front().is_some_and(|undo| undo.stored_at() <= end) {
             self.undo.pop_front();
         }
@@ -241,7 +241,7 @@ impl Log {
 
     /// Writes indexes and producer state, so that the next recovery does not have to scan the log for them.
     pub fn close(&mut self) {
-        self.active_mut().index_time();
+        self.active_mut().update_time_index();
         self.checkpoint();
         self.ops.push(StoreOp::Sync);
     }
@@ -282,7 +282,7 @@ impl Log {
     /// stay.
     pub fn evict(&mut self, max_bytes: u64) {
         let mut cached = self.cached_bytes();
-        let (last, stored) = self.stored_to();
+        let (last, stored) = self.stored_position();
         for index in 0..=last {
             let limit = if index == last { stored } else { u64::MAX };
             while cached > max_bytes {
@@ -299,7 +299,7 @@ impl Log {
     }
 
     /// The end of the stored part of the log: a segment index and a position in that segment.
-    pub(crate) fn stored_to(&self) -> (usize, u64) {
+    pub(crate) fn stored_position(&self) -> (usize, u64) {
         let size = match self.undo.front() {
             Some(Undo::Append { segment, .. } | Undo::Roll { segment, .. }) => segment.size(),
             None => self.active().size,

@@ -68,7 +68,7 @@ impl MemoryStore {
             }
             StoreOp::RenameDirectory { from, to } => {
                 check_name(&to)?;
-                for name in below(files, &from) {
+                for name in names_below(files, &from) {
                     let rest = &name.as_str()[from.as_str().len() + 1..];
                     if let Some(existing) = files.remove(&name) {
                         files.insert(to.join(rest), existing);
@@ -79,7 +79,7 @@ impl MemoryStore {
                 files.remove(&file);
             }
             StoreOp::DeleteDirectory { directory } => {
-                for name in below(files, &directory) {
+                for name in names_below(files, &directory) {
                     files.remove(&name);
                 }
             }
@@ -88,7 +88,7 @@ impl MemoryStore {
         Ok(())
     }
 
-    /// The ops that turn the files of an earlier clone into these.
+    /// The diff from an earlier clone to this store, as ops.
     pub fn changes_since(&self, before: &Self) -> Vec<StoreOp> {
         if Arc::ptr_eq(&self.files, &before.files) {
             return Vec::new();
@@ -109,7 +109,7 @@ impl MemoryStore {
                 renames.push(StoreOp::Rename { from: from.clone(), to: name.clone() });
                 continue;
             }
-            let (file, kept) = (name.clone(), old.map_or(0, |old| old.common_len(content)));
+            let (file, kept) = (name.clone(), old.map_or(0, |old| old.common_prefix_len(content)));
             if kept == 0 {
                 writes.push(StoreOp::Replace { file, bytes: read(content, 0, u64::MAX) });
                 continue;
@@ -157,22 +157,22 @@ fn entry((file, content): (&FileName, &Arc<Cache>)) -> FileEntry {
     FileEntry { file: file.clone(), len: content.bytes() }
 }
 
-fn below(files: &Files, directory: &FileName) -> Vec<FileName> {
+fn names_below(files: &Files, directory: &FileName) -> Vec<FileName> {
     files_below(files, directory).map(|(name, _)| name.clone()).collect()
 }
 
 fn files_below<'a>(files: &'a Files, directory: &FileName) -> impl Iterator<Item = (&'a FileName, &'a Arc<Cache>)> {
     // The files in `a/b` are those between `a/b/` and `a/b0`, because '0' is the character after '/'.
     let first = FileName::new(format!("{directory}/"));
-    let past = FileName::new(format!("{directory}0"));
-    files.range(first..past)
+    let end = FileName::new(format!("{directory}0"));
+    files.range(first..end)
 }
 
 fn check_name(file: &FileName) -> Result<(), StoreError> {
     if file.is_well_formed() { Ok(()) } else { Err(StoreError::Failed(format!("invalid file name: {file:?}"))) }
 }
 
-/// Reads until the end of the file at most. Copies only if the range lies in several pieces.
+/// Reads a range, clamped to the end of the file. Copies only if the range spans several chunks.
 fn read(content: &Cache, position: u64, len: u64) -> Bytes {
     let end = content.bytes().min(position.saturating_add(len));
     if position >= end {

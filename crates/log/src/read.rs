@@ -87,44 +87,57 @@ impl Log {
         }
     }
 
-    fn find_records(&self, from: i64, end: i64, max_bytes: u64, whole: bool) -> Result<(Vec<Bytes>, i64), Blocked> {
-        let nothing = (Vec::new(), from);
-        if from >= end || (max_bytes == 0 && !whole) {
-            return Ok(nothing);
+    fn find_records(
+        &self,
+        from: i64,
+        end: i64,
+        max_bytes: u64,
+        whole_first_batch: bool,
+    ) -> Result<(Vec<Bytes>, i64), Blocked> {
+        let empty = (Vec::new(), from);
+        if from >= end || (max_bytes == 0 && !whole_first_batch) {
+            return Ok(empty);
         }
         for segment in &self.segments[self.segment_at(from)..] {
-            let found = segment.seek(&self.dir, from).map_err(|blocked| segment.load_more(blocked, None, max_bytes))?;
+            let found =
+                segment.seek(&self.dir, from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
             let Some((position, first)) = found else { continue };
-            let limit = if whole { max_bytes.max(first.size.into()) } else { max_bytes };
+            let limit = if whole_first_batch { max_bytes.max(first.size.into()) } else { max_bytes };
             if first.base_offset >= end || u64::from(first.size) > limit {
-                return Ok(nothing);
+                return Ok(empty);
             }
             return self
-                .extent(segment, position, end, position.saturating_add(limit))
+                .find_read_end(segment, position, end, position.saturating_add(limit))
                 .and_then(|(stop, next_offset)| Ok((segment.slices(position, stop)?, next_offset)))
-                .map_err(|blocked| segment.load_more(blocked, Some(position), limit));
+                .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
-        Ok(nothing)
+        Ok(empty)
     }
 
     /// Finds the end of the complete batches from `position` on that are below offset `end` and position `limit`.
     /// Returns their end position and the next offset.
-    fn extent(&self, segment: &Segment, position: u64, end: i64, limit: u64) -> Result<(u64, i64), Blocked> {
+    fn find_read_end(&self, segment: &Segment, position: u64, end: i64, limit: u64) -> Result<(u64, i64), Blocked> {
         if segment.size <= limit && segment.end_offset <= end {
             return Ok((segment.size, segment.end_offset));
         }
         // The index skips most of the batches that fit. Only the rest, about one index interval, is read.
         let (offsets, _) = segment.indexes(&self.dir)?;
         let last = end - 1 - segment.base_offset;
-        let hint =
-            offsets.last_where(|entry| u64::from(entry.position) <= limit && i64::from(entry.relative_offset) <= last);
+        let hint = offsets
+            .last_matching(|entry| u64::from(entry.position) <= limit && i64::from(entry.relative_offset) <= last);
         match segment.position_of(hint.filter(|hint| u64::from(hint.position) > position))? {
-            Some(hinted) => self.walk(segment, hinted, end, limit),
-            None => self.walk(segment, position, end, limit),
+            Some(hinted) => self.scan_to_read_end(segment, hinted, end, limit),
+            None => self.scan_to_read_end(segment, position, end, limit),
         }
     }
 
-    fn walk(&self, segment: &Segment, mut position: u64, end: i64, limit: u64) -> Result<(u64, i64), Blocked> {
+    fn scan_to_read_end(
+        &self,
+        segment: &Segment,
+        mut position: u64,
+        end: i64,
+        limit: u64,
+    ) -> Result<(u64, i64), Blocked> {
         let mut next_offset = segment.base_offset;
         while position < segment.size {
             let header = segment.header(position)?;
@@ -155,12 +168,12 @@ impl Log {
         };
         let (_, times) = segment.indexes(&self.dir)?;
         // No record up to the offset of this entry has a timestamp above that of the entry.
-        let earlier = times.last_where(|entry| entry.timestamp <= timestamp);
+        let earlier = times.last_matching(|entry| entry.timestamp <= timestamp);
         let hint = earlier.map_or(0, |entry| segment.base_offset + i64::from(entry.relative_offset));
         let mut from = hint.max(self.start_offset);
         while let Some((position, batch)) = segment.seek(&self.dir, from)? {
             if batch.max_timestamp >= timestamp
-                && let Some(found) = self.record_in(segment, position, &batch, timestamp, self.start_offset)?
+                && let Some(found) = self.find_record_in(segment, position, &batch, timestamp, self.start_offset)?
             {
                 return Ok(Some(found));
             }
@@ -181,13 +194,13 @@ impl Log {
             return Ok(None);
         };
         match segment.seek(&self.dir, segment.max_timestamp_offset)? {
-            Some((position, batch)) => self.record_in(segment, position, &batch, latest, segment.base_offset),
+            Some((position, batch)) => self.find_record_in(segment, position, &batch, latest, segment.base_offset),
             None => Ok(None),
         }
     }
 
     /// Finds the first record of a batch with at least this timestamp and offset.
-    fn record_in(
+    fn find_record_in(
         &self,
         segment: &Segment,
         position: u64,

@@ -16,12 +16,12 @@ impl Log {
     /// Reports that a store call failed. The next ops repair the files.
     pub fn store_failed(&mut self) {
         self.is_repairing = true;
-        let mut lost = std::mem::take(&mut self.taken);
-        lost.append(&mut self.ops);
+        let mut failed_ops = std::mem::take(&mut self.in_flight_ops);
+        failed_ops.append(&mut self.ops);
         if self.durable_end == self.end_offset {
-            self.ops = self.retry_ops(lost);
+            self.ops = self.retry_ops(failed_ops);
         } else {
-            self.rewind_to_durable(lost);
+            self.rewind_to_durable(failed_ops);
         }
     }
 
@@ -30,13 +30,13 @@ impl Log {
         if !self.is_repairing {
             return 0;
         }
-        let (segment, stored) = self.stored_to();
+        let (segment, stored) = self.stored_position();
         self.segments[segment..].iter().map(|segment| segment.size).sum::<u64>() - stored
     }
 
-    /// Undoes all appends that are not stored and repairs the files. `lost` are the ops that may not have been
+    /// Undoes all appends that are not stored and repairs the files. `failed_ops` are the ops that may not have been
     /// executed.
-    fn rewind_to_durable(&mut self, lost: Vec<StoreOp>) {
+    fn rewind_to_durable(&mut self, failed_ops: Vec<StoreOp>) {
         while let Some(undo) = self.undo.pop_back() {
             match undo {
                 Undo::Append { end_before, segment, producers, epochs, .. } => {
@@ -58,7 +58,7 @@ impl Log {
         // gap.
         let first = self.segments[0].base_offset;
         let is_deleted = |file: &FileName| FileKind::parse(file.base_name()).is_none_or(|(base, _)| base < first);
-        self.ops.extend(lost.into_iter().filter(|op| match op {
+        self.ops.extend(failed_ops.into_iter().filter(|op| match op {
             StoreOp::Rename { .. } => true,
             StoreOp::Delete { file } => is_deleted(file),
             _ => false,
@@ -86,11 +86,11 @@ impl Log {
         self.checkpoint();
     }
 
-    /// Returns the lost ops again, preceded by ops that undo their effects if they were executed.
-    fn retry_ops(&self, lost: Vec<StoreOp>) -> Vec<StoreOp> {
+    /// Returns the ops to retry, preceded by ops that undo their effects if they were executed.
+    fn retry_ops(&self, failed_ops: Vec<StoreOp>) -> Vec<StoreOp> {
         let mut deleted = BTreeSet::new();
-        let mut ops: Vec<StoreOp> = Vec::with_capacity(lost.len() * 2);
-        for op in lost.into_iter().rev() {
+        let mut ops: Vec<StoreOp> = Vec::with_capacity(failed_ops.len() * 2);
+        for op in failed_ops.into_iter().rev() {
             match &op {
                 StoreOp::Rename { from: file, .. } | StoreOp::Delete { file } => {
                     deleted.insert(file.clone());
@@ -101,7 +101,7 @@ impl Log {
             }
             ops.push(op);
         }
-        let stored = self.segments[self.stored_to().0].base_offset;
+        let stored = self.segments[self.stored_position().0].base_offset;
         let mut undo = Vec::new();
         let mut seen = BTreeSet::new();
         for op in ops.iter().rev() {

@@ -4,23 +4,23 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
 use crate::log::{DELETED_SUFFIX, Log};
 use crate::segment::{FileKind, Segment};
 use crate::storage::{FileName, StoreOp};
 
-/// The interval between two searches for expired producers.
+/// The interval between checks for expired producers.
 const PRODUCER_CHECK_MS: i64 = 600_000;
 
 impl Log {
-    /// Applies the retention configs, deletes files whose deletion is due, and forgets expired producers. Returns the
+    /// Applies the retention configs, deletes files whose deletion is due, and removes expired producers. Returns the
     /// number of deleted segments.
-    pub fn maintain(&mut self, now: Wall) -> usize {
+    pub fn maintain(&mut self, now: WallTime) -> usize {
         self.delete_due_files(now);
-        if now.as_millis() - self.producers_checked.as_millis() >= PRODUCER_CHECK_MS {
-            self.producers_checked = now;
+        if now.as_millis() - self.last_producer_expiry_check.as_millis() >= PRODUCER_CHECK_MS {
+            self.last_producer_expiry_check = now;
             self.producers.expire(now.as_millis(), self.config.producer_id_expiration_ms);
         }
         let deleted = self.delete_segments_before_start(now);
@@ -53,13 +53,13 @@ impl Log {
         Some(self.start_offset).filter(|&start| start > self.segments[0].base_offset)
     }
 
-    fn delete_segments_before_start(&mut self, now: Wall) -> usize {
+    fn delete_segments_before_start(&mut self, now: WallTime) -> usize {
         let (start, end) = (self.start_offset, self.active().base_offset);
         self.delete_oldest_while(now, |segment| segment.end_offset <= start && segment.base_offset < end)
     }
 
     /// Deletes the files of deleted segments after `file.delete.delay.ms`.
-    pub fn delete_due_files(&mut self, now: Wall) {
+    pub fn delete_due_files(&mut self, now: WallTime) {
         while self.pending_deletions.front().is_some_and(|(due, _)| *due <= now) {
             let (_, files) = self.pending_deletions.pop_front().expect("a deletion is due");
             self.ops.extend(files.into_iter().map(|file| StoreOp::Delete { file }));
@@ -67,11 +67,11 @@ impl Log {
     }
 
     /// The time of the next file deletion.
-    pub fn next_deletion(&self) -> Option<Wall> {
+    pub fn next_deletion(&self) -> Option<WallTime> {
         self.pending_deletions.front().map(|(due, _)| *due)
     }
 
-    fn apply_retention_bytes(&mut self, now: Wall) -> usize {
+    fn apply_retention_bytes(&mut self, now: WallTime) -> usize {
         let Ok(retention) = u64::try_from(self.config.retention_bytes) else { return 0 };
         let mut excess = self.size_bytes().saturating_sub(retention);
         self.delete_oldest_while(now, |segment| {
@@ -81,7 +81,7 @@ impl Log {
         })
     }
 
-    fn apply_retention_ms(&mut self, now: Wall) -> usize {
+    fn apply_retention_ms(&mut self, now: WallTime) -> usize {
         let retention = self.config.retention_ms;
         if retention < 0 {
             return 0;
@@ -93,7 +93,7 @@ impl Log {
 
     /// Deletes the oldest segment and its files at once, to free memory on a host without a disk. Returns its size, or
     /// `None` if it has records that are not committed or not stored.
-    pub fn delete_oldest_segment(&mut self, now: Wall) -> Option<u64> {
+    pub fn delete_oldest_segment(&mut self, now: WallTime) -> Option<u64> {
         let size = self.segments[0].size;
         let mut is_first = true;
         let deleted = self.delete_oldest_while(now, |_| std::mem::take(&mut is_first));
@@ -106,11 +106,11 @@ impl Log {
     }
 
     /// Deletes segments from the oldest on while `should_delete` returns true. Returns their number.
-    fn delete_oldest_while(&mut self, now: Wall, mut should_delete: impl FnMut(&Segment) -> bool) -> usize {
+    fn delete_oldest_while(&mut self, now: WallTime, mut should_delete: impl FnMut(&Segment) -> bool) -> usize {
         // While files are being repaired or compacted, no segment can be deleted.
         let candidates = if self.is_repairing || self.is_cleaning { &[][..] } else { &self.segments[..] };
         // Segments that are not completely stored stay, because their ops may have to be emitted again.
-        let stored = if self.undo.is_empty() { self.segments.len() } else { self.stored_to().0 };
+        let stored = if self.undo.is_empty() { self.segments.len() } else { self.stored_position().0 };
         let mut count = 0;
         for (index, segment) in candidates.iter().enumerate() {
             let next = self.segments.get(index + 1);
@@ -152,7 +152,7 @@ impl Log {
     }
 
     /// Marks files as deleted by renaming them, and deletes them after `file.delete.delay.ms`.
-    fn delete_files(&mut self, files: Vec<FileName>, now: Wall) {
+    fn delete_files(&mut self, files: Vec<FileName>, now: WallTime) {
         let mut names = Vec::with_capacity(files.len() * 2);
         for file in files {
             let deleted = FileName::new(format!("{file}{DELETED_SUFFIX}"));
@@ -160,13 +160,13 @@ impl Log {
             // If a failed store call did not rename the file, it still has its old name.
             names.extend([deleted, file]);
         }
-        let due = Wall::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
+        let due = WallTime::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
         self.pending_deletions.push_back((due, names));
     }
 
     /// Begins an empty segment at the end of the log. Its file name preserves the end offset. Unlike other rolls, this
     /// one is not undone if a store call fails, because the previous segments are deleted.
-    fn roll_empty(&mut self, now: Wall) {
+    fn roll_empty(&mut self, now: WallTime) {
         self.roll(self.end_offset, now);
         self.undo.pop_back();
         let file = self.active().log.clone();

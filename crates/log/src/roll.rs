@@ -1,20 +1,20 @@
-//! Begins new segments, and writes the indexes and the state of the producers.
+//! Rolls segments, and writes the indexes and producer snapshots.
 
 use std::sync::Arc;
 
-use shore_base::{Random, Wall};
+use shore_base::{Random, WallTime};
 
 use crate::index::{Entry, Index, OffsetEntry, TimeEntry};
 use crate::log::{Log, Undo};
 use crate::segment::{FileKind, Indexes, Segment};
 use crate::storage::{FileName, StoreOp};
 
-/// Indexes and producer state are written each time that this many bytes were appended. This limits the number of bytes
-/// that recovery has to scan.
+/// The number of appended bytes between two checkpoints of the indexes and producer state. This limits the number of
+/// bytes that recovery has to scan.
 pub(crate) const CHECKPOINT_BYTES: u64 = 8 << 20;
 
 impl Log {
-    pub(crate) fn should_roll(&self, size: u64, last_offset: i64, max_timestamp: i64, now: Wall) -> bool {
+    pub(crate) fn should_roll(&self, size: u64, last_offset: i64, max_timestamp: i64, now: WallTime) -> bool {
         let (config, active) = (&self.config, self.active());
         let age = match active.first_timestamp.filter(|&first| first >= 0) {
             Some(first) => max_timestamp.saturating_sub(first),
@@ -39,9 +39,9 @@ impl Log {
 
     /// Closes the active segment and begins a new one at `base_offset`. Syncs the closed segment, so a crash can only
     /// damage the active one.
-    pub(crate) fn roll(&mut self, base_offset: i64, now: Wall) {
+    pub(crate) fn roll(&mut self, base_offset: i64, now: WallTime) {
         let mark = self.active().mark();
-        self.active_mut().index_time();
+        self.active_mut().update_time_index();
         self.write_indexes();
         self.write_snapshot(base_offset);
         self.ops.push(StoreOp::Sync);

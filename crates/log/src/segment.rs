@@ -1,7 +1,7 @@
 //! A segment of a log: a `.log` file with its indexes, parts of which are cached in memory.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::BATCH_HEADER;
 
 use crate::cache::Cache;
@@ -64,7 +64,7 @@ pub(crate) enum Indexes {
         offsets: Index<OffsetEntry>,
         times: Index<TimeEntry>,
     },
-    /// With the sizes of the index files in bytes.
+    /// Not loaded. The fields are the sizes of the index files in bytes.
     OnDisk {
         offsets_len: u64,
         times_len: u64,
@@ -88,8 +88,8 @@ pub(crate) struct Segment {
     pub max_timestamp_offset: i64,
     /// The largest timestamp of the first batch. The age of the segment is measured from here.
     pub first_timestamp: Option<i64>,
-    pub created: Wall,
-    pub modified: Wall,
+    pub created: WallTime,
+    pub modified: WallTime,
     /// The number of bytes since the last entry of the offset index.
     pub unindexed_bytes: u64,
     pub indexes: Indexes,
@@ -107,7 +107,7 @@ pub(crate) struct SegmentMark {
     max_timestamp: i64,
     max_timestamp_offset: i64,
     first_timestamp: Option<i64>,
-    modified: Wall,
+    modified: WallTime,
     unindexed_bytes: u64,
     offsets: usize,
     times: usize,
@@ -120,11 +120,11 @@ impl SegmentMark {
     }
 }
 
-/// The minimum number of bytes to load at once, because the position of the wanted batch is not known exactly.
+/// The minimum number of bytes to load at once, because the position of the requested batch is not known exactly.
 const READ_AHEAD: u64 = 64 * 1024;
 
 impl Segment {
-    pub fn new(dir: &FileName, base_offset: i64, now: Wall) -> Self {
+    pub fn new(dir: &FileName, base_offset: i64, now: WallTime) -> Self {
         Self {
             base_offset,
             log: FileKind::Log.file(dir, base_offset),
@@ -155,7 +155,7 @@ impl Segment {
     }
 
     /// Updates the segment for a batch that was added at its end. Adds index entries every `index_interval_bytes`.
-    pub fn add_batch(&mut self, batch: &BatchHeader, index_interval_bytes: u32, now: Wall) {
+    pub fn add_batch(&mut self, batch: &BatchHeader, index_interval_bytes: u32, now: WallTime) {
         if self.size == 0 {
             self.first_timestamp = Some(batch.max_timestamp);
         }
@@ -169,7 +169,7 @@ impl Segment {
             if let Indexes::InMemory { offsets, .. } = &mut self.indexes {
                 offsets.push(OffsetEntry { relative_offset, position: self.size as u32 });
             }
-            self.index_time();
+            self.update_time_index();
             self.unindexed_bytes = 0;
         }
         self.last_batch = Some((batch.base_offset, self.size));
@@ -181,7 +181,7 @@ impl Segment {
 
     /// Adds the largest timestamp to the time index if it is missing. Called with every new entry of the offset index
     /// and when the segment is closed.
-    pub fn index_time(&mut self) {
+    pub fn update_time_index(&mut self) {
         let relative = self.relative(self.max_timestamp_offset);
         let Indexes::InMemory { times, .. } = &mut self.indexes else { return };
         let last = times.last().map_or(-1, |entry| entry.timestamp);
@@ -272,7 +272,7 @@ impl Segment {
         }
         let (offsets, _) = self.indexes(dir)?;
         let relative = offset.saturating_sub(self.base_offset);
-        let hint = offsets.last_where(|entry| i64::from(entry.relative_offset) <= relative);
+        let hint = offsets.last_matching(|entry| i64::from(entry.relative_offset) <= relative);
         if let Some(position) = self.position_of(hint)? {
             return self.seek_from(position, offset);
         }
@@ -308,9 +308,9 @@ impl Segment {
         self.cache.slices(from, to).map_err(|missing| self.load(missing, to))
     }
 
-    /// Extends a load so that one is enough to read `len` bytes from `position` on, and to find the end of the last
-    /// batch. `position` is `None` while the first batch is being searched.
-    pub fn load_more(&self, blocked: Blocked, position: Option<u64>, len: u64) -> Blocked {
+    /// Extends a load so that a single load is enough to read `len` bytes from `position` on, and to find the end of
+    /// the last batch. `position` is `None` while the first batch has not been found yet.
+    pub fn extend_load(&self, blocked: Blocked, position: Option<u64>, len: u64) -> Blocked {
         let Blocked::Load(ranges) = &blocked else { return blocked };
         let Some(range) = ranges.first().filter(|range| range.file == self.log) else { return blocked };
         let from = position.unwrap_or(range.position);

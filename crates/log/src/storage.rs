@@ -121,7 +121,7 @@ pub struct ReadRange {
     pub len: u64,
 }
 
-/// A call of a node to its store.
+/// A request from a node to its store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreCall {
     Store {
@@ -211,9 +211,9 @@ pub enum StoreError {
 impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Full(why) => write!(f, "no space left: {why}"),
+            Self::Full(reason) => write!(f, "no space left: {reason}"),
             Self::NotFound(file) => write!(f, "no such file: {file}"),
-            Self::Failed(why) => f.write_str(why),
+            Self::Failed(reason) => f.write_str(reason),
         }
     }
 }

@@ -54,7 +54,7 @@ pub(crate) fn decode(bytes: &[u8], from: i64, to: i64) -> Option<TxnIndex> {
             && entry.producer_id >= 0
             && entry.last_stable_offset >= 0
     };
-    (0..index.len()).filter_map(|at| index.get(at)).all(is_valid).then_some(index)
+    (0..index.len()).filter_map(|entry_index| index.get(entry_index)).all(is_valid).then_some(index)
 }
 
 impl Log {
@@ -70,8 +70,8 @@ impl Log {
         let mut found = Vec::new();
         for segment in &self.segments[self.segment_at(from)..] {
             let index = &segment.aborted;
-            let past = index.count_where(|entry| entry.last_offset < from);
-            for entry in (past..index.len()).filter_map(|at| index.get(at)) {
+            let first = index.count_matching(|entry| entry.last_offset < from);
+            for entry in (first..index.len()).filter_map(|entry_index| index.get(entry_index)) {
                 if entry.first_offset < upper {
                     found.push(entry);
                 }
@@ -87,7 +87,7 @@ impl Log {
     fn index_bound(&self, segment: usize, offset: i64) -> i64 {
         let base = self.segments[segment].base_offset;
         let indexed = self.segments[segment].indexes(&self.dir).ok().and_then(|(offsets, _)| {
-            offsets.get(offsets.count_where(|entry| base + i64::from(entry.relative_offset) < offset))
+            offsets.get(offsets.count_matching(|entry| base + i64::from(entry.relative_offset) < offset))
         });
         match indexed {
             Some(entry) => base + i64::from(entry.relative_offset),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
 use crate::header::BatchHeader;
@@ -38,17 +38,17 @@ pub(crate) struct Verifications {
 impl Verifications {
     fn begin(&mut self, producer_id: i64, new: Verification) -> VerificationGuard {
         let last_guard = &mut self.last_guard;
-        let known = self.entries.entry(producer_id).or_insert_with(|| {
+        let entry = self.entries.entry(producer_id).or_insert_with(|| {
             *last_guard += 1;
             Verification { guard: VerificationGuard(*last_guard), ..new }
         });
-        if new.epoch == known.epoch {
-            known.lowest_sequence = known.lowest_sequence.min(new.lowest_sequence);
-        } else if new.epoch > known.epoch {
-            known.epoch = new.epoch;
-            known.lowest_sequence = new.lowest_sequence;
+        if new.epoch == entry.epoch {
+            entry.lowest_sequence = entry.lowest_sequence.min(new.lowest_sequence);
+        } else if new.epoch > entry.epoch {
+            entry.epoch = new.epoch;
+            entry.lowest_sequence = new.lowest_sequence;
         }
-        known.guard
+        entry.guard
     }
 
     pub fn get(&self, producer_id: i64) -> Option<&Verification> {
@@ -105,7 +105,7 @@ impl Log {
         producer_epoch: i16,
         sequence: i32,
         supports_epoch_bump: bool,
-        now: Wall,
+        now: WallTime,
     ) -> Result<Option<VerificationGuard>, ProducerError> {
         self.producers.check_producer_epoch(producer_id, producer_epoch)?;
         if self.has_open_transaction(producer_id, producer_epoch) {

@@ -8,7 +8,7 @@ use std::error::Error;
 use std::path::Path;
 
 use bytes::Bytes;
-use shore_base::{Random, Wall};
+use shore_base::{Random, WallTime};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{CleanStep, CleanupPolicy, Log, LogConfig, MapLimits, Origin, Read, Recovery};
@@ -45,7 +45,7 @@ fn partition() -> FileName {
 
 fn write(dir: &Path, seed: u64) -> Result<(), Box<dyn Error>> {
     let mut random = Random::stream(seed, "compaction");
-    let mut log = Log::create(partition(), config(), Wall::from_millis(NOW));
+    let mut log = Log::create(partition(), config(), WallTime::from_millis(NOW));
     log.begin_epoch(0);
     let mut sequences = [0; 5];
     for n in 0..2000_i64 {
@@ -91,12 +91,12 @@ fn end_transaction(log: &mut Log, random: &mut Random, now: i64) {
 }
 
 fn append(log: &mut Log, batch: &[u8], origin: Origin, now: i64) {
-    log.append(batch, origin, Wall::from_millis(now)).expect("a valid batch");
+    log.append(batch, origin, WallTime::from_millis(now)).expect("a valid batch");
 }
 
 fn clean(dir: &Path, hours: i64) -> Result<(), Box<dyn Error>> {
     let (mut log, mut store) = open(dir)?;
-    let now = Wall::from_millis(NOW + hours * HOUR);
+    let now = WallTime::from_millis(NOW + hours * HOUR);
     let range = log.cleanable_range(None, now).ok_or("nothing to clean")?;
     let mut cleaning = log.begin_cleaning(range, MapLimits { bytes: 4 << 20, load_factor: 900_000_000 }, now);
     let cleaned = loop {
@@ -113,7 +113,7 @@ fn clean(dir: &Path, hours: i64) -> Result<(), Box<dyn Error>> {
             CleanStep::Done(cleaned) => break cleaned,
         }
     };
-    log.maintain(Wall::from_millis(now.as_millis() + HOUR));
+    log.maintain(WallTime::from_millis(now.as_millis() + HOUR));
     apply_ops(&mut store, log.take_ops())?;
     println!("{cleaned:?}");
     save(&store, dir)
@@ -167,7 +167,7 @@ fn open(dir: &Path) -> Result<(Log, MemoryStore), Box<dyn Error>> {
         store.apply(StoreOp::Replace { file, bytes: std::fs::read(entry.path())?.into() })?;
     }
     let files = store.list(&partition());
-    let mut recovery = Recovery::start(partition(), config(), 0, &files, Wall::from_millis(NOW));
+    let mut recovery = Recovery::start(partition(), config(), 0, &files, WallTime::from_millis(NOW));
     while !recovery.next_reads().is_empty() {
         let bytes = recovery.next_reads().iter().map(|range| store.read(range)).collect::<Result<_, _>>()?;
         recovery.add_loaded(bytes);

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 
 /// The size of the smallest buffer, which connections with little traffic use.
-pub const SMALL: usize = 16 << 10;
+pub const MIN_BUFFER_SIZE: usize = 16 << 10;
 /// Larger buffers are not reused.
 const MAX_REUSED_SIZE: usize = 4 << 20;
 /// How many bytes of free buffers are kept.
@@ -16,11 +16,11 @@ const MAX_FREE_BYTES: usize = 16 << 20;
 
 #[derive(Clone, Default)]
 pub struct Buffers {
-    free: Arc<Mutex<Free>>,
+    free: Arc<Mutex<FreeList>>,
 }
 
 #[derive(Default)]
-struct Free {
+struct FreeList {
     buffers: Vec<Vec<u8>>,
     bytes: usize,
 }
@@ -28,7 +28,7 @@ struct Free {
 impl Buffers {
     /// Returns a buffer of at least `len` bytes, rounded up to a power of two.
     pub fn acquire(&self, len: usize) -> Vec<u8> {
-        let len = len.max(SMALL).next_power_of_two();
+        let len = len.max(MIN_BUFFER_SIZE).next_power_of_two();
         let mut free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
         match free.buffers.iter().position(|buffer| buffer.len() == len) {
             Some(index) => {
@@ -49,27 +49,27 @@ impl Buffers {
 
     /// Converts a buffer to shared bytes. The buffer is free again when the last slice is dropped.
     pub fn share(&self, buffer: Vec<u8>) -> Bytes {
-        Bytes::from_owner(Shared { buffer, pool: self.clone() })
+        Bytes::from_owner(PooledBuffer { buffer, pool: self.clone() })
     }
 
     /// Drops all free buffers.
     pub fn trim(&self) {
-        *self.free.lock().unwrap_or_else(PoisonError::into_inner) = Free::default();
+        *self.free.lock().unwrap_or_else(PoisonError::into_inner) = FreeList::default();
     }
 }
 
-struct Shared {
+struct PooledBuffer {
     buffer: Vec<u8>,
     pool: Buffers,
 }
 
-impl AsRef<[u8]> for Shared {
+impl AsRef<[u8]> for PooledBuffer {
     fn as_ref(&self) -> &[u8] {
         &self.buffer
     }
 }
 
-impl Drop for Shared {
+impl Drop for PooledBuffer {
     fn drop(&mut self) {
         self.pool.release(std::mem::take(&mut self.buffer));
     }
@@ -95,8 +95,8 @@ mod tests {
     #[test]
     fn the_memory_of_free_buffers_is_limited() {
         let buffers = Buffers::default();
-        let taken: Vec<_> = (0..8).map(|_| buffers.acquire(MAX_REUSED_SIZE)).collect();
-        taken.into_iter().for_each(|buffer| buffers.release(buffer));
+        let acquired: Vec<_> = (0..8).map(|_| buffers.acquire(MAX_REUSED_SIZE)).collect();
+        acquired.into_iter().for_each(|buffer| buffers.release(buffer));
         assert!(buffers.free.lock().unwrap().bytes <= MAX_FREE_BYTES);
         buffers.release(buffers.acquire(MAX_REUSED_SIZE + 1));
         assert!(buffers.free.lock().unwrap().buffers.iter().all(|buffer| buffer.len() <= MAX_REUSED_SIZE));

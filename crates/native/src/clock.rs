@@ -1,9 +1,8 @@
-//! Lets the cluster's time follow real time, in limited steps, so that no session expires while the process or the machine
-//! was asleep.
+//! Maps real time to virtual time. Time during which the process was suspended is skipped, so that no session expires.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_sim::pace::Pace;
 
 pub struct Clock {
@@ -16,17 +15,16 @@ impl Clock {
         Self { started: Instant::now(), pace: Pace::new(0) }
     }
 
-    /// Returns how much time passes for the cluster after a sleep with the length `intended`, and whether this is less than
-    /// the real time.
-    pub fn step(&mut self, intended: Duration) -> (Duration, bool) {
-        self.pace.sleep(intended, false);
+    /// Returns the virtual time that has passed since the last call, and whether the process was suspended meanwhile.
+    pub fn step(&mut self, planned_sleep: Duration) -> (Duration, bool) {
+        self.pace.sleep(planned_sleep, false);
         let step = self.pace.step(self.started.elapsed().as_micros() as u64);
-        (step.passed, !step.lost.is_zero())
+        (step.passed, !step.skipped.is_zero())
     }
 }
 
 /// The wall clock of this machine.
-pub fn wall() -> Wall {
+pub fn wall() -> WallTime {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Wall::from_millis(since.as_millis() as i64)
+    WallTime::from_millis(since.as_millis() as i64)
 }

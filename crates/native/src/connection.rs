@@ -13,11 +13,11 @@ use crate::buffers::Buffers;
 use crate::inbound::{Inbound, Progress, ReadError};
 use crate::outbound::Outbound;
 
-/// With this many requests in flight, nothing more is read from a connection.
+/// Backpressure: reading pauses while a connection has this many requests in flight.
 const MAX_IN_FLIGHT: usize = 100;
 /// The same limit in bytes.
 const MAX_IN_FLIGHT_BYTES: usize = 32 << 20;
-/// With this many unsent bytes of responses, nothing more is read from a connection.
+/// Reading also pauses while a connection has this many unsent response bytes.
 const MAX_UNSENT_BYTES: usize = 4 << 20;
 /// How many bytes a connection may read per iteration of the event loop, so that it cannot starve the others.
 const READ_BUDGET_BYTES: usize = 4 << 20;
@@ -34,9 +34,9 @@ pub struct Connection {
     pub readable: bool,
     pub writable: bool,
     /// Whether the client has closed its side. Responses are still sent.
-    ended: bool,
+    is_read_closed: bool,
     first_request: FirstRequest,
-    /// The time of the last complete request, or the last bytes of a response.
+    /// When the last request was received, or response bytes were last sent.
     pub last_active: Instant,
 }
 
@@ -57,7 +57,7 @@ impl Connection {
             in_flight: InFlight::default(),
             readable: false,
             writable: true,
-            ended: false,
+            is_read_closed: false,
             first_request: FirstRequest::NotStarted,
             last_active: now,
         }
@@ -75,7 +75,7 @@ impl Connection {
                 self.in_flight.begin(&frame);
                 handle(frame);
             }
-            if self.inbound.has_ready() || !self.can_receive() || !self.readable || self.ended || budget == 0 {
+            if self.inbound.has_ready() || !self.can_receive() || !self.readable || self.is_read_closed || budget == 0 {
                 return Ok(());
             }
             match self.inbound.read(&mut self.socket, buffers)? {
@@ -84,14 +84,14 @@ impl Connection {
                 }
                 Progress::Some => {}
                 Progress::Blocked => self.readable = false,
-                Progress::End => self.ended = true,
+                Progress::End => self.is_read_closed = true,
             }
         }
     }
 
     /// Whether more requests may be available without waiting for the socket.
     pub fn has_more_to_read(&self) -> bool {
-        self.can_receive() && (self.inbound.has_ready() || (self.readable && !self.ended))
+        self.can_receive() && (self.inbound.has_ready() || (self.readable && !self.is_read_closed))
     }
 
     fn can_receive(&self) -> bool {
@@ -100,7 +100,7 @@ impl Connection {
             && self.in_flight.bytes < MAX_IN_FLIGHT_BYTES
     }
 
-    /// Queues the response to the oldest request that gets one.
+    /// Queues the response to the oldest request that expects one.
     pub fn respond(&mut self, parts: &[Bytes]) {
         self.in_flight.end();
         self.outbound.push(parts);
@@ -120,7 +120,9 @@ impl Connection {
 
     /// Whether the client has closed its side and has received all responses.
     pub fn is_done(&self) -> bool {
-        self.ended && !self.inbound.has_ready() && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
+        self.is_read_closed
+            && !self.inbound.has_ready()
+            && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
     }
 
     /// The reason to close the connection, if the client has exceeded a time limit.
@@ -176,15 +178,15 @@ struct InFlight {
 
 struct Request {
     bytes: usize,
-    gets_response: bool,
+    expects_response: bool,
 }
 
 impl InFlight {
     fn begin(&mut self, frame: &[u8]) {
-        let request = Request { bytes: frame.len(), gets_response: !is_fire_and_forget(frame) };
+        let request = Request { bytes: frame.len(), expects_response: !is_fire_and_forget(frame) };
         // The node does not report when it has finished an acks=0 request. So such a request counts as in flight only
         // while an earlier request does.
-        if request.gets_response || !self.requests.is_empty() {
+        if request.expects_response || !self.requests.is_empty() {
             self.bytes += request.bytes;
             self.requests.push_back(request);
         }
@@ -192,7 +194,7 @@ impl InFlight {
 
     fn end(&mut self) {
         self.pop();
-        while self.requests.front().is_some_and(|request| !request.gets_response) {
+        while self.requests.front().is_some_and(|request| !request.expects_response) {
             self.pop();
         }
     }

@@ -11,7 +11,7 @@ use shore_log::storage::FileName;
 
 use crate::serve::Failure;
 
-/// Locked until it is dropped.
+/// A data directory, which stays locked until this value is dropped.
 pub struct Directory {
     path: PathBuf,
     _lock: File,
@@ -30,11 +30,15 @@ pub struct Owner {
 impl Directory {
     /// Locks the directory. Creates it if it is missing.
     pub fn open(path: &Path) -> Result<Self, Failure> {
-        let unusable = |error: io::Error| unusable(path, &error);
-        fs::create_dir_all(path).map_err(unusable)?;
+        let directory_error = |error: io::Error| directory_error(path, &error);
+        fs::create_dir_all(path).map_err(directory_error)?;
         // Apache Kafka uses the same name.
-        let lock =
-            File::options().create(true).truncate(false).write(true).open(path.join(".lock")).map_err(unusable)?;
+        let lock = File::options()
+            .create(true)
+            .truncate(false)
+            .write(true)
+            .open(path.join(".lock"))
+            .map_err(directory_error)?;
         match lock.try_lock() {
             Ok(()) => match posix_lock_holder(&lock).or_else(|| npm_lock_holder(path)) {
                 None => Ok(Self { path: path.to_owned(), _lock: lock }),
@@ -43,7 +47,7 @@ impl Directory {
             Err(TryLockError::WouldBlock) => {
                 Err(Failure::Locked(format!("{} is in use by another process", path.display())))
             }
-            Err(TryLockError::Error(error)) => Err(unusable(error)),
+            Err(TryLockError::Error(error)) => Err(directory_error(error)),
         }
     }
 
@@ -66,7 +70,7 @@ impl Directory {
         match fs::read_to_string(&properties) {
             Ok(text) => Ok(Some(text)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(unusable(&properties, &error)),
+            Err(error) => Err(directory_error(&properties, &error)),
         }
     }
 
@@ -75,10 +79,10 @@ impl Directory {
         if let Some(text) = self.read_meta_properties()? {
             return Ok(vec![self.apache_kafka_owner(&text)?.node_id]);
         }
-        let unusable = |error: io::Error| unusable(&self.path, &error);
+        let directory_error = |error: io::Error| directory_error(&self.path, &error);
         let mut nodes = Vec::new();
-        for entry in fs::read_dir(&self.path).map_err(unusable)? {
-            let name = entry.map_err(unusable)?.file_name();
+        for entry in fs::read_dir(&self.path).map_err(directory_error)? {
+            let name = entry.map_err(directory_error)?.file_name();
             let id = name.to_str().and_then(|name| name.strip_prefix('n')?.parse().ok()).map(NodeId);
             nodes.extend(id.filter(|id| self.path.join(node_directory(*id).as_str()).is_dir()));
         }
@@ -108,7 +112,7 @@ impl Directory {
         if voters > 1 {
             return Err(fail(&format!("quorum-state has {voters} voters; only clusters with one node can be opened")));
         }
-        let absolute = self.path.canonicalize().map_err(|error| unusable(&self.path, &error))?;
+        let absolute = self.path.canonicalize().map_err(|error| directory_error(&self.path, &error))?;
         let (Some(root), Some(name)) = (absolute.parent(), absolute.file_name().and_then(|name| name.to_str())) else {
             return Err(fail("the name of a log directory of Apache Kafka must be UTF-8"));
         };
@@ -121,19 +125,19 @@ impl Directory {
             Ok(text) => Uuid::parse(text.trim())
                 .ok_or_else(|| Failure::Directory(format!("{} has no valid cluster id", file.display()))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let unusable = |error: io::Error| unusable(&file, &error);
+                let directory_error = |error: io::Error| directory_error(&file, &error);
                 let temporary = file.with_extension("id.tmp");
-                let mut written = File::create(&temporary).map_err(unusable)?;
-                writeln!(written, "{new_id}").and_then(|()| written.sync_all()).map_err(unusable)?;
-                fs::rename(&temporary, &file).map_err(unusable)?;
+                let mut temp_file = File::create(&temporary).map_err(directory_error)?;
+                writeln!(temp_file, "{new_id}").and_then(|()| temp_file.sync_all()).map_err(directory_error)?;
+                fs::rename(&temporary, &file).map_err(directory_error)?;
                 Ok(new_id)
             }
-            Err(error) => Err(unusable(&file, &error)),
+            Err(error) => Err(directory_error(&file, &error)),
         }
     }
 }
 
-fn unusable(path: &Path, error: &io::Error) -> Failure {
+fn directory_error(path: &Path, error: &io::Error) -> Failure {
     Failure::Directory(format!("cannot use {}: {error}", path.display()))
 }
 
@@ -166,7 +170,7 @@ fn npm_lock_holder(path: &Path) -> Option<u32> {
     let lock_text = fs::read_to_string(path.join(".lock.node")).ok()?;
     let host = fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
     let (_, rest) = lock_text.split_once("\"pid\":")?;
-    let pid = rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()?;
-    let is_here = lock_text.contains(&format!("\"host\":\"{}\"", host.trim()));
-    (is_here && Path::new("/proc").join(u32::to_string(&pid)).exists()).then_some(pid)
+    let pid = rest.split(|ch: char| !ch.is_ascii_digit()).next()?.parse().ok()?;
+    let is_same_host = lock_text.contains(&format!("\"host\":\"{}\"", host.trim()));
+    (is_same_host && Path::new("/proc").join(u32::to_string(&pid)).exists()).then_some(pid)
 }

@@ -1,7 +1,7 @@
 //! Stores files on disk, below one directory.
 //!
-//! The operating system gets all writes at once, so a killed process loses nothing. `Sync` protects them from a power
-//! loss.
+//! Writes go to the operating system without buffering, so a killed process loses nothing. `Sync` protects them from a
+//! power loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
@@ -18,7 +18,7 @@ pub struct FileStore {
     buffers: Buffers,
     handles: BTreeMap<FileName, Handle>,
     /// A logical clock that ticks with each use of a handle, for LRU eviction.
-    uses: u64,
+    lru_clock: u64,
     /// Files with writes since the last sync.
     dirty: BTreeSet<FileName>,
     /// Directories with new, renamed or deleted entries since the last sync.
@@ -36,7 +36,7 @@ const MAX_HANDLES: usize = 256;
 /// The maximum number of appends in one vectored write.
 const MAX_APPENDS: usize = 64;
 /// The suffix of the temporary file that `Replace` writes and then renames.
-const UNFINISHED: &str = ".unfinished";
+const TEMP_SUFFIX: &str = ".unfinished";
 
 impl FileStore {
     /// Opens a store. Creates its directory if it is missing.
@@ -46,7 +46,7 @@ impl FileStore {
             root: root.to_owned(),
             buffers,
             handles: BTreeMap::new(),
-            uses: 0,
+            lru_clock: 0,
             dirty: BTreeSet::new(),
             dirty_directories: BTreeSet::new(),
         })
@@ -91,7 +91,7 @@ impl FileStore {
             let options = OpenOptions::new().read(true).write(true).create(true).truncate(false).clone();
             self.add_handle(name, options.open(&path).map_err(store_error)?).map_err(store_error)?;
             if !existed {
-                self.mark_directory(&path);
+                self.mark_parent_dirty(&path);
             }
         }
         let handle = self.handles.get_mut(name).expect("the handle is open");
@@ -133,19 +133,19 @@ impl FileStore {
         let path = self.path(name)?;
         self.create_parents(&path)?;
         self.handles.remove(name);
-        let unfinished = unfinished_path(&path);
+        let temp = temp_path(&path);
         let write = || -> io::Result<()> {
-            let mut file = File::create(&unfinished)?;
+            let mut file = File::create(&temp)?;
             file.write_all(bytes)?;
             // After a power loss, the file must have its old or its new content. A new file has no content to lose.
             if path.exists() {
                 file.sync_data()?;
             }
-            fs::rename(&unfinished, &path)
+            fs::rename(&temp, &path)
         };
         write().map_err(store_error)?;
         self.dirty.insert(name.clone());
-        self.mark_directory(&path);
+        self.mark_parent_dirty(&path);
         Ok(())
     }
 
@@ -161,8 +161,8 @@ impl FileStore {
         if self.dirty.remove(from) {
             self.dirty.insert(to.clone());
         }
-        self.mark_directory(&old);
-        self.mark_directory(&new);
+        self.mark_parent_dirty(&old);
+        self.mark_parent_dirty(&new);
         Ok(())
     }
 
@@ -177,8 +177,8 @@ impl FileStore {
                 self.dirty.remove(&name);
                 self.dirty.insert(to.join(&name.as_str()[from.as_str().len() + 1..]));
             }
-            self.mark_directory(&old);
-            self.mark_directory(&new);
+            self.mark_parent_dirty(&old);
+            self.mark_parent_dirty(&new);
             return Ok(());
         }
         for entry in self.list(from)? {
@@ -194,7 +194,7 @@ impl FileStore {
         self.dirty.remove(name);
         match fs::remove_file(&path) {
             Ok(()) => {
-                self.mark_directory(&path);
+                self.mark_parent_dirty(&path);
                 Ok(())
             }
             Err(error) => ignore_missing(error),
@@ -208,7 +208,7 @@ impl FileStore {
         self.dirty_directories.retain(|dirty| !dirty.starts_with(&path));
         match fs::remove_dir_all(&path) {
             Ok(()) => {
-                self.mark_directory(&path);
+                self.mark_parent_dirty(&path);
                 Ok(())
             }
             Err(error) => ignore_missing(error),
@@ -241,7 +241,7 @@ impl FileStore {
         let Some(handle) = self.handle(&range.file)? else { return Err(StoreError::NotFound(range.file.clone())) };
         let len = range.len.min(handle.len.saturating_sub(range.position));
         let len = usize::try_from(len).map_err(|_| StoreError::Failed("the range is too large".to_owned()))?;
-        if len < buffers::SMALL {
+        if len < buffers::MIN_BUFFER_SIZE {
             let mut bytes = vec![0; len];
             read_at(&mut handle.file, &mut bytes, range.position).map_err(store_error)?;
             return Ok(bytes.into());
@@ -254,7 +254,7 @@ impl FileStore {
 
     fn list(&self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
         let mut entries = Vec::new();
-        list_below(&self.path(directory)?, directory, &mut entries).map_err(store_error)?;
+        list_recursively(&self.path(directory)?, directory, &mut entries).map_err(store_error)?;
         entries.sort_unstable();
         Ok(entries)
     }
@@ -268,9 +268,9 @@ impl FileStore {
                 Err(error) => return ignore_missing(error).map(|()| None),
             }
         }
-        self.uses += 1;
+        self.lru_clock += 1;
         let handle = self.handles.get_mut(name).expect("the handle is open");
-        handle.last_used = self.uses;
+        handle.last_used = self.lru_clock;
         Ok(Some(handle))
     }
 
@@ -280,8 +280,8 @@ impl FileStore {
             oldest.and_then(|oldest| self.handles.remove(&oldest));
         }
         let len = file.metadata()?.len();
-        self.uses += 1;
-        self.handles.insert(name.clone(), Handle { file, len, last_used: self.uses });
+        self.lru_clock += 1;
+        self.handles.insert(name.clone(), Handle { file, len, last_used: self.lru_clock });
         Ok(())
     }
 
@@ -298,13 +298,13 @@ impl FileStore {
         if !parent.is_dir() {
             fs::create_dir_all(parent).map_err(store_error)?;
             // Each new directory is a new entry in its parent.
-            let above = parent.ancestors().skip(1).take_while(|above| above.starts_with(&self.root));
-            self.dirty_directories.extend(above.map(Path::to_owned));
+            let ancestors = parent.ancestors().skip(1).take_while(|ancestor| ancestor.starts_with(&self.root));
+            self.dirty_directories.extend(ancestors.map(Path::to_owned));
         }
         Ok(())
     }
 
-    fn mark_directory(&mut self, path: &Path) {
+    fn mark_parent_dirty(&mut self, path: &Path) {
         if let Some(parent) = path.parent() {
             self.dirty_directories.insert(parent.to_owned());
         }
@@ -357,7 +357,7 @@ fn write_at(file: &mut File, position: u64, parts: &[&Bytes]) -> io::Result<()> 
     Ok(())
 }
 
-fn list_below(path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -> io::Result<()> {
+fn list_recursively(path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -> io::Result<()> {
     let listing = match fs::read_dir(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         listing => listing?,
@@ -368,17 +368,17 @@ fn list_below(path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -
         let Ok(name) = entry.file_name().into_string() else { continue };
         let file = directory.join(&name);
         if entry.file_type()?.is_dir() {
-            list_below(&entry.path(), &file, entries)?;
-        } else if !name.ends_with(UNFINISHED) {
+            list_recursively(&entry.path(), &file, entries)?;
+        } else if !name.ends_with(TEMP_SUFFIX) {
             entries.push(FileEntry { file, len: entry.metadata()?.len() });
         }
     }
     Ok(())
 }
 
-fn unfinished_path(path: &Path) -> PathBuf {
+fn temp_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
-    name.push(UNFINISHED);
+    name.push(TEMP_SUFFIX);
     name.into()
 }
 
@@ -420,9 +420,9 @@ mod tests {
     use super::*;
 
     /// A directory that is deleted when it is dropped.
-    struct Scratch(PathBuf);
+    struct TempDir(PathBuf);
 
-    impl Scratch {
+    impl TempDir {
         fn new() -> Self {
             static COUNT: AtomicU32 = AtomicU32::new(0);
             let name = format!("shore-store-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
@@ -430,15 +430,15 @@ mod tests {
         }
     }
 
-    impl Drop for Scratch {
+    impl Drop for TempDir {
         fn drop(&mut self) {
             let _ = fs::remove_dir_all(&self.0);
         }
     }
 
-    fn opened(scratch: Scratch) -> (Scratch, FileStore) {
-        let store = FileStore::open(&scratch.0, Buffers::default()).expect("a scratch directory");
-        (scratch, store)
+    fn open_store(dir: TempDir) -> (TempDir, FileStore) {
+        let store = FileStore::open(&dir.0, Buffers::default()).expect("a scratch directory");
+        (dir, store)
     }
 
     fn store(store: &mut FileStore, ops: Vec<StoreOp>) -> Result<(), StoreError> {
@@ -450,13 +450,13 @@ mod tests {
 
     #[test]
     fn the_file_store_passes_the_suite() {
-        suite::run(|| opened(Scratch::new()), |(_, store), call| store.execute(call), |(scratch, _)| opened(scratch))
+        suite::run(|| open_store(TempDir::new()), |(_, store), call| store.execute(call), |(dir, _)| open_store(dir))
             .expect("the suite");
     }
 
     #[test]
     fn the_number_of_open_files_is_limited() {
-        let (_scratch, mut files) = opened(Scratch::new());
+        let (_dir, mut files) = open_store(TempDir::new());
         let name = |n: usize| FileName::new(format!("d/{n}"));
         for round in 0..2 {
             for n in 0..MAX_HANDLES + 20 {
@@ -471,7 +471,7 @@ mod tests {
 
     #[test]
     fn a_load_ends_at_the_end_of_its_file() {
-        let (_scratch, mut files) = opened(Scratch::new());
+        let (_dir, mut files) = open_store(TempDir::new());
         let name = FileName::from("d/a");
         let content: Bytes = (0..100_000_u32).map(|n| (n % 251) as u8).collect();
         let append = StoreOp::Append { file: name.clone(), position: 0, bytes: content.clone() };
@@ -485,11 +485,11 @@ mod tests {
 
     #[test]
     fn an_unfinished_replacement_is_not_listed() {
-        let (scratch, mut files) = opened(Scratch::new());
+        let (dir, mut files) = open_store(TempDir::new());
         let name = FileName::from("d/a");
         store(&mut files, vec![StoreOp::Replace { file: name.clone(), bytes: Bytes::from_static(b"old") }])
             .expect("a replacement");
-        fs::write(unfinished_path(&scratch.0.join("d/a")), b"ne").expect("written");
+        fs::write(temp_path(&dir.0.join("d/a")), b"ne").expect("written");
         let names: Vec<_> = files.list(&FileName::from("d")).expect("a listing");
         assert_eq!(names, [FileEntry { file: name, len: 3 }]);
     }
@@ -497,15 +497,15 @@ mod tests {
     #[cfg(target_os = "linux")]
     #[test]
     fn a_full_disk_is_reported_until_it_has_space() {
-        let (scratch, mut files) = opened(Scratch::new());
+        let (dir, mut files) = open_store(TempDir::new());
         let name = FileName::from("d/a");
         let append = || StoreOp::Append { file: name.clone(), position: 0, bytes: Bytes::from_static(b"x") };
-        fs::create_dir_all(scratch.0.join("d")).expect("a directory");
-        std::os::unix::fs::symlink("/dev/full", scratch.0.join("d/a")).expect("a link");
+        fs::create_dir_all(dir.0.join("d")).expect("a directory");
+        std::os::unix::fs::symlink("/dev/full", dir.0.join("d/a")).expect("a link");
         assert!(matches!(store(&mut files, vec![append()]), Err(StoreError::Full(_))));
         assert!(matches!(store(&mut files, vec![append()]), Err(StoreError::Full(_))));
-        fs::remove_file(scratch.0.join("d/a")).expect("the link is removed");
+        fs::remove_file(dir.0.join("d/a")).expect("the link is removed");
         assert_eq!(store(&mut files, vec![append()]), Ok(()));
-        assert_eq!(fs::read(scratch.0.join("d/a")).expect("a file"), b"x");
+        assert_eq!(fs::read(dir.0.join("d/a")).expect("a file"), b"x");
     }
 }

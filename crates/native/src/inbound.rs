@@ -10,12 +10,12 @@ use std::io::{self, Read};
 
 use bytes::Bytes;
 
-use crate::buffers::{Buffers, SMALL};
+use crate::buffers::{Buffers, MIN_BUFFER_SIZE};
 
 /// The maximum read size. The read size doubles whenever a read fills the buffer.
-const MAX_READ: usize = 256 << 10;
+const MAX_READ_SIZE: usize = 256 << 10;
 /// For frames of at least this size, a read stops at the end of the frame, so no bytes of the next one need moving.
-const LARGE_FRAME: usize = 64 << 10;
+const LARGE_FRAME_SIZE: usize = 64 << 10;
 /// How many bytes may be allocated per byte that has arrived.
 const MAX_ALLOCATION_FACTOR: usize = 16;
 
@@ -40,7 +40,7 @@ struct PartialFrame {
 #[derive(Debug, PartialEq)]
 pub enum Progress {
     Some,
-    /// The socket has no bytes.
+    /// The read would block.
     Blocked,
     /// The client has closed its side.
     End,
@@ -68,7 +68,7 @@ impl fmt::Display for ReadError {
 
 impl Inbound {
     pub fn new(max_frame: usize) -> Self {
-        Self { max_frame, partial: None, ready: VecDeque::new(), read_size: SMALL, last_large_frame: 0 }
+        Self { max_frame, partial: None, ready: VecDeque::new(), read_size: MIN_BUFFER_SIZE, last_large_frame: 0 }
     }
 
     pub fn take(&mut self) -> Option<Bytes> {
@@ -134,18 +134,18 @@ impl Inbound {
             Some(len) => 4 + len as usize,
             None => self.last_large_frame,
         };
-        if frame >= LARGE_FRAME { frame.min(buffer.len()) } else { buffer.len() }
+        if frame >= LARGE_FRAME_SIZE { frame.min(buffer.len()) } else { buffer.len() }
     }
 
     fn adapt_read_size(&mut self, count: usize, requested: usize) {
         if count == requested {
-            self.read_size = (self.read_size * 2).min(MAX_READ);
+            self.read_size = (self.read_size * 2).min(MAX_READ_SIZE);
         } else if count < self.read_size / 4 {
-            self.read_size = (self.read_size / 2).max(SMALL);
+            self.read_size = (self.read_size / 2).max(MIN_BUFFER_SIZE);
         }
     }
 
-    /// Takes complete frames out of the first `filled` bytes. Keeps the rest for the next read.
+    /// Extracts the complete frames from the first `filled` bytes. Keeps the rest for the next read.
     fn split_frames(&mut self, mut buffer: Vec<u8>, filled: usize, buffers: &Buffers) -> Result<(), ReadError> {
         let mut frames = Vec::new();
         let mut start = 0;
@@ -156,13 +156,13 @@ impl Inbound {
             }
             frames.push(start + 4..start + 4 + len);
             start += 4 + len;
-            self.last_large_frame = if len >= LARGE_FRAME { 4 + len } else { 0 };
+            self.last_large_frame = if len >= LARGE_FRAME_SIZE { 4 + len } else { 0 };
         }
         let rest = filled - start;
-        let wanted = self.buffer_size(&buffer[start..filled]);
+        let needed_size = self.buffer_size(&buffer[start..filled]);
         if frames.is_empty() {
-            if wanted > buffer.len() {
-                let mut larger = buffers.acquire(wanted);
+            if needed_size > buffer.len() {
+                let mut larger = buffers.acquire(needed_size);
                 larger[..filled].copy_from_slice(&buffer[..filled]);
                 buffers.release(std::mem::replace(&mut buffer, larger));
             }
@@ -170,7 +170,7 @@ impl Inbound {
             return Ok(());
         }
         if rest > 0 {
-            let mut next = buffers.acquire(wanted);
+            let mut next = buffers.acquire(needed_size);
             next[..rest].copy_from_slice(&buffer[start..filled]);
             self.partial = Some(PartialFrame { buffer: next, filled: rest });
         }
@@ -179,7 +179,7 @@ impl Inbound {
         Ok(())
     }
 
-    /// The size of the buffer for a frame of which these bytes have arrived.
+    /// The buffer size for an incomplete frame that starts with `bytes`.
     fn buffer_size(&self, bytes: &[u8]) -> usize {
         let announced = length_at(bytes, 0, bytes.len()).map_or(0, |len| 4 + len as usize);
         let allowed = (bytes.len() * MAX_ALLOCATION_FACTOR).max(self.last_large_frame).max(self.read_size);
@@ -242,9 +242,9 @@ mod tests {
     fn frames_arrive_complete_in_chunks_of_any_size() {
         let small: &[usize] = &[0, 1, 5, 300, 16_380, 16_384, 70_000, 3];
         let large: &[usize] = &[7, 1_100_000, 1_100_000, 2, 900_000, 17, 65_536, 65_532];
-        let cuts = [(small, 1), (small, 3), (small, 4), (small, usize::MAX)];
+        let small_cases = [(small, 1), (small, 3), (small, 4), (small, usize::MAX)];
         for (sizes, chunk_size) in
-            cuts.into_iter().chain([1_000, 16_384, 100_000, usize::MAX].map(|chunk_size| (large, chunk_size)))
+            small_cases.into_iter().chain([1_000, 16_384, 100_000, usize::MAX].map(|chunk_size| (large, chunk_size)))
         {
             let frame = |&size: &usize| (0..size).map(|at| (at % 251) as u8).collect();
             let frames: Vec<Vec<u8>> = sizes.iter().map(frame).collect();
@@ -261,8 +261,8 @@ mod tests {
         let mut bytes = (100_i32 << 20).to_be_bytes().to_vec();
         bytes.extend([0; 1_000]);
         assert_eq!(read_all(&mut inbound, &bytes, usize::MAX).unwrap(), Vec::<Bytes>::new());
-        let held = inbound.partial.as_ref().unwrap().buffer.len();
-        assert!(held <= 1_004 * MAX_ALLOCATION_FACTOR * 2, "{held} bytes for 1,004");
+        let allocated = inbound.partial.as_ref().unwrap().buffer.len();
+        assert!(allocated <= 1_004 * MAX_ALLOCATION_FACTOR * 2, "{allocated} bytes for 1,004");
     }
 
     #[test]

@@ -18,17 +18,17 @@ pub struct ExternalCluster {
 
 const VERSION: i16 = 2;
 /// The endpoint type that lists the controllers instead of the brokers.
-const CONTROLLERS: i8 = 2;
+const CONTROLLER_ENDPOINT_TYPE: i8 = 2;
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
-/// Asks a controller for its cluster and the other controllers.
-pub fn find(host: &str, port: u16) -> Result<ExternalCluster, String> {
-    let response = describe_cluster(host, port).map_err(|why| format!("--join {host}:{port}: {why}"))?;
-    let controller = |known: &shore_wire::messages::describe_cluster_response::DescribeClusterBroker| NodeAddress {
-        id: NodeId(known.broker_id),
-        host: known.host.as_str().to_owned(),
-        port: known.port as u16,
+/// Asks a controller for the cluster id and the addresses of all controllers.
+pub fn discover_cluster(host: &str, port: u16) -> Result<ExternalCluster, String> {
+    let response = describe_cluster(host, port).map_err(|error| format!("--join {host}:{port}: {error}"))?;
+    let controller = |node: &shore_wire::messages::describe_cluster_response::DescribeClusterBroker| NodeAddress {
+        id: NodeId(node.broker_id),
+        host: node.host.as_str().to_owned(),
+        port: node.port as u16,
     };
     match Uuid::parse(response.cluster_id.as_str()) {
         Some(cluster_id) if response.error_code == 0 && !response.brokers.is_empty() => {
@@ -40,7 +40,7 @@ pub fn find(host: &str, port: u16) -> Result<ExternalCluster, String> {
 
 fn describe_cluster(host: &str, port: u16) -> Result<DescribeClusterResponse, String> {
     let mut request = DescribeClusterRequest::default();
-    request.endpoint_type = CONTROLLERS;
+    request.endpoint_type = CONTROLLER_ENDPOINT_TYPE;
     let request = frame::encode_request(0, Some("shore"), VERSION, &request).map_err(|error| error.to_string())?;
     let exchange = || -> std::io::Result<Bytes> {
         let mut socket = TcpStream::connect((host, port))?;

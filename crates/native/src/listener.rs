@@ -32,18 +32,18 @@ pub fn listen(addresses: &[IpAddr], port: u16) -> Result<Vec<TcpListener>, Strin
 
 fn try_listen(addresses: &[IpAddr], port: u16) -> Result<Vec<TcpListener>, (SocketAddr, io::Error)> {
     const LOOPBACK: [IpAddr; 2] = [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
-    let optional = |address: IpAddr| addresses.is_empty() && address.is_ipv6();
-    let wanted = if addresses.is_empty() { &LOOPBACK } else { addresses };
+    let is_optional = |address: IpAddr| addresses.is_empty() && address.is_ipv6();
+    let ips = if addresses.is_empty() { &LOOPBACK } else { addresses };
     let mut port = port;
     let mut listeners = Vec::new();
-    for &ip in wanted {
+    for &ip in ips {
         let address = SocketAddr::new(ip, port);
         match bind(address) {
             Ok(listener) => {
                 port = listener.local_addr().map_err(|error| (address, error))?.port();
                 listeners.push(listener);
             }
-            Err(error) if optional(ip) && error.kind() != ErrorKind::AddrInUse => {}
+            Err(error) if is_optional(ip) && error.kind() != ErrorKind::AddrInUse => {}
             Err(error) => return Err((address, error)),
         }
     }

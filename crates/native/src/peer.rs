@@ -1,4 +1,4 @@
-//! A connection that a node has opened to a node of another process.
+//! An outbound connection to a remote node.
 
 use std::io;
 use std::net::ToSocketAddrs;

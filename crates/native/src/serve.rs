@@ -30,11 +30,11 @@ use crate::{clock, join, listener, log_line, supervisor};
 pub const NODE: NodeId = FIRST_BROKER;
 
 /// Limits that protect the memory of the process. `--config` overrides them.
-const LIMITS: [(&str, &str); 3] =
+const DEFAULT_LIMITS: [(&str, &str); 3] =
     [("connections.max.idle.ms", "600000"), ("max.connections", "10000"), ("queued.max.request.bytes", "268435456")];
 
 /// Configs that `--config` rejects, and the option to use instead.
-const OPTIONS: [(&str, &str); 5] = [
+const UNSUPPORTED_CONFIGS: [(&str, &str); 5] = [
     ("advertised.listeners", "--advertise"),
     ("listeners", "--port and --listen"),
     ("log.dir", "--data"),
@@ -79,7 +79,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let directory = serve.data.as_deref().map(Directory::open).transpose()?;
     let brokers = brokers(&serve, directory.as_ref())?;
     let mut configs = default_configs(brokers.len());
-    configs.extend(LIMITS.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    configs.extend(DEFAULT_LIMITS.map(|(name, value)| (name.to_owned(), value.to_owned())));
     if let Some(largest) =
         serve.configs.get("socket.request.max.bytes").and_then(|text| text.trim().parse::<i64>().ok())
     {
@@ -88,7 +88,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
         *queued = queued.parse().unwrap_or(0).max(largest).to_string();
     }
     configs.extend(serve.configs.clone());
-    if let Some(name) = OPTIONS.iter().find(|(config, _)| configs.contains_key(*config)) {
+    if let Some(name) = UNSUPPORTED_CONFIGS.iter().find(|(config, _)| configs.contains_key(*config)) {
         return Err(Failure::Usage(format!("--config {} is not supported; use {}", name.0, name.1)));
     }
     check_static_configs(&configs).map_err(Failure::Usage)?;
@@ -97,15 +97,20 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let _ = rlimit::increase_nofile_limit(limits.max_connections as u64 + 1_000);
 
     let seed = random_seed();
-    let joined = serve.join.as_ref().map(|(host, port)| join::find(host, *port)).transpose().map_err(Failure::Usage)?;
-    let fresh = match &joined {
+    let external_cluster = serve
+        .join
+        .as_ref()
+        .map(|(host, port)| join::discover_cluster(host, *port))
+        .transpose()
+        .map_err(Failure::Usage)?;
+    let new_cluster_id = match &external_cluster {
         Some(cluster) => cluster.cluster_id,
         None => Uuid::random(&mut Random::stream(seed, "cluster id")),
     };
-    let owner = directory.as_ref().map(|directory| directory.owner(fresh, brokers[0].0)).transpose()?;
+    let owner = directory.as_ref().map(|directory| directory.owner(new_cluster_id, brokers[0].0)).transpose()?;
     let (mut listeners, addresses) = listen(&serve, Role::Broker, &brokers)?;
     let controllers = match serve.controller_port {
-        _ if joined.is_some() => Vec::new(),
+        _ if external_cluster.is_some() => Vec::new(),
         None if brokers.len() == 1 => Vec::new(),
         None => NodeAddress::of_controllers(&controllers(directory.as_ref(), &brokers)?),
         Some(port) => {
@@ -130,12 +135,13 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;
     resources.actions = actions;
 
-    if let Some(open) = serve.listen.iter().find(|address| !address.is_loopback()) {
+    if let Some(public_address) = serve.listen.iter().find(|address| !address.is_loopback()) {
         log_line(format_args!(
-            "listening on {open} without authentication or encryption: everybody who can connect can read and write"
+            "listening on {public_address} without authentication or encryption: \
+             everybody who can connect can read and write"
         ));
     }
-    let cluster_id = owner.as_ref().map_or(fresh, |owner| owner.cluster_id);
+    let cluster_id = owner.as_ref().map_or(new_cluster_id, |owner| owner.cluster_id);
     let node = NodeConfig {
         node_id: brokers[0].0,
         cluster_id,
@@ -144,15 +150,18 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
         advertised_port: addresses[0].port,
         static_configs: configs,
         durability: serve.durability,
-        // A store in memory needs no limit for the cache, because both share the same bytes.
+        // With an in-memory store the cache needs no limit, because it shares its bytes with the store.
         cache_bytes: if directory.is_some() { serve.memory_ceiling } else { u64::MAX },
         memory_ceiling_bytes: directory.is_none().then_some(serve.memory_ceiling),
         seed,
     };
-    let nodes = match &joined {
+    let nodes = match &external_cluster {
         Some(cluster) => {
-            if let Some(taken) = cluster.controllers.iter().find(|controller| serve.has_broker(controller.id)) {
-                return Err(Failure::Usage(format!("--broker {}: a controller of the cluster has this id", taken.id)));
+            if let Some(conflicting) = cluster.controllers.iter().find(|controller| serve.has_broker(controller.id)) {
+                return Err(Failure::Usage(format!(
+                    "--broker {}: a controller of the cluster has this id",
+                    conflicting.id
+                )));
             }
             node.join(&addresses, &cluster.controllers)
         }
@@ -168,14 +177,14 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
         ready_line += &format!(" controllers={}", join_addresses(&controllers));
     }
     ready_line.push('\n');
-    let traces = directory.as_ref().map_or(std::env::temp_dir(), |directory| directory.path().to_owned());
+    let trace_directory = directory.as_ref().map_or(std::env::temp_dir(), |directory| directory.path().to_owned());
     let ready = move || {
         let _ = std::io::stdout().write_all(ready_line.as_bytes());
     };
-    run_nodes(&mut resources, &nodes, &serve.topics, &traces, ready).map_err(Failure::Crash)
+    run_nodes(&mut resources, &nodes, &serve.topics, &trace_directory, ready).map_err(Failure::Crash)
 }
 
-/// Returns the ids and ports of the brokers: those of the command line, or those that the directory has.
+/// Returns the ids and ports of the brokers: from the command line, or else from the data directory.
 fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, u16)>, Failure> {
     let configured = node_id(&serve.configs);
     if configured.is_some() && serve.brokers.len() > 1 {
@@ -184,11 +193,11 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
     let mut stored = directory.map(Directory::nodes).transpose()?.unwrap_or_default();
     stored.retain(|id| !CONTROLLERS.contains(id));
     let path = || directory.map_or_else(String::new, |directory| directory.path().display().to_string());
-    if let (Some(wanted), Some(found)) = (configured, stored.first())
-        && !stored.contains(&wanted)
+    if let (Some(configured_id), Some(found)) = (configured, stored.first())
+        && !stored.contains(&configured_id)
     {
         return Err(Failure::Directory(format!(
-            "Stored node id {found} doesn't match previous node id {wanted} in {}",
+            "Stored node id {found} doesn't match previous node id {configured_id} in {}",
             path()
         )));
     }
@@ -213,19 +222,19 @@ fn nth_port(first: u16, index: usize) -> u16 {
 }
 
 fn join_addresses(addresses: &[NodeAddress]) -> String {
-    let texts: Vec<String> = addresses.iter().map(|address| format!("{}:{}", address.host, address.port)).collect();
-    texts.join(",")
+    let strings: Vec<String> = addresses.iter().map(|address| format!("{}:{}", address.host, address.port)).collect();
+    strings.join(",")
 }
 
-/// Returns the controllers of a cluster. A stored cluster keeps those that it has. If it began with one broker, that is
-/// the broker.
+/// Returns the controllers of a cluster. An existing cluster keeps its controllers. If it began with a single broker,
+/// that broker is the controller.
 fn controllers(directory: Option<&Directory>, brokers: &[(NodeId, u16)]) -> Result<Vec<NodeId>, Failure> {
     let stored = directory.map(Directory::nodes).transpose()?.unwrap_or_default();
     let brokers: Vec<NodeId> = brokers.iter().map(|(id, _)| *id).collect();
     Ok(choose_controllers(&brokers, &stored))
 }
 
-/// Opens the ports of nodes. Also returns the addresses that others are told to connect to.
+/// Opens the ports of nodes. Also returns their advertised addresses.
 fn listen(serve: &Serve, role: Role, nodes: &[(NodeId, u16)]) -> Result<(Listeners, Vec<NodeAddress>), Failure> {
     let mut listeners = Vec::new();
     let mut addresses = Vec::new();
@@ -248,11 +257,11 @@ pub fn run_nodes(
     resources: &mut Resources,
     nodes: &[NodeConfig],
     topics: &[(String, u32)],
-    traces: &Path,
+    trace_directory: &Path,
     ready: impl Fn() + Clone + 'static,
 ) -> Result<(), String> {
     let mut attempt = 0;
-    supervisor::supervise(traces, || {
+    supervisor::supervise(trace_directory, || {
         attempt += 1;
         resources.store.abandon_calls();
         let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
@@ -270,8 +279,8 @@ pub fn run_nodes(
 
 /// The node id in the configs.
 fn node_id(configs: &BTreeMap<String, String>) -> Option<NodeId> {
-    let given = configs.get("node.id").or_else(|| configs.get("broker.id"))?;
-    given.trim().parse().ok().map(NodeId)
+    let value = configs.get("node.id").or_else(|| configs.get("broker.id"))?;
+    value.trim().parse().ok().map(NodeId)
 }
 
 /// Reads the connection limits from configs that have been validated.

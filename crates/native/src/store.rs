@@ -33,23 +33,23 @@ impl Store {
     pub fn start(&mut self, call: StoreCall, replies: &mut Vec<StoreReply>) {
         match self {
             Self::Memory(store) => replies.push(store.execute(call)),
-            Self::Files(thread) => thread.waiting.push(call),
+            Self::Files(thread) => thread.queued.push(call),
             #[cfg(test)]
             Self::Faulty(store) => replies.push(store.execute(call)),
         }
     }
 
-    /// Passes waiting calls to the thread, and collects its replies.
+    /// Passes queued calls to the thread, and collects its replies.
     pub fn flush(&mut self, replies: &mut Vec<StoreReply>) {
         if let Self::Files(thread) = self {
             thread.flush(replies);
         }
     }
 
-    /// Drops the waiting calls of a node that has crashed, and waits for those that the thread is executing.
+    /// Drops the queued calls of a node that has crashed, and waits for those that the thread is executing.
     pub fn abandon_calls(&mut self) {
         if let Self::Files(thread) = self {
-            thread.waiting.clear();
+            thread.queued.clear();
             if thread.is_busy {
                 thread.is_busy = false;
                 let _ = thread.replies.recv();
@@ -61,7 +61,7 @@ impl Store {
 pub struct FileThread {
     calls: Sender<Vec<StoreCall>>,
     replies: Receiver<Vec<StoreReply>>,
-    waiting: Vec<StoreCall>,
+    queued: Vec<StoreCall>,
     /// Whether the thread is executing a batch.
     is_busy: bool,
 }
@@ -72,25 +72,25 @@ impl FileThread {
         let (outbox, replies) = channel();
         thread::Builder::new().name("files".to_owned()).spawn(move || {
             for batch in inbox {
-                let done = batch.into_iter().map(|call| store.execute(call)).collect();
-                if outbox.send(done).is_err() || waker.wake().is_err() {
+                let batch_replies = batch.into_iter().map(|call| store.execute(call)).collect();
+                if outbox.send(batch_replies).is_err() || waker.wake().is_err() {
                     return;
                 }
             }
         })?;
-        Ok(Self { calls, replies, waiting: Vec::new(), is_busy: false })
+        Ok(Self { calls, replies, queued: Vec::new(), is_busy: false })
     }
 
     fn flush(&mut self, replies: &mut Vec<StoreReply>) {
         if self.is_busy
-            && let Ok(done) = self.replies.try_recv()
+            && let Ok(batch_replies) = self.replies.try_recv()
         {
-            replies.extend(done);
+            replies.extend(batch_replies);
             self.is_busy = false;
         }
-        if !self.is_busy && !self.waiting.is_empty() {
+        if !self.is_busy && !self.queued.is_empty() {
             self.is_busy = true;
-            self.calls.send(std::mem::take(&mut self.waiting)).expect("the thread runs as long as the host");
+            self.calls.send(std::mem::take(&mut self.queued)).expect("the thread runs as long as the host");
         }
     }
 }

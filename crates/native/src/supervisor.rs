@@ -28,7 +28,7 @@ pub fn supervise(traces: &Path, mut node: impl FnMut() -> Result<(), String>) ->
             return result;
         }
         let trace = TRACE.take().unwrap_or_else(|| "no trace".to_owned());
-        let trace_note = match save(traces, &trace) {
+        let trace_location = match save(traces, &trace) {
             Ok(file) => format!("the trace is in {}", file.display()),
             Err(error) => format!("the trace cannot be saved ({error}): {trace}"),
         };
@@ -36,9 +36,9 @@ pub fn supervise(traces: &Path, mut node: impl FnMut() -> Result<(), String>) ->
         panics.push(Instant::now());
         let summary = trace.lines().take(2).collect::<Vec<_>>().join(" ");
         if panics.len() >= MAX_PANICS {
-            return Err(format!("the node crashed {MAX_PANICS} times in a minute: {summary}; {trace_note}"));
+            return Err(format!("the node crashed {MAX_PANICS} times in a minute: {summary}; {trace_location}"));
         }
-        log_line(format_args!("the node crashed: {summary}; {trace_note}; restarting from the store"));
+        log_line(format_args!("the node crashed: {summary}; {trace_location}; restarting from the store"));
     }
 }
 
@@ -46,8 +46,8 @@ fn save(directory: &Path, trace: &str) -> std::io::Result<PathBuf> {
     for number in 1..1_000 {
         let file = directory.join(format!("shore-fault-{number}.txt"));
         match std::fs::File::create_new(&file) {
-            Ok(mut written) => {
-                std::io::Write::write_all(&mut written, trace.as_bytes())?;
+            Ok(mut output) => {
+                std::io::Write::write_all(&mut output, trace.as_bytes())?;
                 return Ok(file);
             }
             Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
@@ -72,12 +72,12 @@ mod tests {
             Ok(())
         });
         assert_eq!((result, runs), (Ok(()), 3));
-        let given_up = supervise(&directory, || panic!("always")).unwrap_err();
+        let error = supervise(&directory, || panic!("always")).unwrap_err();
         let traces = std::fs::read_dir(&directory).unwrap().count();
         let first = std::fs::read_to_string(directory.join("shore-fault-1.txt")).unwrap();
         std::fs::remove_dir_all(&directory).unwrap();
         let _ = panic::take_hook();
-        assert!(given_up.starts_with("the node crashed 3 times in a minute"), "{given_up}");
+        assert!(error.starts_with("the node crashed 3 times in a minute"), "{error}");
         assert_eq!(traces, 5);
         assert!(first.contains("panic in run 1"));
     }

@@ -47,8 +47,8 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
-    /// Why the disk refuses a call as a whole.
-    fn refusal(self, call: &StoreCall) -> Option<StoreError> {
+    /// The error with which this fault fails a whole call, if it does.
+    fn error_for(self, call: &StoreCall) -> Option<StoreError> {
         match (self, call) {
             (Self::Failing, _) => Some(StoreError::Failed("the disk is failing".into())),
             (Self::Full, StoreCall::Store { ops, .. }) if ops.iter().any(|op| op.written_bytes() > 0) => {
@@ -77,78 +77,79 @@ impl Default for DiskModel {
 pub(crate) enum Completion {
     Reply(StoreReply),
     /// The host must execute the call.
-    Outside(StoreCall),
+    External(StoreCall),
 }
 
 /// A disk of the host. With a fault, calls are held back or refused before they reach the host.
 #[derive(Clone, Default)]
 pub(crate) struct ExternalDisk {
     pub fault: Option<DiskFault>,
-    held: VecDeque<StoreCall>,
+    delayed: VecDeque<StoreCall>,
     busy_until: Instant,
-    /// The number of replies that the host still owes; `stale` of them belong to an earlier incarnation of the node.
-    awaited: u64,
-    stale: u64,
+    /// The number of outstanding replies from the host; `stale_replies` of them belong to an earlier incarnation of the
+    /// node.
+    pending_replies: u64,
+    stale_replies: u64,
 }
 
-/// The time until a faulty disk refuses a call.
-const REFUSAL_TIME: Duration = Duration::from_millis(1);
+/// How long a faulty disk takes to fail a call.
+const FAILURE_LATENCY: Duration = Duration::from_millis(1);
 
 impl ExternalDisk {
     pub fn submit(&mut self, now: Instant, call: StoreCall) -> Submission {
         let time = match self.fault {
-            None if self.held.is_empty() => {
-                self.awaited += 1;
-                return Submission::Outside(call);
+            None if self.delayed.is_empty() => {
+                self.pending_replies += 1;
+                return Submission::External(call);
             }
             Some(DiskFault::Slow { latency }) => latency,
-            _ => REFUSAL_TIME,
+            _ => FAILURE_LATENCY,
         };
         self.busy_until = self.busy_until.max(now) + time;
-        self.held.push_back(call);
+        self.delayed.push_back(call);
         Submission::DoneAt(self.busy_until)
     }
 
     pub fn complete(&mut self) -> Option<Completion> {
-        let call = self.held.pop_front()?;
-        Some(match self.fault.and_then(|fault| fault.refusal(&call)) {
+        let call = self.delayed.pop_front()?;
+        Some(match self.fault.and_then(|fault| fault.error_for(&call)) {
             Some(error) => Completion::Reply(call.fail(error)),
             None => {
-                self.awaited += 1;
-                Completion::Outside(call)
+                self.pending_replies += 1;
+                Completion::External(call)
             }
         })
     }
 
-    /// The node was killed.
+    /// Drops the calls of a killed node, and marks its outstanding replies as stale.
     pub fn kill(&mut self) {
-        self.held.clear();
+        self.delayed.clear();
         self.busy_until = Instant::ZERO;
-        self.stale = self.awaited;
+        self.stale_replies = self.pending_replies;
     }
 
     /// Counts a reply of the host. Returns false if the reply belongs to an earlier incarnation.
     pub fn accept_reply(&mut self) -> bool {
-        self.awaited = self.awaited.saturating_sub(1);
-        let takes = self.stale == 0;
-        self.stale = self.stale.saturating_sub(1);
-        takes
+        self.pending_replies = self.pending_replies.saturating_sub(1);
+        let is_current = self.stale_replies == 0;
+        self.stale_replies = self.stale_replies.saturating_sub(1);
+        is_current
     }
 }
 
 /// With more unsynced writes than this, the operating system flushes them to the disk.
-const DIRTY_OPS: usize = 4_096;
-const DIRTY_BYTES: u64 = 8 << 20;
+const MAX_DIRTY_OPS: usize = 4_096;
+const MAX_DIRTY_BYTES: u64 = 8 << 20;
 
 /// A modelled disk with its files.
 #[derive(Clone)]
 pub(crate) struct ModelDisk {
     pub model: DiskModel,
     /// The files as reads see them, including the page cache.
-    seen: MemoryStore,
+    visible: MemoryStore,
     /// The files that are certain to survive a power loss.
     synced: MemoryStore,
-    /// Unsynced writes, oldest first. Invariant: `synced` with these applied is `seen`.
+    /// Unsynced writes, oldest first. Invariant: `synced` with these applied is `visible`.
     dirty: Vec<StoreOp>,
     dirty_bytes: u64,
     in_flight: VecDeque<StoreCall>,
@@ -164,14 +165,14 @@ pub(crate) enum Submission {
     /// The node crashes during this call.
     Crash,
     /// The host must execute the call.
-    Outside(StoreCall),
+    External(StoreCall),
 }
 
 impl ModelDisk {
     pub fn new(model: DiskModel, files: MemoryStore) -> Self {
         Self {
             model,
-            seen: files.clone(),
+            visible: files.clone(),
             synced: files,
             dirty: Vec::new(),
             dirty_bytes: 0,
@@ -193,7 +194,7 @@ impl ModelDisk {
     }
 
     pub fn files(&self) -> &MemoryStore {
-        &self.seen
+        &self.visible
     }
 
     pub fn submit(&mut self, now: Instant, call: StoreCall) -> Submission {
@@ -217,7 +218,7 @@ impl ModelDisk {
             ),
             // A range may reach beyond the end of its file.
             StoreCall::Load { reads, .. } => {
-                (reads.iter().map(|read| read.len.min(self.seen.len_of(&read.file))).sum::<u64>(), 0)
+                (reads.iter().map(|read| read.len.min(self.visible.len_of(&read.file))).sum::<u64>(), 0)
             }
             StoreCall::List { .. } => (0, 0),
         };
@@ -233,7 +234,7 @@ impl ModelDisk {
     pub fn complete(&mut self, random: &mut Random) -> Option<StoreReply> {
         let call = self.in_flight.pop_front()?;
         if let Some(fault @ (DiskFault::Failing | DiskFault::Locked)) = self.model.fault
-            && let Some(error) = fault.refusal(&call)
+            && let Some(error) = fault.error_for(&call)
         {
             let reply = call.fail(error);
             if fault == DiskFault::Failing
@@ -247,7 +248,7 @@ impl ModelDisk {
         match call {
             StoreCall::Store { token, ops } => {
                 let capacity = match self.model.fault {
-                    Some(DiskFault::Full) => Some(self.seen.size_bytes()),
+                    Some(DiskFault::Full) => Some(self.visible.size_bytes()),
                     _ => self.model.capacity,
                 };
                 let result = ops.into_iter().try_for_each(|op| {
@@ -256,20 +257,20 @@ impl ModelDisk {
                 });
                 Some(StoreReply::Stored { token, result })
             }
-            other => Some(self.seen.execute(other)),
+            other => Some(self.visible.execute(other)),
         }
     }
 
     /// Fails if the op makes the files larger than the capacity.
     fn check_space(&self, op: &StoreOp, capacity: Option<u64>) -> Result<(), StoreError> {
         let replaced = match op {
-            StoreOp::Replace { file, .. } => self.seen.len_of(file),
+            StoreOp::Replace { file, .. } => self.visible.len_of(file),
             _ => 0,
         };
-        let more = op.written_bytes().saturating_sub(replaced);
-        let Some(capacity) = capacity.filter(|_| more > 0) else { return Ok(()) };
-        let used = self.seen.size_bytes();
-        if used + more <= capacity {
+        let added = op.written_bytes().saturating_sub(replaced);
+        let Some(capacity) = capacity.filter(|_| added > 0) else { return Ok(()) };
+        let used = self.visible.size_bytes();
+        if used + added <= capacity {
             return Ok(());
         }
         Err(StoreError::Full(format!("the disk is full: {used} bytes are in use")))
@@ -278,23 +279,23 @@ impl ModelDisk {
     fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
         let written = op.written_bytes();
         if !matches!(op, StoreOp::Sync) {
-            self.seen.apply(op.clone())?;
+            self.visible.apply(op.clone())?;
             self.dirty.push(op);
             self.dirty_bytes += written;
-            if self.dirty.len() < DIRTY_OPS && self.dirty_bytes < DIRTY_BYTES {
+            if self.dirty.len() < MAX_DIRTY_OPS && self.dirty_bytes < MAX_DIRTY_BYTES {
                 return Ok(());
             }
         }
         self.dirty.clear();
         self.dirty_bytes = 0;
-        self.synced = self.seen.clone();
+        self.synced = self.visible.clone();
         Ok(())
     }
 
     /// Simulates a killed process. The disk keeps all completed writes and a random prefix of those in flight, the last
     /// one possibly torn.
     pub fn kill(&mut self, random: &mut Random) {
-        let ops = self.abandon();
+        let ops = self.take_in_flight_ops();
         for op in surviving_prefix(ops, random) {
             // An op that fails changes nothing.
             let _ = self.apply(op);
@@ -307,9 +308,9 @@ impl ModelDisk {
     pub fn lose_power(&mut self, random: &mut Random) {
         let mut ops = core::mem::take(&mut self.dirty);
         self.dirty_bytes = 0;
-        let mut begun = self.abandon();
-        begun.truncate(random.below(begun.len() as u64 + 1) as usize);
-        ops.extend(begun);
+        let mut in_flight_ops = self.take_in_flight_ops();
+        in_flight_ops.truncate(random.below(in_flight_ops.len() as u64 + 1) as usize);
+        ops.extend(in_flight_ops);
         let unsynced = match ops.iter().rposition(|op| matches!(op, StoreOp::Sync)) {
             Some(last_sync) => ops.split_off(last_sync),
             None => core::mem::take(&mut ops),
@@ -327,16 +328,16 @@ impl ModelDisk {
             // An op that fails changes nothing.
             let _ = self.synced.apply(op);
         }
-        self.seen = self.synced.clone();
+        self.visible = self.synced.clone();
     }
 
     /// Drops all calls in flight and returns their ops.
-    fn abandon(&mut self) -> Vec<StoreOp> {
+    fn take_in_flight_ops(&mut self) -> Vec<StoreOp> {
         self.busy_until = Instant::ZERO;
         let mut ops = Vec::new();
         for call in self.in_flight.drain(..) {
-            if let StoreCall::Store { ops: more, .. } = call {
-                ops.extend(more);
+            if let StoreCall::Store { ops: added, .. } = call {
+                ops.extend(added);
             }
         }
         ops
@@ -378,19 +379,19 @@ mod tests {
     fn store(disk: &mut ModelDisk, token: u64, ops: Vec<StoreOp>) -> Instant {
         match disk.submit(Instant::ZERO, StoreCall::Store { token: Token(token), ops }) {
             Submission::DoneAt(at) => at,
-            Submission::Crash | Submission::Outside(_) => panic!("no crash was planned"),
+            Submission::Crash | Submission::External(_) => panic!("no crash was planned"),
         }
     }
 
     fn content(disk: &mut ModelDisk) -> Bytes {
         let read = ReadRange { file: "n1/d0/f".into(), position: 0, len: 1_000 };
-        match disk.seen.execute(StoreCall::Load { token: Token(0), reads: vec![read] }) {
+        match disk.visible.execute(StoreCall::Load { token: Token(0), reads: vec![read] }) {
             StoreReply::Loaded { result: Ok(found), .. } => found[0].clone(),
             _ => Bytes::new(),
         }
     }
 
-    fn done(disk: &mut ModelDisk) -> Result<(), StoreError> {
+    fn complete_call(disk: &mut ModelDisk) -> Result<(), StoreError> {
         match disk.complete(&mut Random::stream(0, "disk")) {
             Some(StoreReply::Stored { result, .. }) => result,
             other => panic!("expected the result of a store call, not {other:?}"),
@@ -404,24 +405,24 @@ mod tests {
         let second = store(&mut disk, 2, vec![StoreOp::Sync]);
         assert!(Instant::ZERO < first && first < second);
         assert_eq!(content(&mut disk), "");
-        assert_eq!(done(&mut disk), Ok(()));
+        assert_eq!(complete_call(&mut disk), Ok(()));
         assert_eq!(content(&mut disk), "abc");
     }
 
     #[test]
     fn a_killed_process_leaves_completed_writes_and_a_prefix_of_those_in_flight() {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut outcomes = std::collections::BTreeSet::new();
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
             store(&mut disk, 1, vec![append(0, b"done-")]);
-            assert_eq!(done(&mut disk), Ok(()));
+            assert_eq!(complete_call(&mut disk), Ok(()));
             store(&mut disk, 2, vec![append(5, b"one"), append(8, b"two")]);
             disk.kill(&mut Random::stream(seed, "crash"));
-            let left = content(&mut disk);
-            assert!(b"done-onetwo".starts_with(&left) && left.starts_with(b"done-"), "{left:?}");
-            seen.insert(left);
+            let surviving = content(&mut disk);
+            assert!(b"done-onetwo".starts_with(&surviving) && surviving.starts_with(b"done-"), "{surviving:?}");
+            outcomes.insert(surviving);
         }
-        assert_eq!(seen.len(), 7, "every prefix occurs");
+        assert_eq!(outcomes.len(), 7, "every prefix occurs");
     }
 
     #[test]
@@ -430,48 +431,48 @@ mod tests {
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
             store(&mut disk, 1, vec![append(0, b"safe-"), StoreOp::Sync]);
-            assert_eq!(done(&mut disk), Ok(()));
+            assert_eq!(complete_call(&mut disk), Ok(()));
             store(&mut disk, 2, vec![append(5, b"gone")]);
-            assert_eq!(done(&mut disk), Ok(()));
+            assert_eq!(complete_call(&mut disk), Ok(()));
             disk.lose_power(&mut Random::stream(seed, "crash"));
-            let left = content(&mut disk);
-            assert!(b"safe-gone".starts_with(&left) && left.starts_with(b"safe-"), "{left:?}");
-            assert_eq!(disk.files().size_bytes(), left.len() as u64);
-            lost += u32::from(left.len() < 9);
+            let surviving = content(&mut disk);
+            assert!(b"safe-gone".starts_with(&surviving) && surviving.starts_with(b"safe-"), "{surviving:?}");
+            assert_eq!(disk.files().size_bytes(), surviving.len() as u64);
+            lost += u32::from(surviving.len() < 9);
         }
         assert!(lost > 0);
     }
 
     #[test]
     fn a_power_loss_drops_different_parts_of_each_file() {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut outcomes = std::collections::BTreeSet::new();
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
             let append =
                 |file: &str, position| StoreOp::Append { file: file.into(), position, bytes: Bytes::from_static(b"x") };
             let ops = vec![append("n1/a", 0), append("n1/b", 0), append("n1/a", 1), append("n1/b", 1)];
             store(&mut disk, 1, ops);
-            assert_eq!(done(&mut disk), Ok(()));
+            assert_eq!(complete_call(&mut disk), Ok(()));
             disk.lose_power(&mut Random::stream(seed, "crash"));
-            seen.insert(["n1/a", "n1/b"].map(|file| disk.synced.len_of(&file.into())));
+            outcomes.insert(["n1/a", "n1/b"].map(|file| disk.synced.len_of(&file.into())));
         }
-        assert_eq!(seen.len(), 9, "every combination of lengths occurs: {seen:?}");
+        assert_eq!(outcomes.len(), 9, "every combination of lengths occurs: {outcomes:?}");
     }
 
     #[test]
     fn a_locked_disk_can_be_read() {
         let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
         store(&mut disk, 1, vec![append(0, b"abc")]);
-        assert_eq!(done(&mut disk), Ok(()));
+        assert_eq!(complete_call(&mut disk), Ok(()));
         disk.model.fault = Some(DiskFault::Locked);
         store(&mut disk, 2, vec![append(3, b"def")]);
-        assert!(matches!(done(&mut disk), Err(StoreError::Failed(_))));
+        assert!(matches!(complete_call(&mut disk), Err(StoreError::Failed(_))));
         assert_eq!(content(&mut disk), "abc");
     }
 
     #[test]
     fn a_failing_disk_keeps_a_prefix_of_its_failed_writes() {
-        let mut seen = std::collections::BTreeSet::new();
+        let mut outcomes = std::collections::BTreeSet::new();
         for seed in 0..200 {
             let mut disk = ModelDisk::new(
                 DiskModel { fault: Some(DiskFault::Failing), ..DiskModel::default() },
@@ -480,21 +481,21 @@ mod tests {
             store(&mut disk, 1, vec![append(0, b"one"), append(3, b"two"), StoreOp::Sync]);
             let reply = disk.complete(&mut Random::stream(seed, "disk"));
             assert!(matches!(reply, Some(StoreReply::Stored { result: Err(StoreError::Failed(_)), .. })), "{reply:?}");
-            let left = content(&mut disk);
-            assert!(b"onetwo".starts_with(&left), "{left:?}");
-            seen.insert(left);
+            let surviving = content(&mut disk);
+            assert!(b"onetwo".starts_with(&surviving), "{surviving:?}");
+            outcomes.insert(surviving);
         }
-        assert_eq!(seen.len(), 7, "every prefix occurs");
+        assert_eq!(outcomes.len(), 7, "every prefix occurs");
     }
 
     #[test]
     fn a_full_disk_accepts_only_writes_that_free_space() {
         let mut disk = ModelDisk::new(DiskModel { capacity: Some(4), ..DiskModel::default() }, MemoryStore::new());
         store(&mut disk, 1, vec![append(0, b"abc"), append(3, b"def")]);
-        assert!(matches!(done(&mut disk), Err(StoreError::Full(_))));
+        assert!(matches!(complete_call(&mut disk), Err(StoreError::Full(_))));
         assert_eq!(content(&mut disk), "abc");
         store(&mut disk, 2, vec![StoreOp::Truncate { file: "n1/d0/f".into(), len: 1 }, append(1, b"xyz")]);
-        assert_eq!(done(&mut disk), Ok(()));
+        assert_eq!(complete_call(&mut disk), Ok(()));
         assert_eq!(content(&mut disk), "axyz");
     }
 }

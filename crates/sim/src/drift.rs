@@ -4,7 +4,7 @@ use shore_base::{Duration, Instant};
 
 use crate::action::Speed;
 
-/// A clock that has had a constant speed since a point in time. It never jumps.
+/// A clock with an adjustable speed. It never jumps.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NodeClock {
     speed: Speed,
@@ -20,14 +20,14 @@ impl NodeClock {
         *self = Self { speed, since: now, reading: self.read(now) };
     }
 
-    /// The node's time at a time of the world.
+    /// Converts world time to the node's time.
     pub fn read(self, now: Instant) -> Instant {
-        let passed = now.as_micros() - self.since.as_micros();
-        Instant::from_micros(self.reading.as_micros() + passed.saturating_mul(self.speed.0.into()) / 100)
+        let elapsed = now.as_micros() - self.since.as_micros();
+        Instant::from_micros(self.reading.as_micros() + elapsed.saturating_mul(self.speed.0.into()) / 100)
     }
 
-    /// The first time of the world at which this clock reads `reading` or more.
-    pub fn when(self, reading: Instant) -> Instant {
+    /// The earliest world time at which this clock reads `reading` or more.
+    pub fn to_world_time(self, reading: Instant) -> Instant {
         let ahead = reading.as_micros().saturating_sub(self.reading.as_micros());
         self.since + Duration::from_micros(ahead.saturating_mul(100).div_ceil(self.speed.0.into()))
     }
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_keeps_what_it_has_gained() {
+    fn a_speed_change_keeps_the_accumulated_drift() {
         let mut clock = NodeClock::EXACT;
         clock.set_speed(Instant::from_millis(1_000), Speed(150));
         clock.set_speed(Instant::from_millis(3_000), Speed::REAL_TIME);
@@ -47,11 +47,11 @@ mod tests {
 
     /// A node that is woken too early would ask for the same time again, for ever.
     #[test]
-    fn a_node_wakes_as_soon_as_its_time_has_come() {
+    fn a_node_wakes_neither_early_nor_late() {
         for (percent, micros) in [(1, 8), (70, 1_000), (100, 1_000), (133, 1_001), (100_000, 12_345)] {
             let (mut clock, due) = (NodeClock::EXACT, Instant::from_micros(micros));
             clock.set_speed(Instant::from_micros(7), Speed(percent));
-            let at = clock.when(due);
+            let at = clock.to_world_time(due);
             assert!(clock.read(at) >= due && clock.read(at - Duration::from_micros(1)) < due, "{percent}%");
         }
     }

@@ -34,7 +34,7 @@ pub enum EventKind {
     Acted(Action),
     /// A scheduled action failed.
     ActionFailed {
-        why: String,
+        reason: String,
     },
     NodeStarted {
         node: NodeId,
@@ -54,12 +54,12 @@ pub enum EventKind {
     /// The node was killed or lost its power.
     NodeKilled {
         node: NodeId,
-        why: &'static str,
+        reason: &'static str,
     },
     Connected {
         conn: ConnId,
         node: NodeId,
-        /// The other node, if it is not a client that has connected.
+        /// The node that opened the connection. `None` if a client did.
         from: Option<NodeId>,
     },
     Closed {
@@ -185,7 +185,7 @@ pub enum ActorEvent {
     CommitFailed {
         error: String,
     },
-    /// A step of a transaction. It contains the records produced between its beginning and its end.
+    /// A step of a transaction. All records produced between its first and its last step belong to the transaction.
     Transaction(TransactionStep),
     /// The outcome of an action: what was done, or why it failed.
     Done {
@@ -200,7 +200,7 @@ pub enum ActorEvent {
         client: u32,
         arrival: Arrival,
     },
-    /// The client has stopped or was killed.
+    /// The client was removed, after it stopped or was killed.
     Gone,
 }
 
@@ -239,14 +239,14 @@ pub enum TransactionStep {
 
 /// Collects events while there is a subscriber.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Watch {
+pub(crate) struct EventRecorder {
     events: Option<Vec<Event>>,
     next: u64,
     /// The event that is being handled.
     pub cause: Option<EventId>,
 }
 
-impl Watch {
+impl EventRecorder {
     pub fn subscribe(&mut self) {
         self.events.get_or_insert_default();
     }
@@ -256,7 +256,7 @@ impl Watch {
         self.cause = None;
     }
 
-    pub fn is_on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.events.is_some()
     }
 

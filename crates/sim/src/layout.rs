@@ -66,7 +66,7 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[NodeId]) -> Vec<NodeId> 
     }
 }
 
-/// The default config of the first broker, in a cluster with this many brokers. Hosts override what they need.
+/// The default config of the first broker, in a cluster with this many brokers. Hosts override individual fields.
 pub fn base_config(cluster_id: Uuid, brokers: usize, seed: u64) -> NodeConfig {
     let NodeAddress { id, host, port } = on_localhost(FIRST_BROKER);
     NodeConfig {

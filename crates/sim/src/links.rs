@@ -19,7 +19,7 @@ pub(crate) enum Endpoint {
     Actor(ActorId),
     Node(NodeId),
     /// All clients outside the world, such as those over TCP.
-    Outside,
+    External,
 }
 
 /// One connection to a node.
@@ -30,15 +30,15 @@ pub(crate) struct Connection {
     pub role: Role,
     pub client: Client,
     /// The client has closed its side. The node may not have noticed yet.
-    pub client_gone: bool,
+    pub is_client_closed: bool,
     /// The node has closed its side, or is down. The client may not have noticed yet.
-    pub node_gone: bool,
+    pub is_node_closed: bool,
     /// The connection is broken. Nothing arrives any more, except that both sides notice the break.
     pub dropped: bool,
     /// Why the node has closed its side.
     pub close_reason: Option<String>,
-    last_to_node: Instant,
-    last_to_client: Instant,
+    last_arrival_at_node: Instant,
+    last_arrival_at_client: Instant,
 }
 
 /// The client's end of a connection.
@@ -47,38 +47,38 @@ pub(crate) enum Client {
     /// The host's own connection. It has no link, so link faults do not affect it.
     Host,
     /// A client outside the world.
-    Outside { address: String },
-    /// `own` is the client's local id for the connection, which runs over the links of `link_owner`.
-    Inside { endpoint: Endpoint, own: ConnId, link_owner: Endpoint },
+    External { address: String },
+    /// `local_id` is the client's local id for the connection, which runs over the links of `link_owner`.
+    Inside { endpoint: Endpoint, local_id: ConnId, link_owner: Endpoint },
 }
 
 /// How messages travel from one endpoint to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Link {
     pub latency: Duration,
-    /// The maximum that is added to a message's latency.
+    /// The maximum random delay on top of the latency.
     pub jitter: Duration,
     pub cut: bool,
 }
 
 /// Sender and receiver of messages.
 type Route = (Endpoint, Endpoint);
-type Held = (Direction, Pending, Option<EventId>);
+type HeldMessage = (Direction, Pending, Option<EventId>);
 
 #[derive(Clone)]
 pub(crate) struct Links {
     conns: BTreeMap<ConnId, Connection>,
     next_conn: u64,
-    /// Latency and jitter of links without settings of their own.
+    /// The default latency and jitter.
     default: (Duration, Duration),
     links: BTreeMap<Route, Link>,
     /// Messages sent over a cut link, in order. They are delivered when the link is healed.
-    held: BTreeMap<Route, Vec<Held>>,
+    held: BTreeMap<Route, Vec<HeldMessage>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
     /// responses of all nodes.
     responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
-    /// Some link has had a fault. Until then, messages of outside clients skip the queue, which saves a copy of each
-    /// response.
+    /// Whether any link has ever had a fault. Until then, messages of outside clients skip the queue, which saves a
+    /// copy of each response.
     pub has_had_faults: bool,
     random: Random,
 }
@@ -108,12 +108,12 @@ impl Links {
             node,
             role,
             client,
-            client_gone: false,
-            node_gone: false,
+            is_client_closed: false,
+            is_node_closed: false,
             dropped: false,
             close_reason: None,
-            last_to_node: Instant::ZERO,
-            last_to_client: Instant::ZERO,
+            last_arrival_at_node: Instant::ZERO,
+            last_arrival_at_client: Instant::ZERO,
         };
         self.conns.insert(conn, connection);
         conn
@@ -143,7 +143,7 @@ impl Links {
     pub fn is_direct(&self, connection: &Connection) -> bool {
         match connection.client {
             Client::Host => true,
-            Client::Outside { .. } => !self.has_had_faults,
+            Client::External { .. } => !self.has_had_faults,
             Client::Inside { .. } => false,
         }
     }
@@ -162,8 +162,8 @@ impl Links {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
         let Some((client, node)) = connection.endpoints() else { return };
         let (route, last) = match direction {
-            Direction::ToNode => ((client, node), &mut connection.last_to_node),
-            Direction::ToClient => ((node, client), &mut connection.last_to_client),
+            Direction::ToNode => ((client, node), &mut connection.last_arrival_at_node),
+            Direction::ToClient => ((node, client), &mut connection.last_arrival_at_client),
         };
         let (mut latency, mut jitter) = self.default;
         if let Some(link) = self.links.get(&route) {
@@ -180,7 +180,7 @@ impl Links {
         queue.push(due, pending, cause);
     }
 
-    /// Sets the latency of links without one of their own.
+    /// Sets the latency of all links that do not override it.
     pub fn set_default_latency(&mut self, latency: Duration, jitter: Duration) {
         self.default = (latency, jitter);
     }
@@ -210,13 +210,13 @@ impl Links {
 
     /// The connections between two endpoints, whichever opened them, or all connections of the first one.
     pub fn between(&self, one: Endpoint, other: Option<Endpoint>) -> Vec<ConnId> {
-        let is_theirs = |connection: &Connection| {
+        let is_match = |connection: &Connection| {
             connection.endpoints().is_some_and(|(client, node)| match other {
                 Some(other) => (client, node) == (one, other) || (client, node) == (other, one),
                 None => client == one || node == one,
             })
         };
-        self.iter().filter(|(_, connection)| is_theirs(connection)).map(|(conn, _)| conn).collect()
+        self.iter().filter(|(_, connection)| is_match(connection)).map(|(conn, _)| conn).collect()
     }
 
     /// Breaks the connection that carries a later response to a client: 1 is the next one.
@@ -229,9 +229,9 @@ impl Links {
         let Some((client, node)) = self.conns.get(&conn).and_then(Connection::endpoints) else { return false };
         let mut breaks = false;
         for key in [(client, Some(node)), (client, None)] {
-            let Some(left) = self.responses_left.get_mut(&key) else { continue };
-            *left = left.saturating_sub(1);
-            if *left == 0 {
+            let Some(remaining) = self.responses_left.get_mut(&key) else { continue };
+            *remaining = remaining.saturating_sub(1);
+            if *remaining == 0 {
                 self.responses_left.remove(&key);
                 breaks = true;
             }
@@ -241,8 +241,8 @@ impl Links {
 
     /// The link over which a node sends messages to another.
     pub fn between_nodes(&self, one: NodeId, other: NodeId) -> Link {
-        let known = self.links.get(&(Endpoint::Node(one), Endpoint::Node(other)));
-        known.cloned().unwrap_or_else(|| self.default_link())
+        let link = self.links.get(&(Endpoint::Node(one), Endpoint::Node(other)));
+        link.cloned().unwrap_or_else(|| self.default_link())
     }
 
     fn link(&mut self, route: Route) -> &mut Link {
@@ -261,7 +261,7 @@ impl Connection {
     fn endpoints(&self) -> Option<(Endpoint, Endpoint)> {
         match self.client {
             Client::Host => None,
-            Client::Outside { .. } => Some((Endpoint::Outside, Endpoint::Node(self.node))),
+            Client::External { .. } => Some((Endpoint::External, Endpoint::Node(self.node))),
             Client::Inside { link_owner, .. } => Some((link_owner, Endpoint::Node(self.node))),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{ConnId, Instant, Random, Wall};
+use shore_base::{ConnId, Instant, Random, WallTime};
 use shore_broker::{Node, NodeConfig, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
@@ -72,14 +72,14 @@ impl NodeSlot {
 
     /// Starts the node. Each start has a seed of its own, so it generates new ids. Fails if the config
     /// is invalid.
-    pub fn start(&mut self, now: Instant, wall: Wall, observed: bool) -> Result<(), String> {
+    pub fn start(&mut self, now: Instant, wall: WallTime, is_observed: bool) -> Result<(), String> {
         self.incarnation += 1;
         let mut config = self.config.clone();
         if self.incarnation > 1 {
             config.seed = Random::stream(config.seed ^ u64::from(self.incarnation), "life").next_u64();
         }
         let mut node = Box::new(Node::new(config, self.clock.read(now), wall)?);
-        node.observe(observed);
+        node.observe(is_observed);
         self.lifecycle = Lifecycle::Up { node, ready: false };
         Ok(())
     }
@@ -98,9 +98,9 @@ impl NodeSlot {
         }
     }
 
-    /// When the node has to be woken, on the clock of the world.
+    /// The node's next wake-up, in world time.
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        self.node()?.next_wake().map(|(at, reason)| (self.clock.when(at), reason))
+        self.node()?.next_wake().map(|(at, reason)| (self.clock.to_world_time(at), reason))
     }
 
     pub fn model_disk(&mut self) -> Result<&mut ModelDisk, String> {
@@ -119,7 +119,7 @@ impl NodeSlot {
         }
     }
 
-    /// Begins a fault of the disk, or ends it with `None`.
+    /// Sets the disk fault, or clears it with `None`.
     pub fn set_disk_fault(&mut self, fault: Option<DiskFault>) {
         match &mut self.disk {
             NodeDisk::Model(disk) => disk.model.fault = fault,
@@ -131,11 +131,11 @@ impl NodeSlot {
         matches!(self.lifecycle, Lifecycle::Down)
     }
 
-    /// Kills the node. The disk keeps what the kill or the power loss leaves.
-    pub fn kill(&mut self, random: &mut Random, power: bool) {
+    /// Kills the node. The disk may lose some recent writes.
+    pub fn kill(&mut self, random: &mut Random, is_power_loss: bool) {
         self.lifecycle = Lifecycle::Down;
         match &mut self.disk {
-            NodeDisk::Model(disk) if power => disk.lose_power(random),
+            NodeDisk::Model(disk) if is_power_loss => disk.lose_power(random),
             NodeDisk::Model(disk) => disk.kill(random),
             NodeDisk::External(disk) => disk.kill(),
         }
@@ -188,7 +188,7 @@ mod tests {
         }
     }
 
-    /// The reasons that the world reports within ten seconds.
+    /// Advances by ten seconds, and returns the reasons of all boot failures.
     fn boot_failures(world: &mut World) -> Vec<String> {
         world.advance(world.now() + shore_base::Duration::from_secs(10));
         let outputs = std::iter::from_fn(|| world.poll());

@@ -11,7 +11,7 @@ const MAX_SLEEP_WITH_CLIENTS: Duration = Duration::from_millis(200);
 /// The longest sleep that `setTimeout` accepts.
 const MAX_SLEEP: Duration = Duration::from_millis(i32::MAX as u64);
 
-/// Follows a monotonic clock, in microseconds.
+/// Turns readings of a monotonic clock, in microseconds, into steps of virtual time.
 #[derive(Clone, Debug)]
 pub struct Pace {
     last_micros: u64,
@@ -24,7 +24,7 @@ pub struct Step {
     /// The part by which the virtual clock advances.
     pub passed: Duration,
     /// The part that is skipped, because the host was frozen.
-    pub lost: Duration,
+    pub skipped: Duration,
 }
 
 impl Pace {
@@ -43,7 +43,7 @@ impl Pace {
     pub fn peek(&self, now_micros: u64) -> Step {
         let elapsed = Duration::from_micros(now_micros.saturating_sub(self.last_micros));
         let passed = elapsed.min(self.planned_sleep + MAX_DELAY);
-        Step { passed, lost: elapsed - passed }
+        Step { passed, skipped: elapsed - passed }
     }
 
     /// Plans a sleep until something is due in `wait`. Returns how long to sleep.
@@ -57,12 +57,12 @@ impl Pace {
 mod tests {
     use super::*;
 
-    const fn millis(passed: u64, lost: u64) -> Step {
-        Step { passed: Duration::from_millis(passed), lost: Duration::from_millis(lost) }
+    const fn millis(passed: u64, skipped: u64) -> Step {
+        Step { passed: Duration::from_millis(passed), skipped: Duration::from_millis(skipped) }
     }
 
     #[test]
-    fn real_time_passes() {
+    fn virtual_time_follows_real_time() {
         let mut pace = Pace::new(0);
         assert_eq!(pace.step(16_000), millis(16, 0));
         assert_eq!(pace.step(5_000), millis(0, 0), "a clock that runs backwards");
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_planned_sleep_passes_however_long_it_is() {
+    fn a_planned_sleep_is_never_skipped() {
         let mut pace = Pace::new(0);
         assert_eq!(pace.sleep(Duration::from_secs(30), false), Duration::from_secs(30));
         assert_eq!(pace.step(30_001_000), millis(30_001, 0));

@@ -8,7 +8,7 @@ use crate::action::Action;
 use crate::actor::ActorId;
 use crate::event::EventId;
 
-/// Something that will happen at a known time.
+/// A scheduled message, disk completion or action.
 #[derive(Clone, Debug)]
 pub(crate) enum Pending {
     /// A client's attempt to connect reaches the node.
@@ -23,7 +23,7 @@ pub(crate) enum Pending {
     ClosedForClient { conn: ConnId },
     /// The node learns that the connection is closed.
     ClosedForNode { conn: ConnId },
-    /// A disk completes its oldest store call. Ignored if the node was killed since (`incarnation`).
+    /// A disk completes its oldest store call. Ignored if `incarnation` is no longer the node's current one.
     Disk { node: NodeId, incarnation: u32 },
     /// A scheduled action.
     Act(Action),
@@ -31,7 +31,7 @@ pub(crate) enum Pending {
 
 /// A state machine that asked to be woken at some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Sleeper {
+pub(crate) enum WakeTarget {
     Node(NodeId),
     Actor(ActorId),
     /// A timer of a program, by its number.
@@ -41,41 +41,41 @@ pub(crate) enum Sleeper {
 #[derive(Debug)]
 pub(crate) enum Due {
     Pending(Pending, Option<EventId>),
-    Wake(Sleeper, &'static str),
+    Wake(WakeTarget, &'static str),
 }
 
 /// The pending items, ordered by time and then by insertion, and the next wake-up of each state machine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
     pending: BTreeMap<(Instant, u64), (Pending, Option<EventId>)>,
-    sent: u64,
-    wakes: BTreeMap<(Instant, Sleeper), &'static str>,
-    /// The time under which a sleeper is in `wakes`.
-    alarms: BTreeMap<Sleeper, Instant>,
+    next_sequence: u64,
+    wakes: BTreeMap<(Instant, WakeTarget), &'static str>,
+    /// An index into `wakes`: the wake-up time of each target.
+    wake_times: BTreeMap<WakeTarget, Instant>,
 }
 
 impl Queue {
     pub fn push(&mut self, at: Instant, pending: Pending, cause: Option<EventId>) {
-        self.pending.insert((at, self.sent), (pending, cause));
-        self.sent += 1;
+        self.pending.insert((at, self.next_sequence), (pending, cause));
+        self.next_sequence += 1;
     }
 
     /// Sets, moves or removes a wake-up.
-    pub fn set_wake(&mut self, sleeper: Sleeper, wake: Option<(Instant, &'static str)>) {
+    pub fn set_wake(&mut self, target: WakeTarget, wake: Option<(Instant, &'static str)>) {
         let at = wake.map(|(at, _)| at);
-        let old = self.alarms.get(&sleeper).copied();
+        let old = self.wake_times.get(&target).copied();
         if let Some(old) = old
             && Some(old) != at
         {
-            self.wakes.remove(&(old, sleeper));
+            self.wakes.remove(&(old, target));
         }
         match wake {
             Some((at, reason)) => {
-                self.wakes.insert((at, sleeper), reason);
-                self.alarms.insert(sleeper, at);
+                self.wakes.insert((at, target), reason);
+                self.wake_times.insert(target, at);
             }
             None if old.is_some() => {
-                self.alarms.remove(&sleeper);
+                self.wake_times.remove(&target);
             }
             None => {}
         }
@@ -91,7 +91,7 @@ impl Queue {
         }
     }
 
-    /// Takes the next item that is due at `until` or before. At the same time, messages come before wake-ups.
+    /// Takes the next item that is due at `until` or before. On a tie, messages come before wake-ups.
     pub fn pop(&mut self, until: Instant) -> Option<(Instant, Due)> {
         let pending = self.pending.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
         let wake = self.wakes.first_key_value().map(|((at, _), _)| *at).filter(|at| *at <= until);
@@ -101,9 +101,9 @@ impl Queue {
                 Some((at, Due::Pending(pending, cause)))
             }
             (_, Some(_)) => {
-                let ((at, sleeper), reason) = self.wakes.pop_first()?;
-                self.alarms.remove(&sleeper);
-                Some((at, Due::Wake(sleeper, reason)))
+                let ((at, target), reason) = self.wakes.pop_first()?;
+                self.wake_times.remove(&target);
+                Some((at, Due::Wake(target, reason)))
             }
             _ => None,
         }
@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn messages_keep_their_order_and_come_before_wake_ups() {
         let mut queue = Queue::default();
-        queue.set_wake(Sleeper::Node(NodeId(1)), Some((at(5), "timer")));
+        queue.set_wake(WakeTarget::Node(NodeId(1)), Some((at(5), "timer")));
         queue.push(at(5), Pending::Dialled { conn: ConnId(2) }, None);
         queue.push(at(5), Pending::Dialled { conn: ConnId(1) }, None);
         queue.push(at(4), Pending::Dialled { conn: ConnId(3) }, None);
@@ -166,12 +166,12 @@ mod tests {
     #[test]
     fn a_wake_up_can_be_moved_and_removed() {
         let mut queue = Queue::default();
-        let sleeper = Sleeper::Node(NodeId(1));
-        queue.set_wake(sleeper, Some((at(5), "one")));
-        queue.set_wake(sleeper, Some((at(9), "two")));
+        let target = WakeTarget::Node(NodeId(1));
+        queue.set_wake(target, Some((at(5), "one")));
+        queue.set_wake(target, Some((at(9), "two")));
         assert_eq!(queue.next_due(), Some((at(9), "two")));
         assert!(queue.pop(at(8)).is_none());
-        queue.set_wake(sleeper, None);
+        queue.set_wake(target, None);
         assert_eq!(queue.next_due(), None);
     }
 }

@@ -59,15 +59,15 @@ pub fn parse_script(text: &str) -> Result<Vec<ScriptLine>, ScriptError> {
     }
     let mut script: Vec<ScriptLine> = Vec::new();
     for (line, text) in lines {
-        let before = script.last().map_or(Duration::ZERO, |line| line.at);
-        let parsed = parse_line(text, before);
+        let previous_time = script.last().map_or(Duration::ZERO, |line| line.at);
+        let parsed = parse_line(text, previous_time);
         script.push(parsed.map_err(|ParseActionError { column, message }| ScriptError { line, column, message })?);
     }
     Ok(script)
 }
 
-/// Parses a line such as `@30s kill-node node=1`. `before` is the time of the line above.
-fn parse_line(line: &str, before: Duration) -> Result<ScriptLine, ParseActionError> {
+/// Parses a line such as `@30s kill-node node=1`. `previous_time` is the time of the line above.
+fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseActionError> {
     let start = line.trim_start();
     let fail = |rest, message| Err(ParseActionError { column: column_of(rest, line), message });
     let (time, action) = match start.strip_prefix('@') {
@@ -75,10 +75,10 @@ fn parse_line(line: &str, before: Duration) -> Result<ScriptLine, ParseActionErr
         None => ("", start),
     };
     let at = match Duration::parse(time) {
-        _ if time.is_empty() => before,
-        Ok(at) if at >= before => at,
+        _ if time.is_empty() => previous_time,
+        Ok(at) if at >= previous_time => at,
         Ok(at) => {
-            return fail(start, format!("@{} is earlier than the line above (@{})", at.text(), before.text()));
+            return fail(start, format!("@{} is earlier than the line above (@{})", at.text(), previous_time.text()));
         }
         Err(message) => return fail(start, message),
     };
@@ -119,7 +119,7 @@ mod tests {
             ("", "line 1, column 1: the script is empty; it must start with \"shore-script 1\""),
             ("\n  shore-script 2", "line 2, column 3: a script must start with \"shore-script 1\", not with"),
             ("shore-script 1\n@2s commit actor=a\n@1s commit actor=a", "line 3, column 1: @1s is earlier"),
-            ("shore-script 1\n@soon commit actor=a", "line 2, column 1: \"soon\" is not a time"),
+            ("shore-script 1\n@soon commit actor=a", "line 2, column 1: \"soon\" is not a duration"),
             ("shore-script 1\n@5s", "line 2, column 4: an action must follow the time"),
             ("shore-script 1\n @5s  fly", "line 2, column 7: no action \"fly\""),
             ("shore-script 1\n@5s kill-node", "line 2, column 5: kill-node needs node="),

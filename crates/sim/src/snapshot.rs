@@ -1,6 +1,6 @@
 //! The state of a world as plain data, for the page and tests. [`shore_broker::Node::view`] shows the inside of a node.
 
-use shore_base::{Duration, Instant, NodeId, Wall};
+use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::Role as NodeRole;
 use shore_client::{Consumer, Producer, TopicPartition, TransactionState};
 
@@ -13,7 +13,7 @@ use crate::world::World;
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub is_paused: bool,
     /// `None` if actions cannot change the speed.
     pub speed: Option<Speed>,
@@ -28,7 +28,7 @@ pub struct NodeSnapshot {
     pub is_controller: bool,
     pub state: NodeState,
     pub disk_fault: Option<DiskFault>,
-    /// The other nodes that it cannot send messages to.
+    /// The nodes that this node cannot send messages to.
     pub cut_off: Vec<NodeId>,
     /// The shortest latency of its links to other nodes.
     pub latency: Duration,
@@ -46,7 +46,7 @@ pub enum NodeState {
 pub struct ActorSnapshot {
     pub id: ActorId,
     pub name: String,
-    /// Its current settings. `None` for an admin client and those of programs.
+    /// The client's current settings. `None` for the admin client and for the clients of programs.
     pub spec: Option<ClientSpec>,
     pub state: ActorState,
 }

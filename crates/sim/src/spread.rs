@@ -9,10 +9,10 @@ pub(crate) type Placement = Vec<(TopicPartition, Vec<i32>)>;
 
 /// Returns the partitions that change. Each topic is spread on its own, and few replicas move.
 pub(crate) fn spread(partitions: &Placement, brokers: &[i32]) -> Placement {
-    let mut wanted = partitions.clone();
-    // The replicas of the topics so far.
+    let mut target = partitions.clone();
+    // The number of replicas on each broker, over the topics that are already placed.
     let mut totals: BTreeMap<i32, usize> = brokers.iter().map(|&broker| (broker, 0)).collect();
-    for topic in wanted.chunk_by_mut(|(one, _), (other, _)| one.topic == other.topic) {
+    for topic in target.chunk_by_mut(|(one, _), (other, _)| one.topic == other.topic) {
         let mut replicas: Vec<&mut Vec<i32>> = topic.iter_mut().map(|(_, replicas)| replicas).collect();
         spread_replicas(&mut replicas, &totals);
         spread_leaders(&mut replicas);
@@ -20,11 +20,11 @@ pub(crate) fn spread(partitions: &Placement, brokers: &[i32]) -> Placement {
             totals.entry(*replica).and_modify(|total| *total += 1);
         }
     }
-    wanted
+    target
         .into_iter()
         .zip(partitions)
-        .filter(|(wanted, current)| wanted != *current)
-        .map(|(wanted, _)| wanted)
+        .filter(|(target, current)| target != *current)
+        .map(|(target, _)| target)
         .collect()
 }
 
@@ -34,14 +34,18 @@ fn spread_replicas(partitions: &mut [&mut Vec<i32>], totals: &BTreeMap<i32, usiz
         let count = |broker: i32| partitions.iter().filter(|replicas| replicas.contains(&broker)).count();
         let load = |broker: &i32| (count(*broker), totals[broker]);
         let brokers = totals.keys().copied();
-        let (Some(most), Some(fewest)) = (brokers.clone().max_by_key(load), brokers.min_by_key(load)) else { return };
-        if count(most) <= count(fewest) + 1 {
+        let (Some(fullest), Some(emptiest)) = (brokers.clone().max_by_key(load), brokers.min_by_key(load)) else {
+            return;
+        };
+        if count(fullest) <= count(emptiest) + 1 {
             return;
         }
-        let replicas = partitions.iter_mut().find(|replicas| replicas.contains(&most) && !replicas.contains(&fewest));
-        for replica in replicas.into_iter().flat_map(|replicas| replicas.iter_mut()).filter(|replica| **replica == most)
+        let replicas =
+            partitions.iter_mut().find(|replicas| replicas.contains(&fullest) && !replicas.contains(&emptiest));
+        for replica in
+            replicas.into_iter().flat_map(|replicas| replicas.iter_mut()).filter(|replica| **replica == fullest)
         {
-            *replica = fewest;
+            *replica = emptiest;
         }
     }
 }
@@ -49,12 +53,12 @@ fn spread_replicas(partitions: &mut [&mut Vec<i32>], totals: &BTreeMap<i32, usiz
 /// Changes preferred leaders for as long as that improves the leader balance.
 fn spread_leaders(partitions: &mut [&mut Vec<i32>]) {
     loop {
-        let leads = |broker: i32| partitions.iter().filter(|replicas| replicas.first() == Some(&broker)).count();
-        let better = partitions.iter().enumerate().find_map(|(partition, replicas)| {
-            let index = (1..replicas.len()).min_by_key(|&index| leads(replicas[index]))?;
-            (leads(replicas[0]) > leads(replicas[index]) + 1).then_some((partition, index))
+        let leader_count = |broker: i32| partitions.iter().filter(|replicas| replicas.first() == Some(&broker)).count();
+        let improvement = partitions.iter().enumerate().find_map(|(partition, replicas)| {
+            let index = (1..replicas.len()).min_by_key(|&index| leader_count(replicas[index]))?;
+            (leader_count(replicas[0]) > leader_count(replicas[index]) + 1).then_some((partition, index))
         });
-        let Some((partition, index)) = better else { return };
+        let Some((partition, index)) = improvement else { return };
         partitions[partition].swap(0, index);
     }
 }
@@ -64,10 +68,10 @@ mod tests {
     use super::*;
 
     /// Describes a placement: `t0=1,2 t1=2,1`.
-    fn text(placement: &Placement) -> String {
+    fn describe(placement: &Placement) -> String {
         let replicas = |replicas: &[i32]| replicas.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
-        let text = placement.iter().map(|(at, ids)| format!("{}{}={}", at.topic, at.partition, replicas(ids)));
-        text.collect::<Vec<_>>().join(" ")
+        let parts = placement.iter().map(|(at, ids)| format!("{}{}={}", at.topic, at.partition, replicas(ids)));
+        parts.collect::<Vec<_>>().join(" ")
     }
 
     fn parse(text: &str) -> Placement {
@@ -94,7 +98,7 @@ mod tests {
             // Replicas of a broker that is gone stay where they are.
             ("t0=9 t1=1 t2=1", &[1, 2], "t1=2"),
         ] {
-            assert_eq!(text(&spread(&parse(before), brokers)), moved, "{before} on {brokers:?}");
+            assert_eq!(describe(&spread(&parse(before), brokers)), moved, "{before} on {brokers:?}");
         }
     }
 

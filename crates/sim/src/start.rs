@@ -14,31 +14,31 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl World {
     /// Advances until the nodes are ready, and then runs a script. Each action completes before the next one begins.
-    /// `watch` gets all events.
-    pub fn start(&mut self, script: &[ScriptLine], mut watch: impl FnMut(&Self, &[Event])) -> Result<(), String> {
+    /// `on_events` gets all events.
+    pub fn start(&mut self, script: &[ScriptLine], mut on_events: impl FnMut(&Self, &[Event])) -> Result<(), String> {
         let end = self.now() + TIMEOUT;
         while !self.is_ready() && self.now() < end {
-            self.run_for(STEP, &mut watch)?;
+            self.run_for(STEP, &mut on_events)?;
         }
-        let begin = self.now();
+        let start_time = self.now();
         for ScriptLine { at, action } in script {
-            self.run_for((begin + *at).since(self.now()), &mut watch)?;
-            let fail = |why: String| format!("{action}: {why}");
+            self.run_for((start_time + *at).since(self.now()), &mut on_events)?;
+            let fail = |reason: String| format!("{action}: {reason}");
             let Some(id) = self.act(action.clone()).map_err(fail)? else { continue };
             let end = self.now() + TIMEOUT;
             while self.now() < end && !self.is_paused() {
-                if let Some(result) = outcome(&self.run_for(STEP, &mut watch)?, id) {
+                if let Some(result) = outcome(&self.run_for(STEP, &mut on_events)?, id) {
                     result.map_err(fail)?;
                     break;
                 }
             }
         }
-        self.run_for(Duration::ZERO, &mut watch).map(drop)
+        self.run_for(Duration::ZERO, &mut on_events).map(drop)
     }
 
-    fn run_for(&mut self, time: Duration, watch: &mut impl FnMut(&Self, &[Event])) -> Result<Vec<Event>, String> {
+    fn run_for(&mut self, time: Duration, on_events: &mut impl FnMut(&Self, &[Event])) -> Result<Vec<Event>, String> {
         let end = self.now() + time;
-        let mut all = Vec::new();
+        let mut all_events = Vec::new();
         loop {
             self.advance(end.min(self.now() + STEP));
             while let Some(output) = self.poll() {
@@ -47,10 +47,10 @@ impl World {
                 }
             }
             let events = self.events();
-            watch(self, &events);
-            all.extend(events);
+            on_events(self, &events);
+            all_events.extend(events);
             if self.now() >= end || self.is_paused() {
-                return Ok(all);
+                return Ok(all_events);
             }
         }
     }

@@ -6,7 +6,7 @@
 
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 
 use crate::action::{Action, ActionId};
@@ -19,7 +19,7 @@ use crate::world::World;
 #[derive(Clone, Debug)]
 pub enum Input {
     Act(Action),
-    SetWall(Wall),
+    SetWall(WallTime),
     Boot(Box<NodeConfig>, Disk),
     Reports(ProgramId, Rc<Reports>),
     EndProgram(ProgramId),
@@ -27,17 +27,17 @@ pub enum Input {
 
 /// Observes a world. Checkpoints include the watcher, so it rewinds together with the world.
 pub trait Watcher: Clone {
-    /// Called before an input.
+    /// Called before an input is applied.
     fn prepare(&mut self, _world: &World, _input: &Input) {}
 
-    fn note(&mut self, world: &World, events: &[Event]);
+    fn observe(&mut self, world: &World, events: &[Event]);
 
     /// Called once per [`CHECK_INTERVAL`] of virtual time, always at the same times.
     fn check(&mut self, world: &World);
 }
 
 impl Watcher for () {
-    fn note(&mut self, _: &World, _: &[Event]) {}
+    fn observe(&mut self, _: &World, _: &[Event]) {}
     fn check(&mut self, _: &World) {}
 }
 
@@ -83,7 +83,7 @@ struct State<W> {
     world: World,
     watcher: W,
     next_check: Instant,
-    /// The number of the branch's inputs that were applied.
+    /// How many of the branch's inputs have been applied.
     inputs: usize,
 }
 
@@ -119,7 +119,7 @@ impl<W: Watcher> Timeline<W> {
 
     /// The world at the end of the current branch.
     pub fn last_world(&self) -> &World {
-        // `checkpoint_end` has saved the end.
+        // While history is shown, the last checkpoint is the live end: see `checkpoint_end`.
         match self.branch().checkpoints.last() {
             Some(checkpoint) if !self.is_live() => &checkpoint.world,
             _ => &self.state.world,
@@ -170,7 +170,7 @@ impl<W: Watcher> Timeline<W> {
             return self.replay(if until < end.at { Position { steps: u64::MAX, at: until } } else { end });
         }
         let events = self.state.advance(Position { steps: u64::MAX, at: until });
-        self.extend();
+        self.extend_branch();
         events
     }
 
@@ -186,7 +186,7 @@ impl<W: Watcher> Timeline<W> {
         let next = self.state.next();
         if is_live {
             events.append(&mut self.state.advance(next?));
-            self.extend();
+            self.extend_branch();
         } else {
             let end = self.end();
             events.append(&mut self.state.advance(next.map_or(end, |next| next.min(end))));
@@ -195,7 +195,7 @@ impl<W: Watcher> Timeline<W> {
     }
 
     /// Moves the end of the branch to the current position, and adds a checkpoint if one is due.
-    fn extend(&mut self) {
+    fn extend_branch(&mut self) {
         self.branches[self.current].end = self.state.position();
         let last = self.branch().checkpoints.last().map_or(0, |checkpoint| checkpoint.world.steps());
         if self.state.world.steps() >= last + STEPS_BETWEEN_CHECKPOINTS {
@@ -240,15 +240,20 @@ impl<W: Watcher> Timeline<W> {
 
     /// Goes to the state before the last step that emitted events.
     pub fn step_back(&mut self) {
-        let here = self.state.position();
+        let current_position = self.state.position();
         self.checkpoint_end();
-        let earlier: Vec<_> =
-            self.branch().checkpoints.iter().filter(|checkpoint| checkpoint.position() < here).cloned().collect();
+        let earlier: Vec<_> = self
+            .branch()
+            .checkpoints
+            .iter()
+            .filter(|checkpoint| checkpoint.position() < current_position)
+            .cloned()
+            .collect();
         for checkpoint in earlier.into_iter().rev() {
             self.state = State::clone(&checkpoint);
             let mut last = None;
             while let Some(events) = self.step()
-                && self.state.position() < here
+                && self.state.position() < current_position
             {
                 if !events.is_empty() {
                     last = Some(self.state.position());
@@ -384,24 +389,24 @@ impl<W: Watcher> State<W> {
         }
         self.check_until(to.at, &mut events);
         self.world.wait(to.at);
-        self.note_events(&mut events);
+        self.collect_events(&mut events);
         events
     }
 
     fn check_until(&mut self, at: Instant, events: &mut Vec<Event>) {
         while self.next_check < at {
             self.world.wait(self.next_check);
-            self.note_events(events);
+            self.collect_events(events);
             self.watcher.check(&self.world);
             self.next_check = self.next_check + CHECK_INTERVAL;
         }
     }
 
-    fn note_events(&mut self, events: &mut Vec<Event>) {
+    fn collect_events(&mut self, events: &mut Vec<Event>) {
         // The disks are modelled, so no output needs handling.
         while self.world.poll().is_some() {}
         let mut new = self.world.events();
-        self.watcher.note(&self.world, &new);
+        self.watcher.observe(&self.world, &new);
         events.append(&mut new);
     }
 }

@@ -8,7 +8,7 @@ use shore_base::Instant;
 /// The kind of an entry, and the first byte of its encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Mark {
+pub(crate) enum EntryKind {
     Action = 1,
     Request = 2,
     Response = 3,
@@ -20,12 +20,12 @@ pub(crate) enum Mark {
     NodeDown = 9,
     Wake = 10,
     Dropped = 11,
-    Wall = 12,
+    WallTime = 12,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Trace {
-    on: bool,
+    is_enabled: bool,
     hash: u64,
     entries: u64,
     /// The entries as text, for finding the first difference between two runs.
@@ -34,20 +34,20 @@ pub(crate) struct Trace {
 
 impl Trace {
     pub fn new(seed: u64) -> Self {
-        Self { on: false, hash: mix(0x9e37_79b9_7f4a_7c15, seed), entries: 0, lines: None }
+        Self { is_enabled: false, hash: mix(0x9e37_79b9_7f4a_7c15, seed), entries: 0, lines: None }
     }
 
-    pub fn turn_on(&mut self) {
-        self.on = true;
+    pub fn enable(&mut self) {
+        self.is_enabled = true;
     }
 
     pub fn keep_lines(&mut self) {
-        self.on = true;
+        self.is_enabled = true;
         self.lines = Some(Vec::new());
     }
 
-    pub fn is_on(&self) -> bool {
-        self.on
+    pub fn is_enabled(&self) -> bool {
+        self.is_enabled
     }
 
     pub fn take_lines(&mut self) -> Vec<String> {
@@ -59,12 +59,12 @@ impl Trace {
         mix(self.hash, self.entries)
     }
 
-    pub fn note(&mut self, now: Instant, mark: Mark, numbers: &[u64], bytes: &[&[u8]]) {
-        if !self.on {
+    pub fn record(&mut self, now: Instant, kind: EntryKind, numbers: &[u64], bytes: &[&[u8]]) {
+        if !self.is_enabled {
             return;
         }
         self.entries += 1;
-        let mut hash = mix(mix(self.hash, now.as_micros()), u64::from(mark as u8));
+        let mut hash = mix(mix(self.hash, now.as_micros()), u64::from(kind as u8));
         for &number in numbers {
             hash = mix(hash, number);
         }
@@ -74,7 +74,7 @@ impl Trace {
         self.hash = hash;
         if let Some(lines) = &mut self.lines {
             let len: u64 = bytes.iter().map(|part| part.len() as u64).sum();
-            lines.push(format!("{now} {mark:?} {numbers:?} {len} bytes -> {hash:016x}"));
+            lines.push(format!("{now} {kind:?} {numbers:?} {len} bytes -> {hash:016x}"));
         }
     }
 }
@@ -101,31 +101,31 @@ mod tests {
 
     #[test]
     fn every_part_of_an_entry_changes_the_hash() {
-        let hash = |now, mark, numbers: &[u64], bytes: &[u8]| {
+        let hash = |now, kind, numbers: &[u64], bytes: &[u8]| {
             let mut trace = Trace::new(1);
-            trace.turn_on();
-            trace.note(Instant::from_micros(now), mark, numbers, &[bytes]);
+            trace.enable();
+            trace.record(Instant::from_micros(now), kind, numbers, &[bytes]);
             trace.hash()
         };
-        let plain = hash(1, Mark::Wake, &[2], b"abc");
-        assert_eq!(plain, hash(1, Mark::Wake, &[2], b"abc"));
+        let baseline = hash(1, EntryKind::Wake, &[2], b"abc");
+        assert_eq!(baseline, hash(1, EntryKind::Wake, &[2], b"abc"));
         let others = [
-            hash(2, Mark::Wake, &[2], b"abc"),
-            hash(1, Mark::Closed, &[2], b"abc"),
-            hash(1, Mark::Wake, &[3], b"abc"),
-            hash(1, Mark::Wake, &[2], b"abd"),
-            hash(1, Mark::Wake, &[2], b"abc\0"),
+            hash(2, EntryKind::Wake, &[2], b"abc"),
+            hash(1, EntryKind::Closed, &[2], b"abc"),
+            hash(1, EntryKind::Wake, &[3], b"abc"),
+            hash(1, EntryKind::Wake, &[2], b"abd"),
+            hash(1, EntryKind::Wake, &[2], b"abc\0"),
         ];
-        assert!(!others.contains(&plain));
+        assert!(!others.contains(&baseline));
     }
 
     #[test]
     fn the_hash_is_the_same_on_every_machine() {
         let mut trace = Trace::new(7);
-        trace.turn_on();
-        trace.note(Instant::from_millis(5), Mark::Request, &[1, u64::MAX], &[b"0123456789"]);
+        trace.enable();
+        trace.record(Instant::from_millis(5), EntryKind::Request, &[1, u64::MAX], &[b"0123456789"]);
         let first = trace.hash();
-        trace.note(Instant::from_millis(6), Mark::Response, &[], &[]);
+        trace.record(Instant::from_millis(6), EntryKind::Response, &[], &[]);
         assert_ne!(trace.hash(), first);
     }
 }

@@ -28,7 +28,7 @@ impl Kind {
         }
     }
 
-    /// For class names and element ids.
+    /// The name that CSS classes and element ids use.
     pub const fn slug(self) -> &'static str {
         match self {
             Self::Produce => "produce",

@@ -11,7 +11,7 @@ use crate::model::{Batch, BatchState};
 /// A marker is a single small record.
 const MAX_MARKER_BYTES: usize = 1_024;
 
-/// A batch from its header. [`resolve`] finds out how their transactions ended.
+/// Builds a batch from its header. A transactional batch is `Open` until [`resolve`] finds its marker.
 pub fn batch(header: &BatchHeader, log: &LogView) -> Batch {
     let is_abort = || log.aborted.iter().any(|aborted| aborted.last_offset == header.base_offset);
     Batch {
@@ -51,7 +51,7 @@ pub fn stored_batch(view: &BatchView<'_>) -> Batch {
     }
 }
 
-/// Sets the state of transactional batches from the markers behind them. `open` contains the first offset of each open
+/// Sets the state of transactional batches from the markers after them. `open` contains the first offset of each open
 /// transaction, by producer.
 pub fn resolve(batches: &mut [Batch], open: &BTreeMap<i64, i64>) {
     let mut markers: BTreeMap<i64, BatchState> = BTreeMap::new();
@@ -66,8 +66,8 @@ pub fn resolve(batches: &mut [Batch], open: &BTreeMap<i64, i64>) {
             BatchState::Open | BatchState::Committed | BatchState::Aborted => {
                 let is_open = open.get(&batch.producer_id).is_some_and(|first| batch.base_offset >= *first);
                 // Compaction may have removed the marker. It removes aborted records earlier, so the rest is committed.
-                let settled = markers.get(&batch.producer_id).copied().unwrap_or(BatchState::Committed);
-                batch.state = if is_open { BatchState::Open } else { settled };
+                let outcome = markers.get(&batch.producer_id).copied().unwrap_or(BatchState::Committed);
+                batch.state = if is_open { BatchState::Open } else { outcome };
             }
             BatchState::Plain => {}
         }
@@ -78,7 +78,7 @@ pub fn resolve(batches: &mut [Batch], open: &BTreeMap<i64, i64>) {
 mod tests {
     use super::*;
 
-    fn at(base_offset: i64, producer_id: i64, state: BatchState) -> Batch {
+    fn batch_at(base_offset: i64, producer_id: i64, state: BatchState) -> Batch {
         Batch { base_offset, last_offset: base_offset, records: 1, bytes: 70, producer_id, state }
     }
 
@@ -86,13 +86,13 @@ mod tests {
     fn a_marker_sets_the_state_of_earlier_batches_of_its_producer() {
         use BatchState::*;
         let mut batches = [
-            at(0, 7, Open),
-            at(1, -1, Plain),
-            at(2, 8, Open),
-            at(3, 7, AbortMarker),
-            at(4, 8, CommitMarker),
-            at(5, 7, Open),
-            at(6, 9, Open),
+            batch_at(0, 7, Open),
+            batch_at(1, -1, Plain),
+            batch_at(2, 8, Open),
+            batch_at(3, 7, AbortMarker),
+            batch_at(4, 8, CommitMarker),
+            batch_at(5, 7, Open),
+            batch_at(6, 9, Open),
         ];
         resolve(&mut batches, &BTreeMap::from([(7, 5)]));
         let states = batches.map(|batch| batch.state);

@@ -1,4 +1,4 @@
-//! Shares the width of the stage among the partitions, and decides how much of each is drawn.
+//! Divides the width of the stage among the partitions, and picks a level of detail for each topic.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Detail {
@@ -13,7 +13,7 @@ pub enum Detail {
 }
 
 impl Detail {
-    /// For class names.
+    /// The name that CSS classes use.
     pub const fn slug(self) -> &'static str {
         match self {
             Self::Counts => "counts",
@@ -24,71 +24,75 @@ impl Detail {
     }
 
     /// The width that a topic needs.
-    fn need(self, partitions: usize) -> f64 {
-        let each = match self {
+    fn required_width(self, partitions: usize) -> f64 {
+        let per_partition = match self {
             Self::Counts => return COUNTS_WIDTH,
             Self::Marks => 14.0,
             Self::Batches => 50.0,
             Self::Full => 130.0,
         };
-        each * partitions as f64
+        per_partition * partitions as f64
     }
 }
 
 const COUNTS_WIDTH: f64 = 92.0;
-/// More width does not help.
+/// The maximum width of a column, in pixels.
 const MAX_WIDTH: f64 = 460.0;
 
 /// The columns of one topic.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Columns {
     pub detail: Detail,
-    /// One for each partition, or a single one.
+    /// The number of columns: one per partition, or one in total for a collapsed topic.
     pub count: usize,
     pub width: f64,
 }
 
-/// Lays out topics with these numbers of partitions. `open` is the topic that the visitor looks at: it gets its room first.
-pub fn lay_out(partitions: &[usize], open: Option<usize>, width: f64) -> Vec<Columns> {
-    let least = |partitions| if Detail::Marks.need(partitions) < COUNTS_WIDTH { Detail::Marks } else { Detail::Counts };
-    let mut details: Vec<Detail> = partitions.iter().map(|&count| least(count)).collect();
-    let mut used: f64 = partitions.iter().zip(&details).map(|(&count, detail)| detail.need(count)).sum();
+/// Lays out topics, given their partition counts. The `selected` topic gets its width first.
+pub fn lay_out(partitions: &[usize], selected: Option<usize>, width: f64) -> Vec<Columns> {
+    let min_detail = |partitions| {
+        if Detail::Marks.required_width(partitions) < COUNTS_WIDTH { Detail::Marks } else { Detail::Counts }
+    };
+    let mut details: Vec<Detail> = partitions.iter().map(|&count| min_detail(count)).collect();
+    let mut used: f64 = partitions.iter().zip(&details).map(|(&count, detail)| detail.required_width(count)).sum();
     // Marks for a topic with very many partitions would leave little room for the others.
     let is_too_wide = |topic: usize, detail: Detail| {
-        Some(topic) != open && detail == Detail::Marks && detail.need(partitions[topic]) > width / 2.0
+        Some(topic) != selected && detail == Detail::Marks && detail.required_width(partitions[topic]) > width / 2.0
     };
     let mut grow = |topics: &[usize], detail: Detail| {
         let topics: Vec<usize> =
             topics.iter().copied().filter(|&topic| detail > details[topic] && !is_too_wide(topic, detail)).collect();
-        let more = |&topic: &usize| detail.need(partitions[topic]) - details[topic].need(partitions[topic]);
-        let more: f64 = topics.iter().map(more).sum();
-        if used + more <= width {
-            used += more;
+        let extra = |&topic: &usize| {
+            detail.required_width(partitions[topic]) - details[topic].required_width(partitions[topic])
+        };
+        let extra: f64 = topics.iter().map(extra).sum();
+        if used + extra <= width {
+            used += extra;
             topics.into_iter().for_each(|topic| details[topic] = detail);
         }
     };
     let steps = [Detail::Marks, Detail::Batches, Detail::Full];
-    if let Some(open) = open {
-        steps.into_iter().rev().for_each(|detail| grow(&[open], detail));
+    if let Some(selected) = selected {
+        steps.into_iter().rev().for_each(|detail| grow(&[selected], detail));
     }
     let mut smallest_first: Vec<usize> = (0..partitions.len()).collect();
     smallest_first.sort_by_key(|&topic| partitions[topic]);
-    // Topics of the same size look alike.
+    // Topics with the same partition count get the same level of detail.
     for detail in steps {
-        smallest_first.chunk_by(|&a, &b| partitions[a] == partitions[b]).for_each(|alike| grow(alike, detail));
+        smallest_first.chunk_by(|&a, &b| partitions[a] == partitions[b]).for_each(|same_size| grow(same_size, detail));
     }
-    share(partitions, &details, width - used)
+    distribute_spare_width(partitions, &details, width - used)
 }
 
 /// Distributes the spare width among the partitions with the most detail.
-fn share(partitions: &[usize], details: &[Detail], spare: f64) -> Vec<Columns> {
-    let most = details.iter().copied().max().filter(|detail| *detail > Detail::Counts);
-    let wide: usize =
-        partitions.iter().zip(details).filter(|(_, detail)| Some(**detail) == most).map(|(count, _)| count).sum();
+fn distribute_spare_width(partitions: &[usize], details: &[Detail], spare: f64) -> Vec<Columns> {
+    let max_detail = details.iter().copied().max().filter(|detail| *detail > Detail::Counts);
+    let detailed_partitions: usize =
+        partitions.iter().zip(details).filter(|(_, detail)| Some(**detail) == max_detail).map(|(count, _)| count).sum();
     let column = |(&partitions, &detail): (&usize, &Detail)| {
         let count = if detail == Detail::Counts { 1 } else { partitions };
-        let more = if Some(detail) == most { spare.max(0.0) / wide.max(1) as f64 } else { 0.0 };
-        let width = (detail.need(partitions) / count.max(1) as f64 + more).min(MAX_WIDTH);
+        let extra = if Some(detail) == max_detail { spare.max(0.0) / detailed_partitions.max(1) as f64 } else { 0.0 };
+        let width = (detail.required_width(partitions) / count.max(1) as f64 + extra).min(MAX_WIDTH);
         Columns { detail, count, width: width.floor() }
     };
     partitions.iter().zip(details).map(column).collect()
@@ -99,12 +103,12 @@ fn share(partitions: &[usize], details: &[Detail], spare: f64) -> Vec<Columns> {
 const MAX_STACKED: usize = 12;
 
 /// Lays out the partitions below each other, each `width` wide. Topics that would make the list too long show counts.
-pub fn stack(partitions: &[usize], open: Option<usize>, width: f64) -> Vec<Columns> {
-    let mut room = MAX_STACKED;
+pub fn stack(partitions: &[usize], selected: Option<usize>, width: f64) -> Vec<Columns> {
+    let mut remaining = MAX_STACKED;
     let mut stacked = vec![Columns { detail: Detail::Counts, count: 1, width }; partitions.len()];
-    for topic in open.into_iter().chain((0..partitions.len()).filter(|topic| Some(*topic) != open)) {
-        if partitions[topic] <= room || (Some(topic) == open && partitions[topic] <= 4 * MAX_STACKED) {
-            room = room.saturating_sub(partitions[topic]);
+    for topic in selected.into_iter().chain((0..partitions.len()).filter(|topic| Some(*topic) != selected)) {
+        if partitions[topic] <= remaining || (Some(topic) == selected && partitions[topic] <= 4 * MAX_STACKED) {
+            remaining = remaining.saturating_sub(partitions[topic]);
             stacked[topic].detail = Detail::Full;
             stacked[topic].count = partitions[topic];
         }
@@ -118,8 +122,8 @@ mod tests {
 
     /// The detail, number and width of the columns, as text.
     fn text(columns: &[Columns]) -> String {
-        let one = |columns: &Columns| format!("{} {}x{}", columns.detail.slug(), columns.count, columns.width);
-        columns.iter().map(one).collect::<Vec<_>>().join(", ")
+        let describe = |columns: &Columns| format!("{} {}x{}", columns.detail.slug(), columns.count, columns.width);
+        columns.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 
     #[test]
@@ -135,8 +139,8 @@ mod tests {
             (&[3, 5], Some(1), 780.0, "marks 3x14, full 5x147"),
             (&[12, 8, 6, 4], None, 768.0, "marks 12x14, marks 8x14, marks 6x14, batches 4x101"),
         ];
-        for (partitions, open, width, expected) in cases {
-            assert_eq!(text(&lay_out(partitions, open, width)), expected, "{partitions:?} in {width}");
+        for (partitions, selected, width, expected) in cases {
+            assert_eq!(text(&lay_out(partitions, selected, width)), expected, "{partitions:?} in {width}");
         }
     }
 
@@ -147,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn long_stacks_are_folded() {
+    fn long_stacks_are_collapsed() {
         assert_eq!(text(&stack(&[3, 50, 2], None, 200.0)), "full 3x200, counts 1x200, full 2x200");
         assert_eq!(text(&stack(&[3, 20], Some(1), 200.0)), "counts 1x200, full 20x200");
     }

@@ -14,12 +14,12 @@ use crate::message::{BatchDetails, FrameDetails, RecordDetails};
 use crate::text;
 
 /// The page shows this many bytes of a frame or a batch.
-const SHOWN_BYTES: usize = 2_048;
+const MAX_SHOWN_BYTES: usize = 2_048;
 /// The page shows this many records of a batch.
-const SHOWN_RECORDS: usize = 100;
-const SHOWN_TEXT: usize = 2_000;
+const MAX_SHOWN_RECORDS: usize = 100;
+const MAX_TEXT_BYTES: usize = 2_000;
 /// Batches that decompress to more bytes are not shown.
-const INFLATE_CAP: usize = 16 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES: usize = 16 * 1024 * 1024;
 
 /// Decodes the message of an API into its `Debug` text.
 macro_rules! by_api {
@@ -60,7 +60,7 @@ fn response_text(api_key: i16, version: i16, frame: Bytes) -> Option<String> {
         32 => DescribeConfigsResponse, 37 => CreatePartitionsResponse, 42 => DeleteGroupsResponse, 44 => IncrementalAlterConfigsResponse,
         47 => OffsetDeleteResponse, 60 => DescribeClusterResponse,
     )
-    // The text is that of a pair: the correlation id and the message.
+    // The text is a tuple of the correlation id and the message. Keep only the message.
     .map(|pair| pair.split_once(", ").map_or(String::new(), |(_, message)| message.trim_end_matches(')').to_owned()))
 }
 
@@ -165,8 +165,8 @@ pub fn summarize_response(api_key: i16, version: i16, frame: &Bytes) -> Summary 
 /// The ids and names of the topics in a Metadata response.
 pub fn topic_names(version: i16, frame: &Bytes) -> Vec<([u8; 16], Rc<str>)> {
     let Ok((_, response)) = decode_response::<MetadataResponse>(frame.clone(), version) else { return Vec::new() };
-    let named = response.topics.iter().filter(|topic| topic.error_code == 0);
-    named.filter_map(|topic| Some((*topic.topic_id.as_bytes(), topic.name.as_ref()?.as_str().into()))).collect()
+    let topics = response.topics.iter().filter(|topic| topic.error_code == 0);
+    topics.filter_map(|topic| Some((*topic.topic_id.as_bytes(), topic.name.as_ref()?.as_str().into()))).collect()
 }
 
 fn record_set(topic: &TopicRef, partition: i32, records: Option<&Bytes>) -> Option<RecordSet> {
@@ -182,13 +182,13 @@ fn first_error(codes: impl Iterator<Item = i16>) -> Option<Rc<str>> {
 
 /// The first group, topic, key or transactional id in a request.
 fn first_name(lines: &[Field]) -> Option<Rc<str>> {
-    let named = |wanted: &[&str]| {
+    let find_value = |field_names: &[&str]| {
         let line = lines
             .iter()
-            .find(|line| wanted.contains(&&*line.name) && line.value.starts_with('"') && line.value.len() > 2)?;
+            .find(|line| field_names.contains(&&*line.name) && line.value.starts_with('"') && line.value.len() > 2)?;
         Some(line.value.trim_matches('"').into())
     };
-    named(&["GroupId"]).or_else(|| named(&["Key", "Name", "ResourceName", "TransactionalId"])).or_else(|| {
+    find_value(&["GroupId"]).or_else(|| find_value(&["Key", "Name", "ResourceName", "TransactionalId"])).or_else(|| {
         let keys = lines.iter().position(|line| ["CoordinatorKeys", "Groups", "TopicNames"].contains(&&*line.name))?;
         lines
             .get(keys + 1)
@@ -200,11 +200,16 @@ fn first_name(lines: &[Field]) -> Option<Rc<str>> {
 pub fn request_details(frame: &Bytes) -> FrameDetails {
     let mut lines = Vec::new();
     if let Ok((head, body)) = decode_request_head(frame) {
-        let client = head.client_id.as_ref().map_or("null".into(), |id| text::shown(id.as_str().as_bytes(), 200));
-        let mut at = 0;
+        let client = head.client_id.as_ref().map_or("null".into(), |id| text::escape(id.as_str().as_bytes(), 200));
+        let mut position = 0;
         let mut line = |name: &str, value: String, len: u32| {
-            lines.push(Field { name: name.into(), value: value.into(), bytes: Some((at, len)), ..Field::default() });
-            at += len;
+            lines.push(Field {
+                name: name.into(),
+                value: value.into(),
+                bytes: Some((position, len)),
+                ..Field::default()
+            });
+            position += len;
         };
         line("ApiKey", format!("{} ({})", head.api_key, crate::api::name(head.api_key)), 2);
         line("ApiVersion", head.api_version.to_string(), 2);
@@ -229,30 +234,30 @@ pub fn response_details(api_key: i16, version: i16, frame: &Bytes) -> FrameDetai
 }
 
 fn frame_details(frame: &Bytes, fields: Vec<Field>) -> FrameDetails {
-    let bytes = frame[..frame.len().min(SHOWN_BYTES)].to_vec();
+    let bytes = frame[..frame.len().min(MAX_SHOWN_BYTES)].to_vec();
     FrameDetails { bytes, total_bytes: frame.len() as u64, fields }
 }
 
 pub fn batch_details(bytes: &[u8]) -> BatchDetails {
     let mut details = BatchDetails {
-        bytes: bytes[..bytes.len().min(SHOWN_BYTES)].to_vec(),
+        bytes: bytes[..bytes.len().min(MAX_SHOWN_BYTES)].to_vec(),
         total_bytes: bytes.len() as u64,
         fields: fields::batch_header(bytes),
         ..BatchDetails::default()
     };
-    let unreadable = |error: &dyn std::fmt::Display| Some(format!("The records cannot be read: {error}").into());
+    let describe_error = |error: &dyn std::fmt::Display| Some(format!("The records cannot be read: {error}").into());
     let view = match batch::BatchView::parse(bytes) {
         Ok(view) => view,
-        Err(error) => return BatchDetails { unreadable: unreadable(&error), ..details },
+        Err(error) => return BatchDetails { decode_error: describe_error(&error), ..details },
     };
     details.total_records = view.count().max(0) as u32;
-    match view.records(INFLATE_CAP) {
-        Err(error) => details.unreadable = unreadable(&error),
+    match view.records(MAX_DECOMPRESSED_BYTES) {
+        Err(error) => details.decode_error = describe_error(&error),
         Ok(records) => {
-            for record in records.iter().take(SHOWN_RECORDS) {
+            for record in records.iter().take(MAX_SHOWN_RECORDS) {
                 match record {
                     Ok(record) => details.records.push(record_details(&record)),
-                    Err(error) => details.unreadable = unreadable(&error),
+                    Err(error) => details.decode_error = describe_error(&error),
                 }
             }
         }
@@ -261,13 +266,13 @@ pub fn batch_details(bytes: &[u8]) -> BatchDetails {
 }
 
 fn record_details(record: &batch::Record<'_>) -> RecordDetails {
-    let shown = |bytes: &[u8]| Rc::<str>::from(text::shown(bytes, SHOWN_TEXT));
+    let escape = |bytes: &[u8]| Rc::<str>::from(text::escape(bytes, MAX_TEXT_BYTES));
     RecordDetails {
         offset: record.offset,
         timestamp: record.timestamp,
-        key: record.key.map(shown),
-        value: record.value.map(shown),
-        headers: record.headers.map(|header| (shown(header.key), header.value.map(shown))).take(50).collect(),
+        key: record.key.map(escape),
+        value: record.value.map(escape),
+        headers: record.headers.map(|header| (escape(header.key), header.value.map(escape))).take(50).collect(),
     }
 }
 
@@ -335,7 +340,7 @@ mod tests {
     #[test]
     fn a_batch_shows_its_records() {
         let details = batch_details(&batch());
-        assert_eq!((details.total_records, details.unreadable), (2, None));
+        assert_eq!((details.total_records, details.decode_error), (2, None));
         let first = &details.records[0];
         assert_eq!((first.key.as_deref(), first.value.as_deref()), (Some("key"), Some("value")));
         assert_eq!(first.headers, [("trace".into(), Some("7".into()))]);
@@ -344,10 +349,10 @@ mod tests {
 
     #[test]
     fn invalid_frames_are_shown_as_bytes() {
-        let nonsense = Bytes::from_static(&[0, 0, 0, 9, 1, 2]);
-        assert_eq!(request_details(&nonsense).fields, []);
-        assert_eq!(summarize_request(0, 9, &nonsense), Summary::default());
-        assert_eq!(summarize_response(1, 12, &nonsense), Summary::default());
-        assert!(batch_details(&nonsense).unreadable.is_some());
+        let garbage = Bytes::from_static(&[0, 0, 0, 9, 1, 2]);
+        assert_eq!(request_details(&garbage).fields, []);
+        assert_eq!(summarize_request(0, 9, &garbage), Summary::default());
+        assert_eq!(summarize_response(1, 12, &garbage), Summary::default());
+        assert!(batch_details(&garbage).decode_error.is_some());
     }
 }

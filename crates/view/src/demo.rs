@@ -8,7 +8,7 @@ const TOPIC: &str = "orders";
 /// Short, so that visitors see how a group notices a lost member.
 pub const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// A consumer that commits often and has a short session, so that visitors can watch both.
+/// A consumer that commits often and has a short session timeout, so that visitors can watch both.
 pub fn consumer(name: &str, group: &str, topic: &str) -> ConsumerSpec {
     ConsumerSpec {
         auto_commit: Some(Duration::from_secs(3)),

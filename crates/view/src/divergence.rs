@@ -2,20 +2,20 @@
 
 use shore_broker::view::LogView;
 
-/// The offset from which on the records of a replica differ from the leader's. `None` if the leader has them all.
+/// The first offset at which a replica's log differs from the leader's. `None` if the leader has them all.
 pub fn diverges_at(leader: &LogView, replica: &LogView) -> Option<i64> {
-    let common = leader.epochs.iter().rev().find(|(epoch, _)| replica.epochs.iter().any(|(known, _)| known == epoch));
-    let at = match common {
-        Some(&(epoch, _)) => end_of(leader, epoch).min(end_of(replica, epoch)),
+    let common = leader.epochs.iter().rev().find(|(epoch, _)| replica.epochs.iter().any(|(other, _)| other == epoch));
+    let offset = match common {
+        Some(&(epoch, _)) => epoch_end_offset(leader, epoch).min(epoch_end_offset(replica, epoch)),
         // The leader is empty, or has deleted all records that the replica has.
         None => leader.start_offset,
     };
-    (at < replica.end_offset).then_some(at)
+    (offset < replica.end_offset).then_some(offset)
 }
 
-/// The end of the records of an epoch.
-fn end_of(log: &LogView, epoch: i32) -> i64 {
-    let next = log.epochs.iter().find(|(known, _)| *known > epoch);
+/// The end offset of a leader epoch.
+fn epoch_end_offset(log: &LogView, epoch: i32) -> i64 {
+    let next = log.epochs.iter().find(|(other, _)| *other > epoch);
     next.map_or(log.end_offset, |&(_, start)| start)
 }
 

@@ -9,7 +9,7 @@ use shore_broker::txn::TxnEvent;
 use shore_wire::records::metadata::MetadataRecord;
 
 use crate::model::{Partition, Screen, Topic};
-use crate::text::{self, count, grouped, size};
+use crate::text::{self, count, format_number, size};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventEntry {
@@ -60,7 +60,7 @@ impl Subject {
         }
     }
 
-    /// For class names.
+    /// The name that CSS classes use.
     pub const fn slug(&self) -> &'static str {
         match self {
             Self::Node(..) => "metadata",
@@ -72,46 +72,46 @@ impl Subject {
     }
 }
 
-/// Describes an event inside of `node`. `None` for events that requests or [`changes`] show already, and for very frequent
-/// ones.
+/// Describes an event on `node`. Returns `None` for very frequent events, and for those that the request list or
+/// [`changes`] already shows.
 pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
     let (subject, text, transition) = match event {
         Event::ControllerElected { epoch } => {
             (node.clone(), format!("Active controller, elected in epoch {epoch}"), None)
         }
         Event::AppendRefused { topic, partition, error, message } => {
-            (partition_of(topic, *partition), format!("Rejected an append with {}: {message}", error.name()), None)
+            (partition_subject(topic, *partition), format!("Rejected an append with {}: {message}", error.name()), None)
         }
         Event::LogStartMoved { topic, partition, from, to } => {
-            let text = format!("Deleted offsets {} to {}", grouped(*from), grouped(*to - 1));
-            (partition_of(topic, *partition), text, None)
+            let text = format!("Deleted offsets {} to {}", format_number(*from), format_number(*to - 1));
+            (partition_subject(topic, *partition), text, None)
         }
         Event::CleaningBegan { topic, partition, range } => {
             let text = format!(
                 "Cleaner started: {} of {} are dirty, offsets {} to {}",
                 size(range.dirty_bytes),
                 size(range.clean_bytes + range.dirty_bytes),
-                grouped(range.first_dirty),
-                grouped(range.first_uncleanable - 1)
+                format_number(range.first_dirty),
+                format_number(range.first_uncleanable - 1)
             );
-            (partition_of(topic, *partition), text, None)
+            (partition_subject(topic, *partition), text, None)
         }
         Event::LogCleaned { topic, partition, cleaned } => {
             let text = format!(
                 "Cleaned up to offset {}: kept {} of {} records, {} of {}, {} of {} segments",
-                grouped(cleaned.to),
-                grouped(cleaned.records_after as i64),
-                grouped(cleaned.records_before as i64),
+                format_number(cleaned.to),
+                format_number(cleaned.records_after as i64),
+                format_number(cleaned.records_before as i64),
                 size(cleaned.bytes_after),
                 size(cleaned.bytes_before),
                 cleaned.segments_after,
                 cleaned.segments_before
             );
-            (partition_of(topic, *partition), text, None)
+            (partition_subject(topic, *partition), text, None)
         }
         Event::MetadataRecord { record: MetadataRecord::Config(record) } => {
             let subject = match record.resource_type {
-                TOPIC => Subject::Topic(record.resource_name.as_str().into()),
+                TOPIC_RESOURCE_TYPE => Subject::Topic(record.resource_name.as_str().into()),
                 _ => node.clone(),
             };
             let text = match &record.value {
@@ -120,8 +120,8 @@ pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
             };
             (subject, text, None)
         }
-        Event::Group(event) => group_event(event)?,
-        Event::Transaction(event) => transaction_event(event),
+        Event::Group(event) => describe_group_event(event)?,
+        Event::Transaction(event) => describe_transaction_event(event),
         Event::StoreFailed { reason } => (node.clone(), format!("Storage failed: {reason}"), None),
         Event::StoreRecovered => (node.clone(), "Storage works again".into(), None),
         Event::RequestReceived { .. }
@@ -143,32 +143,32 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
         return changes;
     }
     for node in new.brokers() {
-        let was_fenced = old.node(node.id).map(|known| known.is_fenced);
+        let was_fenced = old.node(node.id).map(|old_node| old_node.is_fenced);
         if was_fenced.is_some_and(|was_fenced| was_fenced != node.is_fenced) {
             let text = if node.is_fenced { "Fenced by the controller" } else { "Can lead partitions again" };
             changes.push(EventEntry::new(Subject::Node(node.id, node.name().into()), text.into(), true));
         }
     }
-    let is_in = |topic: &Topic, screen: &Screen| screen.topics.iter().any(|known| known.id == topic.id);
+    let is_in = |topic: &Topic, screen: &Screen| screen.topics.iter().any(|other| other.id == topic.id);
     for topic in old.topics.iter().filter(|topic| !is_in(topic, new)) {
         changes.push(EventEntry::new(Subject::Topic(topic.name.clone()), "Deleted".into(), true));
     }
     for topic in &new.topics {
-        let Some(known) = old.topics.iter().find(|known| known.id == topic.id) else {
+        let Some(old_topic) = old.topics.iter().find(|old_topic| old_topic.id == topic.id) else {
             let text = match topic.partitions.first() {
                 Some(first) => {
                     let (partitions, replicas) = (topic.partitions.len(), first.replicas.len());
                     format!("Created with {}, {}", count(partitions, "partition"), count(replicas, "replica"))
                 }
-                // Those of internal topics are hidden.
+                // The partitions of internal topics are hidden.
                 None => "Created".to_owned(),
             };
             changes.push(EventEntry::new(Subject::Topic(topic.name.clone()), text, true));
             continue;
         };
-        // Internal topics have many partitions, which change alike.
-        for (before, after) in known.partitions.iter().zip(&topic.partitions).filter(|_| !topic.internal) {
-            if let Some(text) = leadership(before, after) {
+        // Internal topics have many partitions, whose events would be repetitive.
+        for (before, after) in old_topic.partitions.iter().zip(&topic.partitions).filter(|_| !topic.internal) {
+            if let Some(text) = describe_leadership_change(before, after) {
                 let subject = Subject::Partition(topic.name.clone(), after.index);
                 changes.push(EventEntry::new(subject, text, after.leader < 0));
             }
@@ -177,7 +177,7 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
                 let text = format!(
                     "The new leader lacks {}, from offset {} on",
                     count((to - from) as u64, "committed record"),
-                    grouped(from)
+                    format_number(from)
                 );
                 changes.push(EventEntry::new(subject, text, true));
             }
@@ -186,7 +186,7 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
     changes
 }
 
-fn leadership(before: &Partition, after: &Partition) -> Option<String> {
+fn describe_leadership_change(before: &Partition, after: &Partition) -> Option<String> {
     let in_sync = |partition: &Partition| {
         partition.replicas.iter().filter(|replica| replica.is_in_sync).map(|replica| replica.broker).collect::<Vec<_>>()
     };
@@ -217,16 +217,16 @@ fn is_important(event: &Event) -> bool {
     }
 }
 
-const TOPIC: i8 = 2;
+const TOPIC_RESOURCE_TYPE: i8 = 2;
 
-fn partition_of(topic: &str, partition: i32) -> Subject {
+fn partition_subject(topic: &str, partition: i32) -> Subject {
     Subject::Partition(topic.into(), partition)
 }
 
 /// The subject, the text, and the old and the new state.
 type Description = (Subject, String, Option<(Rc<str>, Rc<str>)>);
 
-fn group_event(event: &GroupEvent) -> Option<Description> {
+fn describe_group_event(event: &GroupEvent) -> Option<Description> {
     let (group, text) = match event {
         GroupEvent::StateChanged { group, from, to, reason } => {
             let transition = Some((from.as_str().into(), to.as_str().into()));
@@ -242,7 +242,7 @@ fn group_event(event: &GroupEvent) -> Option<Description> {
         GroupEvent::MemberReplaced { group, instance, .. } => {
             (group, format!("Static member {instance} rejoined with a new member id"))
         }
-        GroupEvent::MemberRemoved { group, member, why } => (group, departure(member, *why)),
+        GroupEvent::MemberRemoved { group, member, reason } => (group, describe_removal(member, *reason)),
         GroupEvent::GenerationStarted { group, generation, protocol, members, .. } => {
             let protocol = protocol.as_deref().unwrap_or("no protocol");
             (group, format!("Generation {generation} started with {}, {protocol}", count(*members, "member")))
@@ -267,18 +267,18 @@ fn group_event(event: &GroupEvent) -> Option<Description> {
     Some((Subject::Group(group.as_ref().into()), text, None))
 }
 
-fn departure(member: &str, why: RemovalReason) -> String {
-    let reason = match why {
+fn describe_removal(member: &str, reason: RemovalReason) -> String {
+    let description = match reason {
         RemovalReason::Left => return format!("{member} left"),
         RemovalReason::SessionTimeout => "no heartbeat within session.timeout.ms",
         RemovalReason::RebalanceTimeout => "did not rejoin in time",
         RemovalReason::SyncTimeout => "did not sync in time",
         RemovalReason::GroupTooLarge => "the group is too large",
     };
-    format!("{member} was removed: {reason}")
+    format!("{member} was removed: {description}")
 }
 
-fn transaction_event(event: &TxnEvent) -> Description {
+fn describe_transaction_event(event: &TxnEvent) -> Description {
     let subject = |id: &str| Subject::Transaction(id.into());
     match event {
         TxnEvent::StateChanged { transactional_id, from, to, producer_id, producer_epoch, partitions } => {
@@ -342,7 +342,7 @@ mod tests {
                 Event::Group(GroupEvent::MemberRemoved {
                     group: group.clone(),
                     member: "m-1".into(),
-                    why: RemovalReason::SessionTimeout,
+                    reason: RemovalReason::SessionTimeout,
                 }),
                 "billing m-1 was removed: no heartbeat within session.timeout.ms",
             ),
@@ -362,7 +362,7 @@ mod tests {
             (described.transition, described.is_important),
             (Some(("Stable".into(), "PreparingRebalance".into())), true)
         );
-        let begun = TxnEvent::StateChanged {
+        let created = TxnEvent::StateChanged {
             transactional_id: "pay".into(),
             from: None,
             to: TransactionState::Empty,
@@ -370,7 +370,7 @@ mod tests {
             producer_epoch: 0,
             partitions: 0,
         };
-        let described = describe(&Event::Transaction(begun), &node).expect("a new transactional id");
+        let described = describe(&Event::Transaction(created), &node).expect("a new transactional id");
         assert_eq!(
             (described.transition, &*described.text),
             (Some(("new".into(), "Empty".into())), "producer 7, epoch 0, 0 partitions")

@@ -21,9 +21,9 @@ pub struct Field {
 /// The header of a record batch (format 2).
 pub fn batch_header(bytes: &[u8]) -> Vec<Field> {
     let mut lines = Vec::new();
-    let mut at = 0;
+    let mut position = 0;
     for &(name, len) in &BATCH_HEADER {
-        let Some(raw) = bytes.get(at..at + len) else { break };
+        let Some(raw) = bytes.get(position..position + len) else { break };
         let value =
             raw.iter().fold(if raw[0] & 0x80 == 0 { 0 } else { -1_i64 }, |sum, &byte| (sum << 8) | i64::from(byte));
         lines.push(Field {
@@ -31,9 +31,9 @@ pub fn batch_header(bytes: &[u8]) -> Vec<Field> {
             name: name.into(),
             value: batch_value(name, value).into(),
             meaning: batch_meaning(name, value, bytes).into(),
-            bytes: Some((at as u32, len as u32)),
+            bytes: Some((position as u32, len as u32)),
         });
-        at += len;
+        position += len;
     }
     lines
 }
@@ -58,7 +58,7 @@ fn batch_value(name: &str, value: i64) -> String {
     match name {
         "crc" => format!("0x{:08x}", value as u32),
         "attributes" => format!("0b{:08b}", value as u16),
-        _ => text::grouped(value),
+        _ => text::format_number(value),
     }
 }
 
@@ -109,13 +109,13 @@ fn attributes(value: i64) -> String {
 /// Splits the `Debug` text of a message into fields. The entries of lists are numbered.
 pub fn message(debug: &str) -> Vec<Field> {
     let mut parser = Parser { rest: debug, lines: Vec::new() };
-    parser.value(0, "");
+    parser.parse_value(0, "");
     parser.lines
 }
 
 /// Longer messages are cut off.
 const MAX_LINES: usize = 400;
-const MAX_VALUE: usize = 160;
+const MAX_VALUE_BYTES: usize = 160;
 
 struct Parser<'a> {
     rest: &'a str,
@@ -125,27 +125,27 @@ struct Parser<'a> {
 impl<'a> Parser<'a> {
     /// Reads a value. A scalar becomes one line, a struct or a list becomes a line for itself and lines for its
     /// children.
-    fn value(&mut self, depth: u8, name: &str) {
+    fn parse_value(&mut self, depth: u8, name: &str) {
         let wrapped = ["Some(", "StrBytes(b", "StrBytes("].iter().find_map(|token| self.rest.strip_prefix(token));
         if let Some(inner) = wrapped {
             self.rest = inner;
-            self.value(depth, name);
-            self.take(")");
-        } else if let Some(id) = self.uuid() {
-            self.line(depth, name, &id);
+            self.parse_value(depth, name);
+            self.consume(")");
+        } else if let Some(id) = self.parse_uuid() {
+            self.push_line(depth, name, &id);
         } else if self.rest.starts_with('[') {
-            self.list(depth, name);
-        } else if let Some(at) = self.struct_body() {
-            self.rest = &self.rest[at..];
-            self.fields(depth, name);
+            self.parse_list(depth, name);
+        } else if let Some(position) = self.struct_body_start() {
+            self.rest = &self.rest[position..];
+            self.parse_fields(depth, name);
         } else {
-            let value = self.scalar();
-            self.line(depth, name, value);
+            let value = self.parse_scalar();
+            self.push_line(depth, name, value);
         }
     }
 
     /// Reads a topic id or another UUID, and prints it as Kafka does.
-    fn uuid(&mut self) -> Option<String> {
+    fn parse_uuid(&mut self) -> Option<String> {
         let (numbers, rest) = self.rest.strip_prefix("Uuid([")?.split_once("])")?;
         let bytes: Result<Vec<u8>, _> = numbers.split(", ").map(str::parse).collect();
         let id = shore_base::Uuid(bytes.ok()?.try_into().ok()?);
@@ -154,67 +154,67 @@ impl<'a> Parser<'a> {
     }
 
     /// The position of the first field, if a struct comes next.
-    fn struct_body(&self) -> Option<usize> {
-        let name = self.rest.find(|character: char| !character.is_alphanumeric() && character != '_')?;
+    fn struct_body_start(&self) -> Option<usize> {
+        let name = self.rest.find(|ch: char| !ch.is_alphanumeric() && ch != '_')?;
         (name > 0 && self.rest[name..].starts_with(" { ")).then_some(name + 3)
     }
 
-    fn fields(&mut self, depth: u8, name: &str) {
-        let below = if name.is_empty() {
+    fn parse_fields(&mut self, depth: u8, name: &str) {
+        let child_depth = if name.is_empty() {
             depth
         } else {
-            self.line(depth, name, "");
+            self.push_line(depth, name, "");
             depth + 1
         };
         while let Some(colon) = self.rest.find(": ") {
             let field = &self.rest[..colon];
             self.rest = &self.rest[colon + 2..];
             let lines = self.lines.len();
-            self.value(below, field.trim_start_matches("r#"));
+            self.parse_value(child_depth, field.trim_start_matches("r#"));
             // Nearly always empty.
             if field == "unknown_tagged_fields" {
                 self.lines.truncate(lines);
             }
-            if !self.take(", ") {
+            if !self.consume(", ") {
                 break;
             }
         }
-        self.take(" }");
+        self.consume(" }");
     }
 
-    fn list(&mut self, depth: u8, name: &str) {
+    fn parse_list(&mut self, depth: u8, name: &str) {
         self.rest = &self.rest[1..];
-        if self.take("]") {
-            self.line(depth, name, "[]");
+        if self.consume("]") {
+            self.push_line(depth, name, "[]");
             return;
         }
         let index = self.lines.len();
-        self.line(depth, name, "");
+        self.push_line(depth, name, "");
         let mut entries = 0;
         loop {
             let label = format!("[{entries}]");
-            self.value(depth + 1, &label);
+            self.parse_value(depth + 1, &label);
             entries += 1;
-            if !self.take(", ") {
+            if !self.consume(", ") {
                 break;
             }
         }
-        self.take("]");
+        self.consume("]");
         if let Some(head) = self.lines.get_mut(index) {
             head.value = format!("{entries} {}", if entries == 1 { "entry" } else { "entries" }).into();
         }
     }
 
-    /// Reads a scalar up to the comma or bracket behind it. Quoted text and nested brackets may contain these too.
-    fn scalar(&mut self) -> &'a str {
+    /// Reads a scalar up to the comma or bracket after it. Quoted text and nested brackets may contain these too.
+    fn parse_scalar(&mut self) -> &'a str {
         let (mut quoted, mut escaped, mut depth) = (false, false, 0);
-        let end = self.rest.char_indices().find(|&(_, character)| {
+        let end = self.rest.char_indices().find(|&(_, ch)| {
             if quoted {
-                quoted = escaped || character != '"';
-                escaped = !escaped && character == '\\';
+                quoted = escaped || ch != '"';
+                escaped = !escaped && ch == '\\';
                 return false;
             }
-            match character {
+            match ch {
                 '"' => quoted = true,
                 '(' | '{' | '[' => depth += 1,
                 ')' | '}' | ']' if depth > 0 => depth -= 1,
@@ -223,14 +223,14 @@ impl<'a> Parser<'a> {
             }
             false
         });
-        let end = end.map_or(self.rest.len(), |(at, _)| at);
+        let end = end.map_or(self.rest.len(), |(position, _)| position);
         // The last field of a struct is followed by " }". That space is not part of the value.
         let value = self.rest[..end].trim_end();
         self.rest = &self.rest[value.len()..];
         value
     }
 
-    fn line(&mut self, depth: u8, name: &str, value: &str) {
+    fn push_line(&mut self, depth: u8, name: &str, value: &str) {
         if self.lines.len() >= MAX_LINES {
             return;
         }
@@ -238,12 +238,12 @@ impl<'a> Parser<'a> {
         self.lines.push(Field {
             depth,
             name: kafka_name(name).into(),
-            value: text::shown(value.as_bytes(), MAX_VALUE).into(),
+            value: text::escape(value.as_bytes(), MAX_VALUE_BYTES).into(),
             ..Field::default()
         });
     }
 
-    fn take(&mut self, token: &str) -> bool {
+    fn consume(&mut self, token: &str) -> bool {
         match self.rest.strip_prefix(token) {
             Some(rest) => {
                 self.rest = rest;
@@ -260,8 +260,8 @@ fn kafka_name(name: &str) -> String {
         return name.into();
     }
     let words = name.split('_').map(|word| {
-        let mut characters = word.chars();
-        characters.next().map_or(String::new(), |first| first.to_uppercase().chain(characters).collect())
+        let mut chars = word.chars();
+        chars.next().map_or(String::new(), |first| first.to_uppercase().chain(chars).collect())
     });
     words.collect()
 }
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_text_is_no_endless_loop() {
+    fn parsing_malformed_text_terminates() {
         for debug in ["", "{", "[", "[[[", "Some(", "A { b: ", "A { b: \"", "]", "a, b"] {
             message(debug);
         }

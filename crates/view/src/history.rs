@@ -49,7 +49,7 @@ pub struct Branch {
 pub struct Mark {
     pub at_micros: u64,
     pub text: Rc<str>,
-    /// For class names.
+    /// The name that CSS classes use.
     pub kind: Rc<str>,
 }
 
@@ -58,14 +58,14 @@ pub struct Mark {
 pub struct Activity {
     /// The records that were acknowledged in each second.
     acknowledged: Vec<u32>,
-    /// With the ids of their events.
+    /// Each mark, with the id of its event.
     marks: Vec<(u64, Rc<Mark>)>,
-    last_event: u64,
+    last_event_id: u64,
 }
 
 /// The maximum number of buckets in the throughput chart.
 const MAX_BUCKETS: u64 = 240;
-/// The newest marks are shown.
+/// Only this many of the newest marks are shown.
 const MAX_MARKS: usize = 100;
 
 impl Activity {
@@ -80,18 +80,18 @@ impl Activity {
                 self.acknowledged[second] += numbers.len() as u32;
             }
         }
-        let new = observer.events().rev().take_while(|event| event.id > self.last_event);
+        let new = observer.events().rev().take_while(|event| event.id > self.last_event_id);
         let mut marks: Vec<_> = new.filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
         marks.reverse();
         self.marks.append(&mut marks);
-        self.last_event = self.last_event.max(observer.events().last().map_or(0, |event| event.id));
+        self.last_event_id = self.last_event_id.max(observer.events().last().map_or(0, |event| event.id));
     }
 
     /// Discards everything after `now`.
     pub fn truncate(&mut self, now: Instant, observer: &Observer) {
         self.acknowledged.truncate(now.since(Instant::ZERO).as_secs() as usize + 1);
-        self.last_event = observer.events().last().map_or(0, |event| event.id);
-        self.marks.retain(|(event, _)| *event <= self.last_event);
+        self.last_event_id = observer.events().last().map_or(0, |event| event.id);
+        self.marks.retain(|(event, _)| *event <= self.last_event_id);
     }
 
     pub fn marks(&self) -> Vec<Rc<Mark>> {
@@ -132,7 +132,7 @@ fn mark(event: &EventEntry) -> Option<Mark> {
     };
     let kind = match event.subject {
         Subject::Node(..) if is_recovery(&event.text) => "good",
-        Subject::Node(..) | Subject::Partition(..) => "bad",
+        Subject::Node(..) | Subject::Partition(..) => "error",
         _ => event.subject.slug(),
     };
     Some(Mark { at_micros: event.at_micros, text: text.into(), kind: kind.into() })
@@ -153,28 +153,28 @@ mod tests {
     #[test]
     fn a_branch_records_its_throughput_and_its_marks() {
         let (mut world, mut observer, mut activity) = (test_node::world(), Observer::default(), Activity::default());
-        let mut pass = |world: &mut shore_sim::World, activity: &mut Activity, seconds: u64| {
+        let mut advance = |world: &mut shore_sim::World, activity: &mut Activity, seconds: u64| {
             for _ in 0..seconds * 4 {
                 world.advance(world.now() + Duration::from_millis(250));
                 let events = world.events();
-                observer.note(world, &events);
+                observer.observe(world, &events);
                 observer.check(world);
                 activity.record(&events, &observer);
             }
             observer.clone()
         };
-        pass(&mut world, &mut activity, 2);
+        advance(&mut world, &mut activity, 2);
         for action in
             ["create-topic name=orders partitions=1 replication=1", "add-producer name=shop topic=orders rate=7"]
         {
             world.act(action.parse().expect("an action")).expect("a valid action");
         }
-        let before = pass(&mut world, &mut activity, 10);
+        let before = advance(&mut world, &mut activity, 10);
         let middle = world.now();
         world.act("kill-node node=1".parse().expect("an action")).expect("a valid action");
-        pass(&mut world, &mut activity, 3);
+        advance(&mut world, &mut activity, 3);
         world.act("start-node node=1".parse().expect("an action")).expect("a valid action");
-        pass(&mut world, &mut activity, 5);
+        advance(&mut world, &mut activity, 5);
 
         let throughput = activity.throughput(Instant::ZERO, world.now());
         assert_eq!(

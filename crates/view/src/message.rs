@@ -17,10 +17,10 @@ pub enum ToWorker {
         start: Start,
     },
     /// The page is ready to draw, so the worker may send one delta.
-    Frame,
+    RequestFrame,
     /// The page shows the partitions of internal topics, or hides them. At first they are hidden.
     ShowInternal(bool),
-    Do {
+    Command {
         id: u32,
         command: Command,
     },
@@ -29,7 +29,7 @@ pub enum ToWorker {
         query: Query,
     },
     /// The browser's storage limits for this site.
-    Space {
+    StorageEstimate {
         used: u64,
         quota: u64,
         persisted: bool,
@@ -39,26 +39,24 @@ pub enum ToWorker {
 /// Which cluster a worker runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Start {
-    /// Runs the cluster with the store, or in memory if the browser keeps no data.
+    /// Runs the stored cluster, or an in-memory one if browser storage is unavailable.
     Stored,
-    /// Runs a cluster in memory. The store stays as it is.
+    /// Runs a cluster in memory. The store is not modified.
     InMemory,
-    /// Runs the cluster of a lesson in memory. The store stays as it is.
+    /// Runs the cluster of a lesson in memory. The store is not modified.
     Lesson(Rc<str>),
-    /// Runs the cluster of a shared link in memory. The store stays as it is.
+    /// Runs the cluster of a shared link in memory. The store is not modified.
     Shared { brokers: i32, script: Rc<str> },
-    /// Runs no cluster. The worker can only save a copy of the store or delete it.
+    /// Runs no cluster. The worker can only export or delete the store.
     WithoutCluster,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum FromWorker {
-    /// The worker accepts messages. The page compares the build with its own, because browsers may cache an old worker.
-    Ready {
-        build: Rc<str>,
-    },
+    /// The worker accepts messages.
+    Ready,
     Opened,
-    Refused(StartError),
+    StartFailed(StartError),
     Delta(Box<Delta>),
     /// A lesson begins.
     Lesson(Lesson),
@@ -67,7 +65,7 @@ pub enum FromWorker {
     /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
     SavedToSandbox,
     /// The outcome of a command.
-    Done {
+    CommandResult {
         id: u32,
         result: Result<Rc<str>, Rc<str>>,
     },
@@ -110,8 +108,8 @@ pub struct LessonStep {
 pub struct Prediction {
     pub question: Rc<str>,
     pub answers: Vec<Rc<str>>,
-    /// The index of the right answer.
-    pub right: usize,
+    /// The index of the correct answer.
+    pub correct: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,20 +123,20 @@ pub struct Progress {
 /// Why no cluster runs in this tab.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StartError {
-    /// Another tab runs it, since this time (milliseconds since 1970) if known.
-    Held {
+    /// Another tab holds the store's lock. `since_millis` is the Unix time at which it took the lock.
+    Locked {
         since_millis: Option<i64>,
     },
     /// A newer version of the page wrote the store.
-    Newer {
-        why: Rc<str>,
+    NewerVersion {
+        reason: Rc<str>,
     },
     Failed {
-        why: Rc<str>,
+        reason: Rc<str>,
     },
 }
 
-/// What a button or a dialog asks for.
+/// A command from a button or a dialog.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Executes an action, given in its text form ([`Action`]).
@@ -163,7 +161,7 @@ pub enum Command {
     AddBroker,
     /// Replaces the stored sandbox with this in-memory cluster.
     SaveToSandbox,
-    /// Saves a copy of the store.
+    /// Exports the store as an archive.
     Export,
     /// Deletes the store and starts a new cluster.
     Reset,
@@ -185,7 +183,7 @@ pub enum Query {
     Exchange {
         id: u64,
     },
-    /// Some records of a topic.
+    /// A page of a topic's records.
     Records(RecordQuery),
     /// A record with its whole content.
     Record {
@@ -197,11 +195,11 @@ pub enum Query {
         topic: Rc<str>,
         partition: i32,
     },
-    /// The configs of a topic, or those of a new topic for `None`.
+    /// The configs of a topic, or the default configs for `None`.
     Configs {
         topic: Option<Rc<str>>,
     },
-    /// How to start a cluster like the shown one.
+    /// The script that recreates the current cluster.
     Script,
 }
 
@@ -216,20 +214,20 @@ pub enum Details {
         topic: Option<Rc<str>>,
         configs: Vec<Config>,
     },
-    /// The script that starts a cluster like the shown one.
+    /// The script that recreates the current cluster.
     Script {
         brokers: i32,
         script: Rc<str>,
     },
     /// The requested details are no longer available.
     Unavailable {
-        why: Rc<str>,
+        reason: Rc<str>,
     },
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchDetails {
-    /// The first bytes.
+    /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
     pub total_bytes: u64,
     /// The fields of the header.
@@ -237,7 +235,7 @@ pub struct BatchDetails {
     pub records: Vec<RecordDetails>,
     pub total_records: u32,
     /// Why the records cannot be shown.
-    pub unreadable: Option<Rc<str>>,
+    pub decode_error: Option<Rc<str>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -257,7 +255,7 @@ pub struct ExchangeDetails {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FrameDetails {
-    /// The first bytes.
+    /// A prefix of the bytes. `total_bytes` is the full length.
     pub bytes: Vec<u8>,
     pub total_bytes: u64,
     pub fields: Vec<Field>,
@@ -289,7 +287,7 @@ pub struct Config {
     pub name: Rc<str>,
     pub value: Rc<str>,
     /// The topic overrides the default.
-    pub own: bool,
+    pub is_override: bool,
     /// All allowed values, if there are only a few.
     pub choices: Vec<Rc<str>>,
     pub documentation: Rc<str>,
@@ -320,8 +318,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_survive_encoding() {
-        let message = ToWorker::Do { id: 7, command: Command::Act("pause".into()) };
+    fn messages_round_trip() {
+        let message = ToWorker::Command { id: 7, command: Command::Act("pause".into()) };
         assert_eq!(decode(&encode(&message)), Some(message));
         assert_eq!(decode::<FromWorker>(&[0xff, 1, 2]), None);
     }

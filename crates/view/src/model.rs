@@ -55,7 +55,7 @@ pub struct Node {
     pub faults: Faults,
 }
 
-/// The faults that were set for the disk and the links of a node.
+/// The faults that were injected into a node's disk and links.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Faults {
     pub disk: DiskState,
@@ -84,21 +84,21 @@ pub enum NodeState {
 }
 
 impl Faults {
-    /// `slow disk, 1 link cut`, or nothing.
+    /// `slow disk, 1 link cut`, or an empty string.
     pub fn text(&self) -> String {
         let disk = self.disk.text();
         let disk = if self.disk == DiskState::Normal { String::new() } else { format!("{disk} disk") };
-        text::joined([&disk, &self.links_text()])
+        text::join_non_empty([&disk, &self.links_text()])
     }
 
-    /// `1 link cut, slow links`, or nothing.
+    /// `1 link cut, slow links`, or an empty string.
     pub fn links_text(&self) -> String {
         let cut = match self.cut_off.len() {
             0 => String::new(),
             count => format!("{} cut", text::count(count, "link")),
         };
         let slow = if self.has_slow_links { "slow links" } else { "" };
-        text::joined([&cut, slow])
+        text::join_non_empty([&cut, slow])
     }
 }
 
@@ -138,8 +138,8 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// Whether `next` is this topic with the same configs and as many partitions.
-    fn has_changed_only_partitions(&self, next: &Self) -> bool {
+    /// Whether `next` is this topic with the same configs and the same partition count.
+    fn differs_only_in_partitions(&self, next: &Self) -> bool {
         self.id == next.id
             && self.name == next.name
             && self.min_isr == next.min_isr
@@ -166,12 +166,12 @@ pub struct Partition {
     /// The newest batches, oldest first.
     pub batches: Vec<Batch>,
     /// Batches past the end of the leader's log, from a diverged replica that has to truncate them.
-    pub beyond: Vec<Batch>,
+    pub diverged: Vec<Batch>,
     /// The offsets below the old high watermark that an unclean election has lost, as a half-open range. Known only
     /// while the disk of an earlier leader has them.
     pub lost: Option<(i64, i64)>,
     /// The producer and the first offset of each open transaction.
-    pub open: Vec<(i64, i64)>,
+    pub open_transactions: Vec<(i64, i64)>,
     /// `None` for a log that is not compacted.
     pub cleaning: Option<Cleaning>,
 }
@@ -182,7 +182,7 @@ pub struct Replica {
     pub broker: i32,
     /// `None` while the broker reads its logs after a start.
     pub log_end: Option<i64>,
-    /// From this offset on, the replica has other records than the leader. It truncates them when it follows.
+    /// The first offset at which the replica's log differs from the leader's. The follower will truncate to it.
     pub diverges_at: Option<i64>,
     pub is_in_sync: bool,
     /// The replica has not caught up with the leader recently.
@@ -239,7 +239,7 @@ pub enum BatchState {
 pub struct Producer {
     pub name: Rc<str>,
     pub topic: Rc<str>,
-    /// Records in 1,000 seconds.
+    /// The rate, in thousandths of a record per second.
     pub rate_milli: u32,
     pub running: bool,
     pub sent: u64,
@@ -248,7 +248,7 @@ pub struct Producer {
     pub last_error: Option<Rc<str>>,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<Transactions>,
-    /// The action that adds it. Empty if it belongs to a program.
+    /// The action that adds this client, as text. Empty if it belongs to a program.
     pub settings: Rc<str>,
 }
 
@@ -298,7 +298,7 @@ pub struct Member {
     pub read: u64,
     /// `None` for a plain consumer.
     pub processing: Option<Processing>,
-    /// The action that adds it. Empty if it is not a simulated client.
+    /// The action that adds this client, as text. Empty if it is not a simulated client.
     pub settings: Rc<str>,
     pub assignment: Vec<Assigned>,
 }
@@ -315,7 +315,7 @@ impl Member {
     }
 }
 
-/// The work of a processor.
+/// The topics and counters of a processor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Processing {
     pub from: Rc<str>,
@@ -430,7 +430,7 @@ pub struct Delta {
     pub history: Option<Rc<History>>,
     /// The cluster has jumped in time. The page must replace its requests and events with those in this delta.
     pub has_jumped: bool,
-    /// New exchanges, and known ones that got a response.
+    /// New exchanges, and earlier ones that have received their response.
     pub exchanges: Vec<Exchange>,
     pub events: Vec<EventEntry>,
 }
@@ -439,8 +439,8 @@ pub struct Delta {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum TopicChange {
     /// The topic at this index of the old screen.
-    Kept(u32),
-    /// Of the topic with this name, only these partitions have changed.
+    Unchanged(u32),
+    /// The topic with this name, in which only these partitions have changed.
     Partitions(Rc<str>, Vec<PartitionChange>),
     New(Rc<Topic>),
 }
@@ -449,8 +449,8 @@ pub enum TopicChange {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PartitionChange {
     partition: Partition,
-    /// The number of known batches in front of those of `partition`: the newest ones of the old screen.
-    known_batches: u32,
+    /// How many of the old screen's newest batches precede the batches in `partition`.
+    shared_batches: u32,
 }
 
 impl PartitionChange {
@@ -460,15 +460,15 @@ impl PartitionChange {
             return None;
         }
         let first = new.batches.first().map_or(i64::MAX, |batch| batch.base_offset);
-        let known = &old.batches[old.batches.partition_point(|batch| batch.base_offset < first)..];
-        let known = if new.batches.starts_with(known) { known.len() } else { 0 };
-        let partition = Partition { batches: new.batches[known..].to_vec(), ..Partition::clone(new) };
-        Some(Self { partition, known_batches: known as u32 })
+        let shared = &old.batches[old.batches.partition_point(|batch| batch.base_offset < first)..];
+        let shared = if new.batches.starts_with(shared) { shared.len() } else { 0 };
+        let partition = Partition { batches: new.batches[shared..].to_vec(), ..Partition::clone(new) };
+        Some(Self { partition, shared_batches: shared as u32 })
     }
 
     fn apply_to(mut self, old: &Partition) -> Partition {
-        let forgotten = old.batches.len().saturating_sub(self.known_batches as usize);
-        self.partition.batches.splice(..0, old.batches[forgotten..].iter().copied());
+        let dropped = old.batches.len().saturating_sub(self.shared_batches as usize);
+        self.partition.batches.splice(..0, old.batches[dropped..].iter().copied());
         self.partition
     }
 }
@@ -477,19 +477,23 @@ impl TopicChange {
     /// Returns the changes between two lists of topics. `None` if there are none.
     fn between(old: &[Rc<Topic>], new: &[Rc<Topic>]) -> Option<Vec<Self>> {
         let change = |topic: &Rc<Topic>| {
-            let index = old.iter().position(|known| known.has_changed_only_partitions(topic));
+            let index = old.iter().position(|old_topic| old_topic.differs_only_in_partitions(topic));
             let Some(index) = index else { return Self::New(topic.clone()) };
             let pairs = old[index].partitions.iter().zip(&topic.partitions);
             let changed: Vec<_> = pairs.filter_map(|(old, new)| PartitionChange::between(old, new)).collect();
-            if changed.is_empty() { Self::Kept(index as u32) } else { Self::Partitions(topic.name.clone(), changed) }
+            if changed.is_empty() {
+                Self::Unchanged(index as u32)
+            } else {
+                Self::Partitions(topic.name.clone(), changed)
+            }
         };
         let changes: Vec<_> = new.iter().map(change).collect();
-        let is_kept = |(index, change): (usize, &Self)| *change == Self::Kept(index as u32);
-        let is_same = old.len() == new.len() && changes.iter().enumerate().all(is_kept);
+        let is_unchanged = |(index, change): (usize, &Self)| *change == Self::Unchanged(index as u32);
+        let is_same = old.len() == new.len() && changes.iter().enumerate().all(is_unchanged);
         (!is_same).then_some(changes)
     }
 
-    /// The name of a known topic, and its partitions that have changed. Some of their batches are missing.
+    /// The name of an existing topic, and its changed partitions. They contain only their new batches.
     pub fn changed_partitions(&self) -> Option<(&Rc<str>, impl Iterator<Item = &Partition>)> {
         let Self::Partitions(name, changes) = self else { return None };
         Some((name, changes.iter().map(|change| &change.partition)))
@@ -497,12 +501,13 @@ impl TopicChange {
 
     fn apply_to(self, old: &[Rc<Topic>]) -> Option<Rc<Topic>> {
         match self {
-            Self::Kept(index) => old.get(index as usize).cloned(),
+            Self::Unchanged(index) => old.get(index as usize).cloned(),
             Self::Partitions(name, changes) => {
-                let mut topic = Topic::clone(old.iter().find(|known| known.name == name)?);
+                let mut topic = Topic::clone(old.iter().find(|old_topic| old_topic.name == name)?);
                 for change in changes {
-                    let known = topic.partitions.iter_mut().find(|known| known.index == change.partition.index)?;
-                    *known = Rc::new(change.apply_to(known));
+                    let partition =
+                        topic.partitions.iter_mut().find(|partition| partition.index == change.partition.index)?;
+                    *partition = Rc::new(change.apply_to(partition));
                 }
                 Some(Rc::new(topic))
             }
@@ -520,7 +525,7 @@ pub struct ListDelta<T> {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Entry<T> {
     /// The entry at this index of the old list.
-    Kept(u32),
+    Unchanged(u32),
     New(Rc<T>),
 }
 
@@ -529,8 +534,8 @@ impl<T: PartialEq> ListDelta<T> {
         if old == new {
             return None;
         }
-        let entry = |item: &Rc<T>| match old.iter().position(|known| known == item) {
-            Some(index) => Entry::Kept(index as u32),
+        let entry = |item: &Rc<T>| match old.iter().position(|old_item| old_item == item) {
+            Some(index) => Entry::Unchanged(index as u32),
             None => Entry::New(item.clone()),
         };
         Some(Self { entries: new.iter().map(entry).collect() })
@@ -540,7 +545,7 @@ impl<T: PartialEq> ListDelta<T> {
         let entries = self.entries.into_iter();
         entries
             .filter_map(|entry| match entry {
-                Entry::Kept(index) => old.get(index as usize).cloned(),
+                Entry::Unchanged(index) => old.get(index as usize).cloned(),
                 Entry::New(item) => Some(item),
             })
             .collect()
@@ -615,7 +620,7 @@ impl Screen {
     }
 
     pub fn member(&self, group: &str, name: &str) -> Option<&Rc<Member>> {
-        let group = self.groups.iter().find(|known| &*known.id == group)?;
+        let group = self.groups.iter().find(|candidate| &*candidate.id == group)?;
         group.members.iter().find(|member| &**member.name() == name)
     }
 
@@ -646,7 +651,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_named() {
+    fn faults_are_described_as_text() {
         let slow = Faults { disk: DiskState::Slow, cut_off: vec![2], has_slow_links: false };
         assert_eq!(slow.text(), "slow disk, 1 link cut");
         let links = Faults { disk: DiskState::Normal, cut_off: vec![1, 2], has_slow_links: true };
@@ -659,11 +664,11 @@ mod tests {
         let old = Screen { topics: vec![topic("a", 1), topic("b", 2)], ..Screen::default() };
         let mut new = Screen { topics: vec![topic("b", 2), topic("c", 0), topic("a", 9)], ..old.clone() };
         new.clock.now_micros = 7;
-        let mut followed = old.clone();
-        followed.apply(old.delta_to(&new));
-        assert_eq!(followed, new);
+        let mut applied = old.clone();
+        applied.apply(old.delta_to(&new));
+        assert_eq!(applied, new);
         assert!(
-            Rc::ptr_eq(&followed.topics[0], &old.topics[1]),
+            Rc::ptr_eq(&applied.topics[0], &old.topics[1]),
             "unchanged entries are shared, so they are not drawn again"
         );
         assert_eq!(new.delta_to(&new), Delta { clock: new.clock, ..Delta::default() });
@@ -680,20 +685,21 @@ mod tests {
             let partitions = logs.iter().enumerate().map(partition).collect();
             Screen { topics: vec![Rc::new(Topic { partitions, ..Topic::default() })], ..Screen::default() }
         };
-        // The log moves on, is truncated, and becomes empty.
+        // The log advances, is truncated, and becomes empty.
         for (next, sent) in [(12..16, 2), (10..12, 2), (20..22, 2), (0..0, 0)] {
             let (old, new) = (screen(&[0..5, 10..14]), screen(&[0..5, next]));
             let delta = old.delta_to(&new);
             let changes: Vec<_> = delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions).collect();
-            let batches = changes.into_iter().flat_map(|(_, partitions)| partitions.map(|one| one.batches.len()));
+            let batches =
+                changes.into_iter().flat_map(|(_, partitions)| partitions.map(|partition| partition.batches.len()));
             assert_eq!(batches.collect::<Vec<_>>(), [sent]);
-            let mut followed = old.clone();
-            followed.apply(delta);
-            assert_eq!(followed, new);
-            assert!(Rc::ptr_eq(&followed.topics[0].partitions[0], &old.topics[0].partitions[0]));
+            let mut applied = old.clone();
+            applied.apply(delta);
+            assert_eq!(applied, new);
+            assert!(Rc::ptr_eq(&applied.topics[0].partitions[0], &old.topics[0].partitions[0]));
         }
-        let (mut followed, fewer) = (screen(&[0..5, 10..14]), screen(&[]));
-        followed.apply(followed.delta_to(&fewer));
-        assert_eq!(followed, fewer);
+        let (mut applied, fewer) = (screen(&[0..5, 10..14]), screen(&[]));
+        applied.apply(applied.delta_to(&fewer));
+        assert_eq!(applied, fewer);
     }
 }

@@ -1,4 +1,4 @@
-//! The views of all nodes, put together. Each broker has its own logs, and coordinates some of the groups and transactions.
+//! The combined views of all nodes. Each broker has its own logs, and coordinates some groups and transactions.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -22,14 +22,14 @@ struct NodeEntry {
 }
 
 impl Nodes {
-    /// Takes the current views. A node that is down or starting keeps its last one: that is what it has on its disk.
-    /// `internal_partitions` are those of internal topics.
+    /// Refreshes the views. A node that is down or starting keeps its last view, which reflects its disk.
+    /// `internal_partitions` includes the partitions of internal topics.
     pub fn update(&mut self, snapshot: &Snapshot, world: &World, internal_partitions: bool) {
         for node in &snapshot.nodes {
             let view = world.node(node.id).map(|node| node.view_with(internal_partitions));
             let new = match (self.0.get(&node.id), view) {
                 (Some(_), Some(view)) if view.is_ready => NodeEntry { node: node.clone(), view },
-                (Some(known), _) => NodeEntry { node: node.clone(), view: known.view.clone() },
+                (Some(previous), _) => NodeEntry { node: node.clone(), view: previous.view.clone() },
                 (None, Some(view)) => NodeEntry { node: node.clone(), view },
                 (None, None) => continue,
             };
@@ -37,16 +37,16 @@ impl Nodes {
         }
     }
 
-    /// The broker that has read most of the metadata log.
+    /// The view of the broker with the most recent metadata.
     pub fn metadata(&self) -> Option<&NodeView> {
-        let brokers = self.0.values().filter(|known| known.node.is_broker);
-        let newest = brokers.max_by_key(|known| (known.is_running(), known.view.controller.high_watermark));
-        newest.map(|known| &known.view)
+        let brokers = self.0.values().filter(|entry| entry.node.is_broker);
+        let newest = brokers.max_by_key(|entry| (entry.is_running(), entry.view.controller.high_watermark));
+        newest.map(|entry| &entry.view)
     }
 
     /// The leader, the epoch and the log of the quorum, as a node knows them.
     pub fn quorum(&self, node: NodeId) -> Option<ControllerView> {
-        self.0.get(&node).map(|known| known.view.controller)
+        self.0.get(&node).map(|entry| entry.view.controller)
     }
 
     /// The log of a replica.
@@ -57,13 +57,13 @@ impl Nodes {
     /// What a broker knows about a partition.
     fn partition(&self, broker: i32, topic: &TopicView, partition: i32) -> Option<&PartitionView> {
         let topics = &self.0.get(&NodeId(broker))?.view.topics;
-        let index = topics.binary_search_by(|known| known.name.cmp(&topic.name)).ok()?;
-        let known = topics.get(index).filter(|known| known.id == topic.id)?;
-        known.partitions.get(partition as usize)
+        let index = topics.binary_search_by(|other| other.name.cmp(&topic.name)).ok()?;
+        let local = topics.get(index).filter(|local| local.id == topic.id)?;
+        local.partitions.get(partition as usize)
     }
 
-    /// The replica of the leader with its log. Without a leader, the replica with the longest log.
-    pub fn first_replica(&self, topic: &TopicView, partition: &PartitionView) -> Option<(NodeId, &LogView)> {
+    /// The replica that represents a partition: the leader or, without a leader, the one with the longest log.
+    pub fn reference_replica(&self, topic: &TopicView, partition: &PartitionView) -> Option<(NodeId, &LogView)> {
         let replica = |id: i32| Some((NodeId(id), self.log(id, topic, partition.partition)?));
         let longest = || {
             let replicas = partition.replicas.iter().filter_map(|&id| replica(id));
@@ -72,39 +72,39 @@ impl Nodes {
         replica(partition.leader).or_else(longest)
     }
 
-    /// When a follower last had all records of its leader.
+    /// When a follower was last caught up with its leader.
     pub fn caught_up_at(&self, topic: &TopicView, partition: &PartitionView, broker: i32) -> Option<Instant> {
         let leader = self.partition(partition.leader, topic, partition.partition)?;
         leader.followers.iter().find(|follower| follower.id == broker)?.caught_up_at
     }
 
-    /// Finds the topic id of a partition, and its first replica.
+    /// Finds the topic id of a partition, and its reference replica.
     pub fn find(&self, topic: &str, partition: i32) -> Option<(Uuid, NodeId, &LogView)> {
-        let topic = self.metadata()?.topics.iter().find(|known| &*known.name == topic)?;
-        let partition = topic.partitions.iter().find(|known| known.partition == partition)?;
-        let (broker, log) = self.first_replica(topic, partition)?;
+        let topic = self.metadata()?.topics.iter().find(|other| &*other.name == topic)?;
+        let partition = topic.partitions.iter().find(|other| other.partition == partition)?;
+        let (broker, log) = self.reference_replica(topic, partition)?;
         Some((topic.id, broker, log))
     }
 
     /// The groups, each from its coordinator.
     pub fn groups(&self) -> Vec<&GroupView> {
-        self.coordinated(|view| &view.groups, |group| &group.group)
+        self.collect_from_coordinators(|view| &view.groups, |group| &group.group)
     }
 
     /// The transactional ids, each from its coordinator.
     pub fn transactions(&self) -> Vec<&TransactionView> {
-        self.coordinated(|view| &view.transactions, |transaction| &transaction.transactional_id)
+        self.collect_from_coordinators(|view| &view.transactions, |transaction| &transaction.transactional_id)
     }
 
     /// Collects groups or transactions from their coordinators. A broker that is down remains a coordinator until it is
     /// fenced.
-    fn coordinated<T>(&self, of: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
+    fn collect_from_coordinators<T>(&self, items: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
-        let running = self.0.values().filter(|known| known.is_running());
-        let silent = self.0.values().filter(|known| !known.is_running() && !is_fenced(known.node.id));
+        let running = self.0.values().filter(|entry| entry.is_running());
+        let unfenced_down = self.0.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
         let mut found = BTreeMap::new();
-        for item in running.chain(silent).flat_map(|known| of(&known.view)) {
+        for item in running.chain(unfenced_down).flat_map(|entry| items(&entry.view)) {
             found.entry(name(item)).or_insert(item);
         }
         found.into_values().collect()

@@ -24,8 +24,8 @@ use crate::state::LOG_LENGTH;
 use crate::stored_batches::StoredBatches;
 use crate::text;
 
-/// The total size of the frames that are kept.
-const KEPT_BYTES: usize = 8 * 1024 * 1024;
+/// The maximum total size of the retained frames.
+const MAX_FRAME_BYTES: usize = 8 * 1024 * 1024;
 
 const METADATA: i16 = 3;
 
@@ -43,7 +43,7 @@ pub struct Observer {
     exchange_bytes: usize,
     next_exchange: u64,
     /// Requests without a response, by connection and correlation id.
-    open: BTreeMap<(ConnId, i32), u64>,
+    in_flight: BTreeMap<(ConnId, i32), u64>,
     /// The newest events, oldest first.
     events: VecDeque<Rc<EventEntry>>,
     next_event: u64,
@@ -78,7 +78,7 @@ impl Watcher for Observer {
         }
     }
 
-    fn note(&mut self, world: &World, events: &[Event]) {
+    fn observe(&mut self, world: &World, events: &[Event]) {
         events.iter().for_each(|event| self.handle_event(event, world));
     }
 
@@ -108,12 +108,12 @@ impl Observer {
         let mut nodes = self.nodes.clone();
         nodes.update(&snapshot, world, internal_partitions);
         let mut screen = screen::screen(&snapshot, &nodes, &self.errors);
-        self.stored_batches.complete(&mut screen);
-        self.rebalances.complete(&mut screen);
+        self.stored_batches.add_to_screen(&mut screen);
+        self.rebalances.add_to_screen(&mut screen);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
             let node = Rc::make_mut(node);
-            node.connections = self.connections.values().filter(|known| **known == id).count() as u32;
+            node.connections = self.connections.values().filter(|broker| **broker == id).count() as u32;
             node.requests = self.requests.get(&id).copied().unwrap_or_default();
             node.down_since_micros = self.down_since.get(&id).map(|at| at.as_micros());
         }
@@ -132,20 +132,20 @@ impl Observer {
             EventKind::Connected { conn, node, from: None } => {
                 self.connections.insert(*conn, *node);
             }
-            EventKind::RequestSent { conn, frame } => self.request(event.at, *conn, frame, world),
+            EventKind::RequestSent { conn, frame } => self.record_request(event.at, *conn, frame, world),
             EventKind::Request { conn, .. } => {
                 if let Some(node) = self.connections.get(conn) {
                     *self.requests.entry(*node).or_default() += 1;
                 }
             }
-            EventKind::ResponseArrived { conn, frame } => self.response(event.at, *conn, frame),
+            EventKind::ResponseArrived { conn, frame } => self.record_response(event.at, *conn, frame),
             EventKind::Closed { conn, .. } => {
                 self.connections.remove(conn);
-                self.open.retain(|(open, _), _| open != conn);
+                self.in_flight.retain(|(other, _), _| other != conn);
             }
             EventKind::Node { node, event: inner } => {
                 if let NodeEvent::TopicDeleted { topic, .. } = inner {
-                    Rc::make_mut(&mut self.stored_batches).forget(topic);
+                    Rc::make_mut(&mut self.stored_batches).remove_topic(topic);
                 }
                 if !is_follower_duplicate(inner, *node, &self.screen)
                     && let Some(entry) = describe(inner, &self.subject(*node))
@@ -180,7 +180,9 @@ impl Observer {
             _ => return,
         };
         let actors = world.snapshot().actors;
-        let Some(name) = actors.into_iter().find(|known| known.id == actor).map(|known| known.name) else { return };
+        let Some(name) = actors.into_iter().find(|snapshot| snapshot.id == actor).map(|snapshot| snapshot.name) else {
+            return;
+        };
         match error {
             Some(error) => {
                 self.errors.insert(name, error.as_str().into());
@@ -211,7 +213,7 @@ impl Observer {
 
     pub fn details(&self, id: u64) -> Details {
         let Some(recorded) = self.index_of(id).map(|index| &self.exchanges[index]) else {
-            return Details::Unavailable { why: "Only the bytes of recent requests are kept.".into() };
+            return Details::Unavailable { reason: "Only the bytes of recent requests are kept.".into() };
         };
         let response = recorded.response.as_ref();
         Details::Exchange(ExchangeDetails {
@@ -225,7 +227,7 @@ impl Observer {
         self.exchanges.binary_search_by_key(&exchange, |recorded| recorded.exchange.id).ok()
     }
 
-    fn request(&mut self, at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
+    fn record_request(&mut self, at: Instant, conn: ConnId, frame: &Bytes, world: &World) {
         let Some(broker) = self.connections.get(&conn).copied() else { return };
         let Ok((head, body)) = decode_request_head(frame) else { return };
         let summary = summarize_request(head.api_key, head.api_version, &body);
@@ -243,15 +245,15 @@ impl Observer {
             summary: self.summary_text(&summary),
             record_bytes: record_bytes(&summary.record_sets),
         };
-        self.open.insert((conn, head.correlation_id), exchange.id);
+        self.in_flight.insert((conn, head.correlation_id), exchange.id);
         self.exchange_bytes += frame.len();
         self.exchanges.push_back(Rc::new(RecordedExchange { exchange, request: frame.clone(), response: None }));
         self.evict_old_exchanges();
     }
 
-    fn response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+    fn record_response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
         let Some(correlation) = response_correlation_id(frame) else { return };
-        let Some(id) = self.open.remove(&(conn, correlation)) else { return };
+        let Some(id) = self.in_flight.remove(&(conn, correlation)) else { return };
         let Some(index) = self.index_of(id) else { return };
         let Exchange { api_key, version, .. } = self.exchanges[index].exchange;
         let summary = summarize_response(api_key, version, frame);
@@ -276,7 +278,7 @@ impl Observer {
     }
 
     fn evict_old_exchanges(&mut self) {
-        while self.exchanges.len() > LOG_LENGTH || (self.exchange_bytes > KEPT_BYTES && self.exchanges.len() > 1) {
+        while self.exchanges.len() > LOG_LENGTH || (self.exchange_bytes > MAX_FRAME_BYTES && self.exchanges.len() > 1) {
             let Some(oldest) = self.exchanges.pop_front() else { return };
             self.exchange_bytes -= oldest.bytes();
         }
@@ -287,19 +289,19 @@ impl Observer {
             return name.clone();
         }
         let requested =
-            summary.requested.iter().map(|(topic, partition)| text::partition(&self.name(topic), *partition));
-        let carried = summary.record_sets.iter().map(|set| {
+            summary.requested.iter().map(|(topic, partition)| text::partition(&self.topic_name(topic), *partition));
+        let record_counts = summary.record_sets.iter().map(|set| {
             format!(
                 "{}: {}",
-                text::partition(&self.name(&set.topic), set.partition),
+                text::partition(&self.topic_name(&set.topic), set.partition),
                 text::count(set.records, "record")
             )
         });
-        let description: Vec<String> = carried.chain(requested).take(6).collect();
+        let description: Vec<String> = record_counts.chain(requested).take(6).collect();
         description.join(", ").into()
     }
 
-    fn name(&self, topic: &TopicRef) -> Rc<str> {
+    fn topic_name(&self, topic: &TopicRef) -> Rc<str> {
         match topic {
             TopicRef::Name(name) => name.clone(),
             TopicRef::Id(id) => {
@@ -313,12 +315,12 @@ fn record_bytes(record_sets: &[RecordSet]) -> u32 {
     record_sets.iter().map(|set| set.bytes).sum()
 }
 
-/// Which requests and events the page has received.
+/// Tracks which requests and events have been sent to the page.
 #[derive(Default)]
 pub struct SentLog {
     last_exchange: u64,
     /// Requests that the page shows without a response.
-    open: BTreeSet<u64>,
+    in_flight: BTreeSet<u64>,
     last_event: u64,
 }
 
@@ -328,13 +330,13 @@ impl SentLog {
         let mut updates = Vec::new();
         let first = observer.exchanges.front().map_or(0, |recorded| recorded.exchange.id);
         // Older requests have scrolled out of the page's list.
-        self.open = self.open.split_off(&first);
+        self.in_flight = self.in_flight.split_off(&first);
         for recorded in &observer.exchanges {
             let exchange = &recorded.exchange;
             let is_new = exchange.id > self.last_exchange;
             if exchange.response.is_none() {
-                self.open.insert(exchange.id);
-            } else if !self.open.remove(&exchange.id) && !is_new {
+                self.in_flight.insert(exchange.id);
+            } else if !self.in_flight.remove(&exchange.id) && !is_new {
                 continue;
             }
             if is_new || exchange.response.is_some() {
@@ -380,7 +382,7 @@ mod tests {
     fn updates_after(observer: &mut Observer, log: &mut SentLog, world: &mut World, time: Duration) -> Vec<Exchange> {
         world.advance(world.now() + time);
         let events = world.events();
-        observer.note(world, &events);
+        observer.observe(world, &events);
         log.take_exchanges(observer)
     }
 
@@ -398,8 +400,9 @@ mod tests {
         };
         let (produced, fetched) = (summary(0), summary(1));
         assert!(produced.len() > 5 && produced.iter().all(|summary| summary.starts_with("orders-0: ")), "{produced:?}");
-        let is_named = |summary: &&str| summary.starts_with("orders-0") || *summary == "same partitions as before";
-        assert!(fetched.len() > 5 && fetched.iter().all(is_named), "{fetched:?}");
+        let has_topic_name =
+            |summary: &&str| summary.starts_with("orders-0") || *summary == "same partitions as before";
+        assert!(fetched.len() > 5 && fetched.iter().all(has_topic_name), "{fetched:?}");
     }
 
     #[test]
@@ -412,25 +415,26 @@ mod tests {
         // More requests than the page keeps.
         let sent = updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(30));
         assert_eq!(sent.len(), LOG_LENGTH);
-        let mut waiting: BTreeSet<u64> = sent.iter().filter(|one| one.response.is_none()).map(|one| one.id).collect();
+        let mut waiting: BTreeSet<u64> =
+            sent.iter().filter(|exchange| exchange.response.is_none()).map(|exchange| exchange.id).collect();
         assert!(!waiting.is_empty());
-        let mut page: VecDeque<u64> = sent.iter().map(|one| one.id).collect();
+        let mut page: VecDeque<u64> = sent.iter().map(|exchange| exchange.id).collect();
         for _ in 0..100 {
-            for one in updates_after(&mut observer, &mut log, &mut world, Duration::from_millis(50)) {
-                let is_new = page.back().is_some_and(|last| *last < one.id);
-                assert!(is_new || waiting.contains(&one.id), "exchange {} is sent again", one.id);
+            for exchange in updates_after(&mut observer, &mut log, &mut world, Duration::from_millis(50)) {
+                let is_new = page.back().is_some_and(|last| *last < exchange.id);
+                assert!(is_new || waiting.contains(&exchange.id), "exchange {} is sent again", exchange.id);
                 if is_new {
-                    page.push_back(one.id);
+                    page.push_back(exchange.id);
                 }
-                if one.response.is_some() {
-                    waiting.remove(&one.id)
+                if exchange.response.is_some() {
+                    waiting.remove(&exchange.id)
                 } else {
-                    waiting.insert(one.id)
+                    waiting.insert(exchange.id)
                 };
             }
             page.drain(..page.len() - LOG_LENGTH);
         }
         let newest = page[LOG_LENGTH - 20];
-        assert!(waiting.iter().all(|id| *id < page[0] || *id > newest), "{waiting:?} wait for ever");
+        assert!(waiting.iter().all(|id| *id < page[0] || *id > newest), "{waiting:?} never got a response");
     }
 }

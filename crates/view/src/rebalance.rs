@@ -12,7 +12,7 @@ use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind};
 use crate::model::{Assigned, Ownership, Screen};
 
 /// The number of rebalances kept for each group.
-const MAX_KEPT: usize = 3;
+const MAX_REBALANCES: usize = 3;
 /// A rebalance ends at most this long after the group became stable, even if a partition has no consumer.
 const MAX_WAIT_MICROS: u64 = 10_000_000;
 
@@ -22,9 +22,9 @@ pub struct Rebalance {
     pub id: u64,
     pub group: Rc<str>,
     pub assignor: Rc<str>,
-    pub began_micros: u64,
+    pub start_micros: u64,
     /// The time at which every partition had a consumer again.
-    pub ended_micros: Option<u64>,
+    pub end_micros: Option<u64>,
     /// The start and the number of each generation.
     pub generations: Vec<(u64, i32)>,
     /// Sorted by topic and partition.
@@ -54,22 +54,22 @@ impl Rebalance {
     }
 
     pub fn end(&self, now_micros: u64) -> u64 {
-        self.ended_micros.unwrap_or(now_micros).max(self.began_micros)
+        self.end_micros.unwrap_or(now_micros).max(self.start_micros)
     }
 
     /// The intervals during the rebalance in which a partition had no consumer.
     pub fn gaps(&self, lane: &Lane, now_micros: u64) -> Vec<(u64, u64)> {
         let end = self.end(now_micros);
         let mut gaps = Vec::new();
-        let mut read_until = self.began_micros;
+        let mut covered_until = self.start_micros;
         for span in &lane.spans {
-            if span.from_micros > read_until {
-                gaps.push((read_until, span.from_micros.min(end)));
+            if span.from_micros > covered_until {
+                gaps.push((covered_until, span.from_micros.min(end)));
             }
-            read_until = read_until.max(span.until_micros.unwrap_or(end));
+            covered_until = covered_until.max(span.until_micros.unwrap_or(end));
         }
-        if read_until < end {
-            gaps.push((read_until, end));
+        if covered_until < end {
+            gaps.push((covered_until, end));
         }
         gaps
     }
@@ -85,10 +85,10 @@ impl Rebalance {
     fn revoked<'a>(&'a self, consumer: &'a str) -> impl Iterator<Item = (&'a Lane, Option<&'a Span>)> {
         self.lanes.iter().filter_map(move |lane| {
             let last = lane.spans.last()?;
-            let reads = |span: &Span| *span.consumer == *consumer;
-            let has_read = lane.spans.iter().any(|span| reads(span) && span.until_micros.is_some());
-            let now = Some(last).filter(|span| span.until_micros.is_none());
-            (has_read && !now.is_some_and(reads)).then_some((lane, now))
+            let is_own = |span: &Span| *span.consumer == *consumer;
+            let was_owner = lane.spans.iter().any(|span| is_own(span) && span.until_micros.is_some());
+            let current = Some(last).filter(|span| span.until_micros.is_none());
+            (was_owner && !current.is_some_and(is_own)).then_some((lane, current))
         })
     }
 }
@@ -99,7 +99,7 @@ pub struct Rebalances {
     next_id: u64,
     names: BTreeMap<ActorId, Rc<str>>,
     /// The group of each client, by the client's name.
-    groups_of: BTreeMap<Rc<str>, Rc<str>>,
+    group_by_client: BTreeMap<Rc<str>, Rc<str>>,
     groups: BTreeMap<Rc<str>, GroupTracker>,
 }
 
@@ -110,7 +110,7 @@ struct GroupTracker {
     members: u32,
     /// The number of members that know their assignment in this generation.
     assigned: u32,
-    /// The time since when the group is stable.
+    /// When the group became stable.
     stable_since: Option<u64>,
     lanes: BTreeMap<(Rc<str>, i32), Vec<Span>>,
     /// Newest last. Invariant: only the newest may be in progress.
@@ -127,8 +127,8 @@ impl Rebalances {
             EventKind::ActorAdded { actor, name } => {
                 self.names.insert(*actor, name.as_str().into());
             }
-            EventKind::Actor { actor, event } => self.member_event(now, *actor, event),
-            EventKind::Node { event: NodeEvent::Group(event), .. } => self.group_event(now, event),
+            EventKind::Actor { actor, event } => self.handle_member_event(now, *actor, event),
+            EventKind::Node { event: NodeEvent::Group(event), .. } => self.handle_group_event(now, event),
             _ => {}
         }
     }
@@ -139,18 +139,18 @@ impl Rebalances {
     }
 
     fn add_to_group(&mut self, name: &str, group: &str) {
-        self.groups_of.insert(name.into(), group.into());
+        self.group_by_client.insert(name.into(), group.into());
     }
 
-    fn member_event(&mut self, now: u64, actor: ActorId, event: &ActorEvent) {
-        let (assigned, revoked, is_gone) = match event {
+    fn handle_member_event(&mut self, now: u64, actor: ActorId, event: &ActorEvent) {
+        let (assigned, revoked, has_exited) = match event {
             ActorEvent::Assigned { partitions, .. } => (Some(partitions), None, false),
             ActorEvent::Revoked { partitions } | ActorEvent::Lost { partitions } => (None, Some(partitions), false),
             ActorEvent::Gone => (None, None, true),
             _ => return,
         };
         let Some(consumer) = self.names.get(&actor).cloned() else { return };
-        let Some(group) = self.groups_of.get(&consumer) else { return };
+        let Some(group) = self.group_by_client.get(&consumer) else { return };
         let tracker = self.groups.entry(group.clone()).or_default();
         if let ActorEvent::Assigned { generation, .. } = event
             && *generation == tracker.generation
@@ -163,16 +163,16 @@ impl Rebalances {
         for (topic, partition) in revoked.into_iter().flatten() {
             tracker.revoke(now, &(topic.as_str().into(), *partition), &consumer);
         }
-        if is_gone {
+        if has_exited {
             let all: Vec<_> = tracker.lanes.keys().cloned().collect();
-            all.iter().for_each(|at| tracker.revoke(now, at, &consumer));
+            all.iter().for_each(|topic_partition| tracker.revoke(now, topic_partition, &consumer));
             self.names.remove(&actor);
-            self.groups_of.remove(&consumer);
+            self.group_by_client.remove(&consumer);
         }
         tracker.end_if_complete(now);
     }
 
-    fn group_event(&mut self, now: u64, event: &GroupEvent) {
+    fn handle_group_event(&mut self, now: u64, event: &GroupEvent) {
         match event {
             GroupEvent::StateChanged { group, to, .. } => {
                 let group: Rc<str> = group.as_ref().into();
@@ -191,7 +191,7 @@ impl Rebalances {
                 tracker.members = *members;
                 tracker.assigned = 0;
                 let assignor = tracker.assignor.clone();
-                tracker.change(|rebalance| {
+                tracker.update_current(|rebalance| {
                     rebalance.assignor = assignor;
                     rebalance.generations.push((now, *generation));
                 });
@@ -204,25 +204,25 @@ impl Rebalances {
     }
 
     /// Adds the rebalances to the screen, and to each member the partitions that it has revoked in an ongoing one.
-    pub fn complete(&self, screen: &mut Screen) {
+    pub fn add_to_screen(&self, screen: &mut Screen) {
         screen.rebalances = self.groups.values().flat_map(|tracker| tracker.rebalances.iter().cloned()).collect();
         for group in &mut screen.groups {
             let Some(rebalance) = self.groups.get(&group.id).and_then(GroupTracker::current) else { continue };
             let group = Rc::make_mut(group);
             for member in &mut group.members {
                 let Some(consumer) = member.actor.clone() else { continue };
-                let gone = rebalance.revoked(&consumer).map(|(lane, now)| Assigned {
+                let revoked = rebalance.revoked(&consumer).map(|(lane, current)| Assigned {
                     topic: lane.topic.clone(),
                     partition: lane.partition,
-                    ownership: Ownership::Revoked { to: now.map(|span| span.consumer.clone()) },
+                    ownership: Ownership::Revoked { to: current.map(|span| span.consumer.clone()) },
                     ..Assigned::default()
                 });
-                let gone: Vec<_> = gone.collect();
+                let revoked: Vec<_> = revoked.collect();
                 let member = Rc::make_mut(member);
-                for gone in gone {
-                    let is_known = |known: &Assigned| known.topic == gone.topic && known.partition == gone.partition;
-                    if !member.assignment.iter().any(is_known) {
-                        member.assignment.push(gone);
+                for entry in revoked {
+                    let is_listed = |other: &Assigned| other.topic == entry.topic && other.partition == entry.partition;
+                    if !member.assignment.iter().any(is_listed) {
+                        member.assignment.push(entry);
                     }
                 }
             }
@@ -232,12 +232,12 @@ impl Rebalances {
 
 impl GroupTracker {
     fn current(&self) -> Option<&Rc<Rebalance>> {
-        self.rebalances.back().filter(|rebalance| rebalance.ended_micros.is_none())
+        self.rebalances.back().filter(|rebalance| rebalance.end_micros.is_none())
     }
 
     /// Changes the current rebalance, if there is one.
-    fn change(&mut self, change: impl FnOnce(&mut Rebalance)) {
-        if let Some(rebalance) = self.rebalances.back_mut().filter(|rebalance| rebalance.ended_micros.is_none()) {
+    fn update_current(&mut self, change: impl FnOnce(&mut Rebalance)) {
+        if let Some(rebalance) = self.rebalances.back_mut().filter(|rebalance| rebalance.end_micros.is_none()) {
             change(Rc::make_mut(rebalance));
         }
     }
@@ -249,16 +249,16 @@ impl GroupTracker {
         }
         *next_id += 1;
         // A leaving member revokes its partitions before it notifies the coordinator.
-        let left = self.lanes.values().filter_map(|spans| spans.last()?.until_micros);
-        let began_micros = left.min().unwrap_or(now).min(now);
-        if self.rebalances.len() == MAX_KEPT {
+        let revoked_at = self.lanes.values().filter_map(|spans| spans.last()?.until_micros);
+        let start_micros = revoked_at.min().unwrap_or(now).min(now);
+        if self.rebalances.len() == MAX_REBALANCES {
             self.rebalances.pop_front();
         }
         self.rebalances.push_back(Rc::new(Rebalance {
             id: *next_id,
             group,
             assignor: self.assignor.clone(),
-            began_micros,
+            start_micros,
             ..Rebalance::default()
         }));
         self.update_lanes();
@@ -271,11 +271,11 @@ impl GroupTracker {
             spans: spans.clone(),
         };
         let lanes = self.lanes.iter().map(lane).collect();
-        self.change(|rebalance| rebalance.lanes = lanes);
+        self.update_current(|rebalance| rebalance.lanes = lanes);
     }
 
-    fn assign(&mut self, now: u64, at: (Rc<str>, i32), consumer: &Rc<str>) {
-        let spans = self.lanes.entry(at).or_default();
+    fn assign(&mut self, now: u64, topic_partition: (Rc<str>, i32), consumer: &Rc<str>) {
+        let spans = self.lanes.entry(topic_partition).or_default();
         if let Some(last) = spans.last_mut().filter(|last| last.until_micros.is_none()) {
             if last.consumer == *consumer {
                 return;
@@ -286,8 +286,8 @@ impl GroupTracker {
         self.update_lanes();
     }
 
-    fn revoke(&mut self, now: u64, at: &(Rc<str>, i32), consumer: &str) {
-        let last = self.lanes.get_mut(at).and_then(|spans| spans.last_mut());
+    fn revoke(&mut self, now: u64, topic_partition: &(Rc<str>, i32), consumer: &str) {
+        let last = self.lanes.get_mut(topic_partition).and_then(|spans| spans.last_mut());
         if let Some(last) = last.filter(|last| last.until_micros.is_none() && *last.consumer == *consumer) {
             last.until_micros = Some(now);
             self.update_lanes();
@@ -296,8 +296,8 @@ impl GroupTracker {
 
     /// Ends the rebalance once all members know their assignment and every partition has a consumer.
     fn end_if_complete(&mut self, now: u64) {
-        let is_read = |spans: &Vec<Span>| spans.last().is_some_and(|last| last.until_micros.is_none());
-        if self.stable_since.is_some() && self.assigned >= self.members && self.lanes.values().all(is_read) {
+        let has_consumer = |spans: &Vec<Span>| spans.last().is_some_and(|last| last.until_micros.is_none());
+        if self.stable_since.is_some() && self.assigned >= self.members && self.lanes.values().all(has_consumer) {
             self.end(now);
         }
     }
@@ -310,7 +310,7 @@ impl GroupTracker {
     }
 
     fn end(&mut self, now: u64) {
-        self.change(|rebalance| rebalance.ended_micros = Some(now));
+        self.update_current(|rebalance| rebalance.end_micros = Some(now));
         // The next rebalance starts with the current consumers.
         self.lanes.retain(|_, spans| {
             spans.retain(|span| span.until_micros.is_none());
@@ -328,23 +328,23 @@ mod tests {
     use crate::model::Clock;
     use crate::test_node;
 
-    /// Two members of a group read four partitions; a third one comes.
+    /// Two members of a group read four partitions; then a third one joins.
     fn add_third_member(assignors: &str) -> Rebalance {
         let mut world = test_node::world();
         let mut rebalances = Rebalances::default();
-        let mut pass = |world: &mut World, seconds: u64| {
+        let mut advance = |world: &mut World, seconds: u64| {
             world.advance(world.now() + Duration::from_secs(seconds));
             world.events().iter().for_each(|event| rebalances.handle_event(event));
             let clock = Clock { now_micros: world.now().as_micros(), ..Clock::default() };
             let mut screen = Screen { clock, ..Screen::default() };
             rebalances.end_timed_out(screen.clock.now_micros);
-            rebalances.complete(&mut screen);
+            rebalances.add_to_screen(&mut screen);
             screen.rebalances
         };
-        pass(&mut world, 2);
+        advance(&mut world, 2);
         let topic = "create-topic name=orders partitions=4 replication=1";
         world.act(topic.parse().expect("an action")).expect("a topic");
-        pass(&mut world, 2);
+        advance(&mut world, 2);
         let member = |name: &str| {
             let line = format!("add-consumer name={name} group=billing topics=orders assignors={assignors}");
             line.parse().expect("an action")
@@ -352,12 +352,12 @@ mod tests {
         for name in ["a", "b"] {
             world.act(member(name)).expect("a member");
         }
-        assert_eq!(pass(&mut world, 20), [], "the first assignment is not a rebalance");
+        assert_eq!(advance(&mut world, 20), [], "the first assignment is not a rebalance");
         let before = world.now();
         world.act(member("c")).expect("a member");
-        let drawn = pass(&mut world, 20);
-        let [rebalance] = drawn.as_slice() else { panic!("one rebalance: {drawn:?}") };
-        assert!(Instant::from_micros(rebalance.began_micros) >= before);
+        let recorded = advance(&mut world, 20);
+        let [rebalance] = recorded.as_slice() else { panic!("one rebalance: {recorded:?}") };
+        assert!(Instant::from_micros(rebalance.start_micros) >= before);
         (**rebalance).clone()
     }
 
@@ -370,7 +370,7 @@ mod tests {
     #[test]
     fn eager_members_revoke_all_partitions() {
         let rebalance = add_third_member("range");
-        let end = rebalance.ended_micros.expect("the rebalance ended");
+        let end = rebalance.end_micros.expect("the rebalance ended");
         assert!(!rebalance.is_cooperative() && rebalance.generations.len() == 1);
         assert_eq!(consumers(&rebalance), ["a a", "a a", "b b", "b c"], "partitions that stay are revoked too");
         assert_eq!(rebalance.interruptions(end).0, 4);
@@ -382,7 +382,7 @@ mod tests {
     #[test]
     fn cooperative_members_keep_most_partitions() {
         let rebalance = add_third_member("cooperative-sticky");
-        let end = rebalance.ended_micros.expect("the rebalance ended");
+        let end = rebalance.end_micros.expect("the rebalance ended");
         assert!(rebalance.is_cooperative());
         assert_eq!(rebalance.generations.len(), 2, "one to revoke partitions, one to assign them");
         let changed = consumers(&rebalance).iter().filter(|consumers| consumers.contains(' ')).count();
@@ -394,9 +394,9 @@ mod tests {
         let span =
             |consumer: &str, from_micros, until_micros| Span { consumer: consumer.into(), from_micros, until_micros };
         let lane = Lane { spans: vec![span("a", 0, Some(120)), span("b", 150, None)], ..Lane::default() };
-        let mut rebalance = Rebalance { began_micros: 100, lanes: vec![lane.clone()], ..Rebalance::default() };
+        let mut rebalance = Rebalance { start_micros: 100, lanes: vec![lane.clone()], ..Rebalance::default() };
         assert_eq!(rebalance.gaps(&lane, 200), [(120, 150)]);
-        rebalance.ended_micros = Some(150);
+        rebalance.end_micros = Some(150);
         assert_eq!(rebalance.interruptions(999), (1, 30));
         let left = Lane { spans: vec![span("a", 0, Some(120))], ..Lane::default() };
         assert_eq!(rebalance.gaps(&left, 999), [(120, 150)]);

@@ -1,7 +1,7 @@
-//! The status of replicas and partitions on the stage, with their texts. A healthy partition has no text.
+//! The status of replicas and partitions on the stage, with their labels. A healthy partition has no label.
 
 use crate::model::{Node, NodeState, Partition, Replica, Topic};
-use crate::text::{count, grouped};
+use crate::text::{count, format_number};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplicaStatus {
@@ -18,22 +18,22 @@ pub enum ReplicaStatus {
     Diverged,
     /// There is no leader.
     Leaderless,
-    /// The broker is down. Its disk keeps what it had.
+    /// The broker is down. Its log is still on its disk.
     Offline,
 }
 
 impl ReplicaStatus {
-    /// For class names.
+    /// The name that CSS classes use.
     pub const fn slug(self) -> &'static str {
         match self {
             Self::Leader => "leader",
             Self::Lossy => "leader lossy",
             Self::Silent => "leader silent",
             Self::Follower => "follower",
-            Self::OutOfSync => "outside",
+            Self::OutOfSync => "out-of-sync",
             Self::Diverged => "diverged",
-            Self::Leaderless => "outside stuck",
-            Self::Offline => "gone",
+            Self::Leaderless => "out-of-sync leaderless",
+            Self::Offline => "offline",
         }
     }
 }
@@ -43,23 +43,23 @@ pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micro
     let is_leader = partition.leader == replica.broker;
     let Some(log_end) = replica.log_end else { return (ReplicaStatus::Offline, "loading".into()) };
     let behind = partition.log_end - log_end;
-    let distance = |if_none: &str| match (replica.diverges_at, behind) {
-        (Some(at), _) => format!("{} to truncate", grouped(log_end - at)),
-        (None, 1..) => format!("{} behind", grouped(behind)),
-        (None, _) => if_none.to_owned(),
+    let describe_lag = |if_caught_up: &str| match (replica.diverges_at, behind) {
+        (Some(at), _) => format!("{} to truncate", format_number(log_end - at)),
+        (None, 1..) => format!("{} behind", format_number(behind)),
+        (None, _) => if_caught_up.to_owned(),
     };
     match node.state {
         NodeState::Running | NodeState::Stopping if is_leader => match partition.lost {
-            Some((from, to)) => (ReplicaStatus::Lossy, format!("Leader, {} lost", grouped(to - from))),
+            Some((from, to)) => (ReplicaStatus::Lossy, format!("Leader, {} lost", format_number(to - from))),
             None => (ReplicaStatus::Leader, "Leader".into()),
         },
         _ if is_leader => (ReplicaStatus::Silent, format!("Leader, silent for {} s", node.down_seconds(now_micros))),
-        NodeState::Down | NodeState::Starting => (ReplicaStatus::Offline, distance("complete")),
-        _ if replica.diverges_at.is_some() => (ReplicaStatus::Diverged, distance("")),
+        NodeState::Down | NodeState::Starting => (ReplicaStatus::Offline, describe_lag("complete")),
+        _ if replica.diverges_at.is_some() => (ReplicaStatus::Diverged, describe_lag("")),
         _ if partition.leader < 0 && behind == 0 => (ReplicaStatus::Leaderless, "cannot lead".into()),
-        _ if partition.leader < 0 => (ReplicaStatus::Leaderless, format!("cannot lead, {}", distance(""))),
-        _ if !replica.is_in_sync => (ReplicaStatus::OutOfSync, distance("joins again")),
-        _ if replica.is_lagging && behind > 0 => (ReplicaStatus::Follower, format!("in sync, {}", distance(""))),
+        _ if partition.leader < 0 => (ReplicaStatus::Leaderless, format!("cannot lead, {}", describe_lag(""))),
+        _ if !replica.is_in_sync => (ReplicaStatus::OutOfSync, describe_lag("joins again")),
+        _ if replica.is_lagging && behind > 0 => (ReplicaStatus::Follower, format!("in sync, {}", describe_lag(""))),
         _ => (ReplicaStatus::Follower, "in sync".into()),
     }
 }
@@ -69,16 +69,16 @@ pub enum Health {
     Good,
     /// Accepts records, but some replicas are out of sync.
     UnderReplicated,
-    /// Refuses records.
+    /// Rejects records.
     Failing,
 }
 
 impl Health {
-    /// For class names.
+    /// The name that CSS classes use.
     pub const fn slug(self) -> &'static str {
         match self {
             Self::Good => "good",
-            Self::UnderReplicated => "short",
+            Self::UnderReplicated => "under-replicated",
             Self::Failing => "failing",
         }
     }
@@ -86,13 +86,13 @@ impl Health {
 
 /// Returns the health of a partition, and a text that is empty if it is healthy.
 pub fn health(topic: &Topic, partition: &Partition) -> (Health, String) {
-    let (in_sync, all) =
+    let (in_sync, total) =
         (partition.replicas.iter().filter(|replica| replica.is_in_sync).count(), partition.replicas.len());
-    let needed = topic.min_isr.min(all);
+    let required = topic.min_isr.min(total);
     match () {
         () if partition.leader < 0 => (Health::Failing, "no leader".into()),
-        () if in_sync < needed => (Health::Failing, format!("{in_sync} in sync, needs {needed}")),
-        () if in_sync < all => (Health::UnderReplicated, format!("{in_sync} of {all} in sync")),
+        () if in_sync < required => (Health::Failing, format!("{in_sync} in sync, needs {required}")),
+        () if in_sync < total => (Health::UnderReplicated, format!("{in_sync} of {total} in sync")),
         () => (Health::Good, String::new()),
     }
 }

@@ -22,8 +22,8 @@ use crate::nodes::Nodes;
 /// The last error of each client, until its next success.
 pub type Errors = BTreeMap<String, Rc<str>>;
 
-/// [`crate::observer::Observer`] adds the requests, the rebalances, and since when nodes are down. The host adds what it knows
-/// of the storage.
+/// Builds the screen. [`crate::observer::Observer`] then adds request counts, rebalances and node downtimes, and the
+/// worker adds the storage state.
 pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
     let metadata = nodes.metadata();
     let topics = metadata.map_or(&[][..], |view| &view.topics);
@@ -46,7 +46,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
     }
 }
 
-/// Links count as slow from this latency on. Usually they take 1 ms.
+/// A link with at least this latency counts as slow. The default latency is 1 ms.
 pub const SLOW_LINK: Duration = Duration::from_millis(20);
 
 fn node(node: &NodeSnapshot, nodes: &Nodes) -> Node {
@@ -113,21 +113,21 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
         is_in_sync: view.isr.contains(&broker),
         is_lagging: nodes.caught_up_at(topic, view, broker).is_none_or(|at| at + LAG_THRESHOLD < now),
     };
-    let empty = Partition {
+    let without_log = Partition {
         index: view.partition,
         leader: view.leader,
         leader_epoch: view.leader_epoch,
         replicas: view.replicas.iter().map(replica).collect(),
         ..Partition::default()
     };
-    let Some((_, log)) = nodes.first_replica(topic, view) else { return empty };
+    let Some((_, log)) = nodes.reference_replica(topic, view) else { return without_log };
     let diverged = || view.replicas.iter().filter_map(|&broker| Some((diverges_at(broker)?, log_of(broker)?)));
     let longest = diverged().map(|(_, replica)| replica).max_by_key(|replica| replica.end_offset);
-    let beyond = longest.map_or(&[][..], |replica| &replica.batches);
-    let beyond = beyond.iter().filter(|header| header.base_offset >= log.end_offset);
+    let diverged_batches = longest.map_or(&[][..], |replica| &replica.batches);
+    let diverged_batches = diverged_batches.iter().filter(|header| header.base_offset >= log.end_offset);
     // Records that an old leader had not replicated were above its high watermark, so they do not count as lost.
     let lost = diverged().map(|(at, replica)| (at, replica.high_watermark.min(replica.end_offset)));
-    // A leader that has started again has not read its old batches yet. Other replicas have the same ones.
+    // A restarted leader has not loaded its old batches yet, so take them from another replica.
     let first = log.batches.first().map_or(log.end_offset, |header| header.base_offset);
     let older = |broker: i32| {
         let (replica, end) = (log_of(broker)?, diverges_at(broker).unwrap_or(first).min(first));
@@ -148,11 +148,11 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
         log_end: log.end_offset,
         bytes: log.size_bytes,
         batches,
-        beyond: beyond.map(|header| batch_state::batch(header, log)).collect(),
+        diverged: diverged_batches.map(|header| batch_state::batch(header, log)).collect(),
         lost: lost.filter(|(from, to)| from < to).max_by_key(|(from, to)| to - from),
-        open: open.into_iter().collect(),
+        open_transactions: open.into_iter().collect(),
         cleaning: cleaning(log),
-        ..empty
+        ..without_log
     }
 }
 
@@ -261,7 +261,7 @@ fn set_lag(member: &mut Member, nodes: &Nodes) {
 }
 
 fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
-    let members = view.members.iter().map(|one| Rc::new(member(one, view, snapshot)));
+    let members = view.members.iter().map(|member_view| Rc::new(member(member_view, view, snapshot)));
     Group {
         id: view.group.as_ref().into(),
         state: view.state.as_str().into(),
@@ -315,10 +315,10 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
 }
 
 /// Whether a simulated client is this member. A static member can be in its group before it knows its member id.
-fn is_member(actor: &ActorSnapshot, view: &MemberView, of: &GroupView) -> bool {
+fn is_member(actor: &ActorSnapshot, view: &MemberView, group_view: &GroupView) -> bool {
     match &actor.state {
         ActorState::Consumer { member_id, group, instance, .. } if member_id.is_empty() => {
-            instance.is_some() && instance.as_deref() == view.instance.as_deref() && **group == *of.group
+            instance.is_some() && instance.as_deref() == view.instance.as_deref() && **group == *group_view.group
         }
         ActorState::Consumer { member_id, .. } | ActorState::Processor { member_id, .. } => **member_id == *view.member,
         _ => false,
@@ -326,18 +326,21 @@ fn is_member(actor: &ActorSnapshot, view: &MemberView, of: &GroupView) -> bool {
 }
 
 /// Marks the partitions that the member has to revoke, and adds those that it does not know about yet.
-fn mark_changes(own: &mut Vec<Assigned>, assigned: Vec<Assigned>, view: &MemberView, state: StateName) {
-    let is_in = |one: &Assigned, all: &[Assigned]| {
-        all.iter().any(|other| other.topic == one.topic && other.partition == one.partition)
+fn mark_changes(owned: &mut Vec<Assigned>, assigned: Vec<Assigned>, view: &MemberView, state: StateName) {
+    let is_in = |entry: &Assigned, all: &[Assigned]| {
+        all.iter().any(|other| other.topic == entry.topic && other.partition == entry.partition)
     };
     match state {
         StateName::PreparingRebalance if !is_cooperative(view) && !view.awaits_join => {
-            own.iter_mut().for_each(|one| one.ownership = Ownership::Revoking);
+            owned.iter_mut().for_each(|entry| entry.ownership = Ownership::Revoking);
         }
         StateName::Stable => {
-            own.iter_mut().filter(|one| !is_in(one, &assigned)).for_each(|one| one.ownership = Ownership::Revoking);
-            let awaited: Vec<_> = assigned.into_iter().filter(|one| !is_in(one, own)).collect();
-            own.extend(awaited.into_iter().map(|one| Assigned { ownership: Ownership::Pending, ..one }));
+            owned
+                .iter_mut()
+                .filter(|entry| !is_in(entry, &assigned))
+                .for_each(|entry| entry.ownership = Ownership::Revoking);
+            let pending: Vec<_> = assigned.into_iter().filter(|entry| !is_in(entry, owned)).collect();
+            owned.extend(pending.into_iter().map(|entry| Assigned { ownership: Ownership::Pending, ..entry }));
         }
         _ => {}
     }
@@ -374,12 +377,12 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
     member
 }
 
-fn assigned(at: &PartitionSnapshot) -> Assigned {
+fn assigned(partition: &PartitionSnapshot) -> Assigned {
     Assigned {
-        topic: at.topic.as_str().into(),
-        partition: at.partition,
-        position: at.position,
-        lag: at.lag,
+        topic: partition.topic.as_str().into(),
+        partition: partition.partition,
+        position: partition.position,
+        lag: partition.lag,
         ownership: Ownership::Owned,
     }
 }
@@ -389,14 +392,14 @@ pub fn partition_details(directory: &str, log: &LogView, files: &[(String, u64)]
     let last = log.segments.len().saturating_sub(1);
     let segment = |(index, segment): (usize, &shore_log::SegmentInfo)| {
         let prefix = format!("{:020}", segment.base_offset);
-        let own = files.iter().filter(|(name, _)| name.starts_with(&prefix));
+        let segment_files = files.iter().filter(|(name, _)| name.starts_with(&prefix));
         SegmentDetails {
             base_offset: segment.base_offset,
             end_offset: segment.end_offset,
             bytes: segment.size,
             newest_millis: (segment.max_timestamp >= 0).then_some(segment.max_timestamp),
             active: index == last,
-            files: own.map(|(name, len)| format!("{name}, {}", crate::text::size(*len)).into()).collect(),
+            files: segment_files.map(|(name, len)| format!("{name}, {}", crate::text::size(*len)).into()).collect(),
         }
     };
     let producer = |producer: &shore_broker::view::ProducerView| ProducerState {
@@ -418,7 +421,7 @@ pub fn config(view: &TopicConfigView) -> Config {
     Config {
         name: view.name.into(),
         value: view.value.as_str().into(),
-        own: view.is_override,
+        is_override: view.is_override,
         choices: view.choices.iter().map(|&choice| choice.into()).collect(),
         documentation: view.documentation.into(),
     }

@@ -16,7 +16,7 @@ pub struct Segment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SegmentState {
     /// Closed, in a log that is not compacted.
-    Whole,
+    Closed,
     Clean,
     Dirty,
     /// The cleaner must not clean it yet: the segment is too new or contains an open transaction.
@@ -26,10 +26,10 @@ pub enum SegmentState {
 }
 
 impl SegmentState {
-    /// For class names.
+    /// The name that CSS classes use.
     pub const fn slug(self) -> &'static str {
         match self {
-            Self::Whole => "whole",
+            Self::Closed => "closed",
             Self::Clean => "clean",
             Self::Dirty => "dirty",
             Self::Waiting => "waiting",
@@ -39,7 +39,7 @@ impl SegmentState {
 
     pub const fn label(self) -> &'static str {
         match self {
-            Self::Whole => "closed segment",
+            Self::Closed => "closed segment",
             Self::Clean => "clean: one record per key",
             Self::Dirty => "dirty: cleaned next",
             Self::Waiting => "too new to clean",
@@ -70,7 +70,7 @@ pub fn lay_out(segments: &[SegmentDetails], cleaning: Option<&Cleaning>, width: 
         let width = min_width + spare * segment.bytes as f64 / total;
         let state = match cleaning {
             _ if segment.active => SegmentState::Active,
-            None => SegmentState::Whole,
+            None => SegmentState::Closed,
             Some(cleaning) if segment.base_offset < cleaning.first_dirty => SegmentState::Clean,
             Some(cleaning) if segment.base_offset < cleaning.first_uncleanable => SegmentState::Dirty,
             Some(_) => SegmentState::Waiting,
@@ -93,7 +93,7 @@ impl SegmentBar {
     /// The states of the segments, in the order in which they occur along the log.
     pub fn states(&self) -> Vec<SegmentState> {
         let all = [
-            SegmentState::Whole,
+            SegmentState::Closed,
             SegmentState::Clean,
             SegmentState::Dirty,
             SegmentState::Waiting,
@@ -108,12 +108,12 @@ mod tests {
     use super::*;
 
     fn segments(bytes: &[u64]) -> Vec<SegmentDetails> {
-        let bytes_count = bytes.len();
+        let count = bytes.len();
         let segment = |(index, &bytes): (usize, &u64)| SegmentDetails {
             base_offset: index as i64 * 100,
             end_offset: index as i64 * 100 + 100,
             bytes,
-            active: index + 1 == bytes_count,
+            active: index + 1 == count,
             ..SegmentDetails::default()
         };
         bytes.iter().enumerate().map(segment).collect()
@@ -123,7 +123,7 @@ mod tests {
     fn segments_fill_the_bar_in_proportion_to_their_bytes() {
         let bar = lay_out(&segments(&[1_000, 3_000, 0]), None, 300.0);
         let states: Vec<_> = bar.segments.iter().map(|segment| segment.state).collect();
-        assert_eq!(states, [SegmentState::Whole, SegmentState::Whole, SegmentState::Active]);
+        assert_eq!(states, [SegmentState::Closed, SegmentState::Closed, SegmentState::Active]);
         assert!(bar.segments[1].width > 2.0 * bar.segments[0].width && bar.segments[2].width == MIN_WIDTH);
         let last = bar.segments[2];
         assert!((last.x + last.width - 300.0).abs() < 0.01);

@@ -7,19 +7,19 @@ use shore_sim::{Action, AdminAction, DiskFault, LinkAction, LinkEnd, NodeAction,
 use crate::model::{Screen, Topic};
 use crate::screen::SLOW_LINK;
 
-/// Faults come after the clients have begun to work.
-const FAULTS_AT: Duration = Duration::from_secs(5);
+/// Faults are injected after the clients have started.
+const FAULT_DELAY: Duration = Duration::from_secs(5);
 
 pub fn script(world: &World, screen: &Screen) -> String {
     let nodes = world.snapshot().nodes;
-    let topics = screen.topics.iter().filter(|topic| !topic.internal).map(|topic| create(topic));
-    let begin = topics.chain(world.client_actions()).map(|action| ScriptLine { at: Duration::ZERO, action });
+    let topics = screen.topics.iter().filter(|topic| !topic.internal).map(|topic| create_topic_action(topic));
+    let setup = topics.chain(world.client_actions()).map(|action| ScriptLine { at: Duration::ZERO, action });
     let faults = nodes.iter().flat_map(|node| faults(node, &nodes));
-    let faults = faults.map(|action| ScriptLine { at: FAULTS_AT, action });
-    format_script(&begin.chain(faults).collect::<Vec<_>>())
+    let faults = faults.map(|action| ScriptLine { at: FAULT_DELAY, action });
+    format_script(&setup.chain(faults).collect::<Vec<_>>())
 }
 
-fn create(topic: &Topic) -> Action {
+fn create_topic_action(topic: &Topic) -> Action {
     Action::Admin(AdminAction::CreateTopic {
         name: topic.name.to_string(),
         partitions: topic.partitions.len() as i32,
@@ -38,15 +38,15 @@ fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {
     let end = LinkEnd::Node;
     let is_cut = |from: NodeId, to| nodes.iter().any(|node| node.id == from && node.cut_off.contains(&to));
     let cut = node.cut_off.iter().filter_map(|&to| match is_cut(to, node.id) {
-        // The other node has the same fault.
+        // The other node's action already cuts both directions.
         true if to < node.id => None,
-        both => Some(LinkAction::Cut { from: end(node.id), to: end(to), oneway: !both }),
+        is_two_way => Some(LinkAction::Cut { from: end(node.id), to: end(to), oneway: !is_two_way }),
     });
     let slow = LinkAction::SetLatency { of: Some(end(node.id)), latency: node.latency, jitter: Duration::ZERO };
     let links = cut.chain((node.latency >= SLOW_LINK).then_some(slow));
     let kill = (node.state == NodeState::Down).then_some(NodeAction::Kill);
-    let of_node = disk.into_iter().chain(kill).map(|action| Action::Node(node.id, action));
-    links.map(Action::Link).chain(of_node).collect()
+    let node_actions = disk.into_iter().chain(kill).map(|action| Action::Node(node.id, action));
+    links.map(Action::Link).chain(node_actions).collect()
 }
 
 #[cfg(test)]
@@ -58,23 +58,23 @@ mod tests {
     use crate::test_node;
 
     #[test]
-    fn a_script_leads_to_the_same_topics_clients_and_faults() {
+    fn a_script_recreates_the_same_topics_clients_and_faults() {
         let text = "shore-script 1\n\
             create-topic name=orders partitions=2 replication=1 config.retention.ms=60000\n\
             add-producer name=shop topic=orders rate=7 keys=3\n\
             add-consumer name=books group=accounts topics=orders\n\
             slow-disk node=1 latency=40ms\n";
-        let started = |text: &str| {
+        let start_world = |text: &str| {
             let mut world = test_node::world();
             world.start(&parse_script(text).expect("a script"), |_, _| {}).expect("the script runs");
             world
         };
         let script_of = |world: &World| script(world, &Observer::for_existing_cluster(world).capture(world, true).1);
-        let script = script_of(&started(text));
+        let script = script_of(&start_world(text));
         let lines: Vec<&str> = script.lines().map(|line| line.split(" rate").next().unwrap_or_default()).collect();
         assert!(lines[1].starts_with("@0s create-topic name=orders partitions=2 replication=1"), "{script}");
         assert_eq!(lines[2], "@0s add-producer name=shop topic=orders");
         assert_eq!(lines.last(), Some(&"@5s slow-disk node=1 latency=40ms"));
-        assert_eq!(script_of(&started(&script)), script);
+        assert_eq!(script_of(&start_world(&script)), script);
     }
 }

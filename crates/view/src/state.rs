@@ -24,7 +24,7 @@ pub struct App {
     pub tab: Tab,
     pub filter: Filter,
     pub selection: Option<Selection>,
-    /// The request in the panel. It stays there when it has left the log.
+    /// The request in the panel. It stays there after it has been evicted from the log.
     pub exchange: Option<Rc<Exchange>>,
     /// The worker's details for the selection.
     pub details: Option<Rc<Details>>,
@@ -44,7 +44,7 @@ pub struct App {
     /// The command of the open dialog. The dialog stays open until it succeeds.
     pub command: Option<SentCommand>,
     pub notice: Option<Notice>,
-    pub internal_shown: bool,
+    pub show_internal: bool,
     /// The current lesson, and the learner's progress in it.
     pub lesson: Option<Rc<Lesson>>,
     pub progress: Progress,
@@ -81,14 +81,11 @@ pub enum WorkerState {
     #[default]
     Starting,
     Running,
-    Refused(StartError),
-    /// The worker is from another build than the page.
-    Outdated,
+    StartFailed(StartError),
     /// The worker could not be loaded.
     NotLoaded,
-    /// The worker crashed too often. Its replacement runs no cluster, and can only save a copy of the store or delete
-    /// it.
-    KeepsCrashing,
+    /// The worker crashed too often. Its replacement runs no cluster, and can only export or delete the store.
+    CrashLoop,
 }
 
 /// The content of the panel.
@@ -244,7 +241,7 @@ impl Dialog {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Notice {
     pub text: Rc<str>,
-    pub bad: bool,
+    pub is_error: bool,
     /// Increases with every notice, so that the same text can be shown again.
     pub number: u32,
 }
@@ -276,34 +273,34 @@ impl Filter {
     }
 
     fn matches_text(&self, exchange: &Exchange) -> bool {
-        let wanted = self.text.to_lowercase();
+        let needle = self.text.to_lowercase();
         let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
         [&crate::api::name(exchange.api_key), &*exchange.client, &*exchange.summary, error]
             .iter()
-            .any(|text| text.to_lowercase().contains(&wanted))
+            .any(|text| text.to_lowercase().contains(&needle))
     }
 }
 
 #[derive(Clone, Debug)]
 pub enum Msg {
     FromWorker(FromWorker),
-    /// New requests, and known ones that got a response.
-    List(Vec<Exchange>),
+    /// New requests, and earlier ones that have received their response.
+    AddExchanges(Vec<Exchange>),
     Select(Option<Selection>),
-    Open(Option<Dialog>),
+    SetDialog(Option<Dialog>),
     /// The dialog has sent the command with this id.
     CommandSent(u32),
-    Show(Tab),
-    Filter(Kind),
+    ShowTab(Tab),
+    ToggleKind(Kind),
     FilterText(Rc<str>),
     FreezeLog(bool),
     ShowInternal(bool),
     Format(Format),
     Notify {
         text: Rc<str>,
-        bad: bool,
+        is_error: bool,
     },
-    Dismiss,
+    DismissNotice,
     DismissCrash,
     WorkerState(WorkerState),
 }
@@ -313,27 +310,27 @@ impl App {
         let mut next = self.clone();
         match msg {
             Msg::FromWorker(message) => next.handle_message(message),
-            Msg::List(exchanges) => exchanges.into_iter().for_each(|exchange| next.add_exchange(exchange)),
+            Msg::AddExchanges(exchanges) => exchanges.into_iter().for_each(|exchange| next.add_exchange(exchange)),
             Msg::Select(selection) => {
                 if selection != next.selection {
                     next.details = None;
-                    next.exchange = next.exchange_of(&selection);
+                    next.exchange = next.selected_exchange(&selection);
                 }
                 next.selection = selection;
             }
-            Msg::Open(dialog) => {
+            Msg::SetDialog(dialog) => {
                 next.dialog = dialog;
                 next.command = None;
             }
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
-            Msg::Show(tab) => next.tab = tab,
-            Msg::Filter(kind) => next.filter.toggle(kind),
+            Msg::ShowTab(tab) => next.tab = tab,
+            Msg::ToggleKind(kind) => next.filter.toggle(kind),
             Msg::FilterText(text) => next.filter.text = text,
             Msg::FreezeLog(is_frozen) => next.filter.is_frozen = is_frozen,
-            Msg::ShowInternal(shown) => next.internal_shown = shown,
+            Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::Format(format) => next.format = format,
-            Msg::Notify { text, bad } => next.notify(text, bad),
-            Msg::Dismiss => next.notice = None,
+            Msg::Notify { text, is_error } => next.notify(text, is_error),
+            Msg::DismissNotice => next.notice = None,
             Msg::DismissCrash => next.crash = None,
             Msg::WorkerState(worker_state) => next.worker_state = worker_state,
         }
@@ -342,7 +339,7 @@ impl App {
 
     fn handle_message(&mut self, message: FromWorker) {
         match message {
-            FromWorker::Ready { .. } | FromWorker::Exported { .. } => {}
+            FromWorker::Ready | FromWorker::Exported { .. } => {}
             FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
                 self.dialog = None;
                 self.command = None;
@@ -354,7 +351,7 @@ impl App {
                 self.events.clear();
                 self.jumps += 1;
             }
-            FromWorker::Refused(error) => self.worker_state = WorkerState::Refused(error),
+            FromWorker::StartFailed(error) => self.worker_state = WorkerState::StartFailed(error),
             FromWorker::Delta(mut delta) => {
                 if delta.has_jumped {
                     self.log.clear();
@@ -376,7 +373,7 @@ impl App {
                 self.progress = Progress::default();
             }
             FromWorker::Progress(progress) => self.progress = progress,
-            FromWorker::Done { id, result } => self.done(id, result),
+            FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
             FromWorker::Details { details: Details::Configs { topic, configs }, .. } => match topic {
                 Some(topic) => self.configs = Some((topic, Rc::new(configs))),
                 None => self.defaults = Some(Rc::new(configs)),
@@ -397,11 +394,11 @@ impl App {
     }
 
     /// Handles the outcome of a command. The open dialog shows the error of its own command.
-    fn done(&mut self, id: u32, result: Result<Rc<str>, Rc<str>>) {
+    fn handle_command_result(&mut self, id: u32, result: Result<Rc<str>, Rc<str>>) {
         let command = self.command.as_mut().filter(|command| command.id == id);
         match (command, result) {
-            (Some(command), Err(why)) => command.error = Some(why),
-            (None, Err(why)) => self.notify(why, true),
+            (Some(command), Err(reason)) => command.error = Some(reason),
+            (None, Err(reason)) => self.notify(reason, true),
             (command, Ok(text)) => {
                 if command.is_some() {
                     self.dialog = None;
@@ -422,27 +419,27 @@ impl App {
     }
 
     /// The events of one subject, newest first.
-    pub fn events_about(&self, subject: &Subject) -> impl Iterator<Item = &Rc<EventEntry>> {
+    pub fn events_for(&self, subject: &Subject) -> impl Iterator<Item = &Rc<EventEntry>> {
         self.events.iter().rev().filter(move |event| event.subject == *subject)
     }
 
-    fn exchange_of(&self, selection: &Option<Selection>) -> Option<Rc<Exchange>> {
+    fn selected_exchange(&self, selection: &Option<Selection>) -> Option<Rc<Exchange>> {
         let Some(Selection::Exchange { id }) = selection else { return None };
-        self.log.iter().rev().find(|known| known.id == *id).cloned()
+        self.log.iter().rev().find(|existing| existing.id == *id).cloned()
     }
 
-    /// Adds a new exchange, or the response to a known one.
+    /// Adds a new exchange, or updates an existing one with its response.
     fn add_exchange(&mut self, exchange: Exchange) {
         let exchange = Rc::new(exchange);
-        if let Some(chosen) = self.exchange.as_mut().filter(|chosen| chosen.id == exchange.id) {
-            *chosen = exchange.clone();
+        if let Some(selected) = self.exchange.as_mut().filter(|selected| selected.id == exchange.id) {
+            *selected = exchange.clone();
         }
-        // An unknown exchange that is older than the newest one has left the log before.
-        let has_left = self.log.back().is_some_and(|newest| newest.id > exchange.id);
-        let known = self.log.iter_mut().rev().find(|known| known.id == exchange.id);
-        match known {
-            Some(known) => *known = exchange,
-            None if self.filter.is_frozen || has_left => {}
+        // An unknown exchange that is older than the newest one was already evicted from the log.
+        let was_evicted = self.log.back().is_some_and(|newest| newest.id > exchange.id);
+        let existing = self.log.iter_mut().rev().find(|existing| existing.id == exchange.id);
+        match existing {
+            Some(existing) => *existing = exchange,
+            None if self.filter.is_frozen || was_evicted => {}
             None => {
                 if self.log.len() >= LOG_LENGTH {
                     self.log.pop_front();
@@ -452,19 +449,19 @@ impl App {
         }
     }
 
-    fn notify(&mut self, text: Rc<str>, bad: bool) {
+    fn notify(&mut self, text: Rc<str>, is_error: bool) {
         let number = self.notice.as_ref().map_or(0, |notice| notice.number) + 1;
-        self.notice = Some(Notice { text, bad, number });
+        self.notice = Some(Notice { text, is_error, number });
     }
 
     /// Whether the selected item exists in the cluster.
-    pub fn has(&self, selection: &Selection) -> bool {
+    pub fn selection_exists(&self, selection: &Selection) -> bool {
         match selection {
             Selection::Partition { topic, partition }
             | Selection::Batch { topic, partition, .. }
             | Selection::Record { topic, partition, .. } => self.screen.partition(topic, *partition).is_some(),
             Selection::Topic { name } => self.screen.topic(name).is_some(),
-            Selection::Transaction { id } => self.screen.transactions.iter().any(|known| known.id == *id),
+            Selection::Transaction { id } => self.screen.transactions.iter().any(|transaction| transaction.id == *id),
             Selection::Producer { name } => self.screen.producers.iter().any(|producer| producer.name == *name),
             Selection::Group { id } => self.screen.groups.iter().any(|group| group.id == *id),
             Selection::Member { group, name } => self.screen.member(group, name).is_some(),
@@ -473,7 +470,7 @@ impl App {
     }
 
     fn drop_stale_selection(&mut self) {
-        if self.selection.as_ref().is_some_and(|selection| !self.has(selection)) {
+        if self.selection.as_ref().is_some_and(|selection| !self.selection_exists(selection)) {
             self.selection = None;
             self.details = None;
         }
@@ -489,7 +486,7 @@ impl App {
     }
 
     /// The requests that match the filter, newest first.
-    pub fn shown_log(&self) -> impl Iterator<Item = &Rc<Exchange>> {
+    pub fn filtered_log(&self) -> impl Iterator<Item = &Rc<Exchange>> {
         self.log.iter().rev().filter(|exchange| self.filter.matches(exchange))
     }
 }
@@ -512,7 +509,7 @@ mod tests {
         let app = App::default().reduce(delta(vec![exchange(1, 0), exchange(2, 1)]));
         let completed = Exchange { response: Some(Response { bytes: 9, ..Response::default() }), ..exchange(1, 0) };
         let app = app.reduce(delta(vec![completed]));
-        let log: Vec<_> = app.shown_log().map(|exchange| (exchange.id, exchange.response.is_some())).collect();
+        let log: Vec<_> = app.filtered_log().map(|exchange| (exchange.id, exchange.response.is_some())).collect();
         assert_eq!(log, [(2, false), (1, true)]);
     }
 
@@ -524,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn the_panel_keeps_a_request_that_has_left_the_log() {
+    fn the_panel_keeps_a_request_that_was_evicted_from_the_log() {
         let app = App::default().reduce(delta(vec![exchange(1, 1)]));
         let app = app.reduce(Msg::Select(Some(Selection::Exchange { id: 1 })));
         let app = app.reduce(delta((2..LOG_LENGTH as u64 + 5).map(|id| exchange(id, 0)).collect()));
@@ -538,10 +535,10 @@ mod tests {
     #[test]
     fn filters_hide_kinds_and_search_text() {
         let app = App::default().reduce(delta(vec![exchange(1, 0), exchange(2, 1), exchange(3, 12)]));
-        let shown = |app: &App| app.shown_log().map(|exchange| exchange.id).collect::<Vec<_>>();
-        let without_fetch = app.reduce(Msg::Filter(Kind::Fetch));
+        let shown = |app: &App| app.filtered_log().map(|exchange| exchange.id).collect::<Vec<_>>();
+        let without_fetch = app.reduce(Msg::ToggleKind(Kind::Fetch));
         assert_eq!(shown(&without_fetch), [3, 1]);
-        assert_eq!(shown(&without_fetch.reduce(Msg::Filter(Kind::Fetch))), [3, 2, 1]);
+        assert_eq!(shown(&without_fetch.reduce(Msg::ToggleKind(Kind::Fetch))), [3, 2, 1]);
         assert_eq!(shown(&app.reduce(Msg::FilterText("SHOP".into()))), [3, 2, 1]);
         assert_eq!(shown(&app.reduce(Msg::FilterText("heart".into()))), [3]);
     }
@@ -564,8 +561,8 @@ mod tests {
             assert_eq!(selection.to_url_param().as_deref(), Some(param));
             assert_eq!(Selection::from_url_param(param), Some(selection));
         }
-        for wrong in ["", "node/one", "partition/orders", "record/orders/2/x", "member/billing", "something/else"] {
-            assert_eq!(Selection::from_url_param(wrong), None, "{wrong}");
+        for invalid in ["", "node/one", "partition/orders", "record/orders/2/x", "member/billing", "something/else"] {
+            assert_eq!(Selection::from_url_param(invalid), None, "{invalid}");
         }
     }
 
@@ -581,13 +578,13 @@ mod tests {
             let mut app = App::default();
             let state = if ready { NodeState::Running } else { NodeState::Starting };
             app.screen.nodes = vec![Rc::new(Node { is_broker: true, state, ..Node::default() })];
-            app.reduce(Msg::Open(Some(dialog.clone()))).reduce(delta(vec![])).dialog
+            app.reduce(Msg::SetDialog(Some(dialog.clone()))).reduce(delta(vec![])).dialog
         };
         let delete = Dialog::DeleteRecords { topic: "gone".into(), partition: 0, offset: 3 };
         assert_eq!(after(&delete, true), None);
-        assert_eq!(after(&delete, false), Some(delete), "a broker that starts has not read its topics yet");
+        assert_eq!(after(&delete, false), Some(delete), "a starting broker has not read its topics yet");
         let send = Dialog::Send { topic: Some("gone".into()) };
-        assert_eq!(after(&send, true), Some(send), "what was written may go to another topic");
+        assert_eq!(after(&send, true), Some(send), "the record can still be sent to another topic");
     }
 
     #[test]
@@ -599,11 +596,11 @@ mod tests {
         };
         let delta = |from: &Screen, to: &Screen| Msg::FromWorker(FromWorker::Delta(Box::new(from.delta_to(to))));
         let selection = Some(Selection::Member { group: "billing".into(), name: "a".into() });
-        let (alone, joining, joined) = (Screen::default(), groups(""), groups("a-1"));
-        let app = App::default().reduce(delta(&alone, &joining)).reduce(Msg::Select(selection.clone()));
+        let (empty, joining, joined) = (Screen::default(), groups(""), groups("a-1"));
+        let app = App::default().reduce(delta(&empty, &joining)).reduce(Msg::Select(selection.clone()));
         let app = app.reduce(delta(&joining, &joined));
         assert_eq!(app.selection, selection);
-        assert_eq!(app.reduce(delta(&joined, &alone)).selection, None);
+        assert_eq!(app.reduce(delta(&joined, &empty)).selection, None);
     }
 
     #[test]
@@ -618,18 +615,18 @@ mod tests {
 
     #[test]
     fn a_dialog_stays_open_until_its_command_succeeds() {
-        let done = |id, result| Msg::FromWorker(FromWorker::Done { id, result });
-        let app = App::default().reduce(Msg::Open(Some(Dialog::NewTopic))).reduce(Msg::CommandSent(7));
+        let done = |id, result| Msg::FromWorker(FromWorker::CommandResult { id, result });
+        let app = App::default().reduce(Msg::SetDialog(Some(Dialog::NewTopic))).reduce(Msg::CommandSent(7));
         let app = app.reduce(done(6, Ok("Something else.".into())));
-        assert!(app.dialog.is_some() && app.notice.is_some(), "another command is said beside it");
-        let refused = app.reduce(done(7, Err("INVALID_CONFIG: no".into())));
+        assert!(app.dialog.is_some() && app.notice.is_some(), "the result of another command becomes a toast");
+        let rejected = app.reduce(done(7, Err("INVALID_CONFIG: no".into())));
         let command = SentCommand { id: 7, error: Some("INVALID_CONFIG: no".into()) };
-        assert_eq!((&refused.dialog, &refused.command), (&Some(Dialog::NewTopic), &Some(command)));
-        let again = refused.reduce(Msg::CommandSent(8));
-        assert_eq!(again.command, Some(SentCommand { id: 8, error: None }));
-        let over = again.reduce(done(8, Ok("".into())));
-        assert_eq!((over.dialog, over.command), (None, None));
-        let crashed = again.reduce(Msg::FromWorker(FromWorker::Crashed { trace: "".into() }));
+        assert_eq!((&rejected.dialog, &rejected.command), (&Some(Dialog::NewTopic), &Some(command)));
+        let retried = rejected.reduce(Msg::CommandSent(8));
+        assert_eq!(retried.command, Some(SentCommand { id: 8, error: None }));
+        let succeeded = retried.reduce(done(8, Ok("".into())));
+        assert_eq!((succeeded.dialog, succeeded.command), (None, None));
+        let crashed = retried.reduce(Msg::FromWorker(FromWorker::Crashed { trace: "".into() }));
         assert!(crashed.dialog.is_some() && crashed.command.is_some_and(|command| command.error.is_some()));
     }
 
@@ -646,7 +643,7 @@ mod tests {
         let events = vec![group(1, "a"), group(2, "b"), group(3, "a")];
         let delta = Delta { events, ..Delta::default() };
         let app = App::default().reduce(Msg::FromWorker(FromWorker::Delta(Box::new(delta))));
-        let found: Vec<_> = app.events_about(&Subject::Group("a".into())).map(|event| event.id).collect();
+        let found: Vec<_> = app.events_for(&Subject::Group("a".into())).map(|event| event.id).collect();
         assert_eq!(found, [3, 1]);
     }
 }

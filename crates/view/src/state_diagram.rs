@@ -97,15 +97,15 @@ impl StateDiagram {
     /// The line of a transition. The lines of two opposite transitions are side by side.
     pub fn line(&self, from: &str, to: &str) -> Option<Line> {
         let (from, to) = (self.state_box(from)?, self.state_box(to)?);
-        let back = self.transitions.contains(&(to.state, from.state));
+        let has_reverse = self.transitions.contains(&(to.state, from.state));
         let (dx, dy) = (to.x - from.x, to.y - from.y);
-        let long = dx.hypot(dy).max(1.0);
-        let aside = if back { 6.0 } else { 0.0 };
-        let (ax, ay) = (-dy / long * aside, dx / long * aside);
-        let edge = |state_box: &StateBox, towards: f64, gap: f64| {
+        let length = dx.hypot(dy).max(1.0);
+        let offset = if has_reverse { 6.0 } else { 0.0 };
+        let (offset_x, offset_y) = (-dy / length * offset, dx / length * offset);
+        let edge = |state_box: &StateBox, direction: f64, gap: f64| {
             let (width, height) = (HALF_BOX.0 + gap, HALF_BOX.1 + gap);
-            let share = (width / dx.abs().max(0.001)).min(height / dy.abs().max(0.001));
-            (state_box.x + dx * share * towards + ax, state_box.y + dy * share * towards + ay)
+            let fraction = (width / dx.abs().max(0.001)).min(height / dy.abs().max(0.001));
+            (state_box.x + dx * fraction * direction + offset_x, state_box.y + dy * fraction * direction + offset_y)
         };
         Some(Line { from: edge(from, 1.0, 1.0), to: edge(to, -1.0, 3.0) })
     }
@@ -123,7 +123,7 @@ mod tests {
         for from in [Empty, PreparingRebalance, CompletingRebalance, Stable, Dead] {
             for to in [Empty, PreparingRebalance, CompletingRebalance, Stable] {
                 let drawn = GROUP.transitions.contains(&(from.as_str(), to.as_str()));
-                assert_eq!(drawn, from.may_become(to), "{from:?} to {to:?}");
+                assert_eq!(drawn, from.can_transition_to(to), "{from:?} to {to:?}");
             }
         }
     }
@@ -133,7 +133,7 @@ mod tests {
         for (from, to) in TRANSACTION.transitions {
             let state =
                 |name: &str| TransactionState::from_name(name).unwrap_or_else(|| panic!("{name} is not a state"));
-            assert!(state(from).may_become(state(to)), "{from} to {to}");
+            assert!(state(from).can_transition_to(state(to)), "{from} to {to}");
         }
     }
 

@@ -30,7 +30,7 @@ impl StoredBatches {
         let topics = nodes.metadata().map_or(&[][..], |view| &view.topics);
         for topic in topics.iter().filter(|topic| !topic.is_internal) {
             for partition in &topic.partitions {
-                let Some((broker, log)) = nodes.first_replica(topic, partition) else { continue };
+                let Some((broker, log)) = nodes.reference_replica(topic, partition) else { continue };
                 let Some(segment) = log.segments.last().filter(|segment| segment.size > 0) else { continue };
                 if let Some(bytes) = read_segment(world, broker, &topic.name, partition.partition, segment.base_offset)
                 {
@@ -42,38 +42,38 @@ impl StoredBatches {
     }
 
     /// Adds older batches to partitions that have few batches in memory.
-    pub fn complete(&self, screen: &mut Screen) {
+    pub fn add_to_screen(&self, screen: &mut Screen) {
         for topic in &mut screen.topics {
             let name = topic.name.to_string();
-            if topic.partitions.iter().any(|partition| self.can_complete(&name, partition)) {
+            if topic.partitions.iter().any(|partition| self.needs_older_batches(&name, partition)) {
                 for partition in &mut Rc::make_mut(topic).partitions {
-                    if self.can_complete(&name, partition) {
-                        self.complete_partition(&name, Rc::make_mut(partition));
+                    if self.needs_older_batches(&name, partition) {
+                        self.prepend_older_batches(&name, Rc::make_mut(partition));
                     }
                 }
             }
         }
     }
 
-    fn can_complete(&self, topic: &str, partition: &Partition) -> bool {
+    fn needs_older_batches(&self, topic: &str, partition: &Partition) -> bool {
         partition.batches.len() < MAX_BATCHES && self.batches.contains_key(&(topic.to_owned(), partition.index))
     }
 
-    fn complete_partition(&self, topic: &str, partition: &mut Partition) {
+    fn prepend_older_batches(&self, topic: &str, partition: &mut Partition) {
         let Some(old) = self.batches.get(&(topic.to_owned(), partition.index)) else { return };
         let first = partition.batches.first().map_or(partition.log_end, |batch| batch.base_offset);
         let older =
             old.iter().copied().filter(|batch| batch.last_offset < first && batch.base_offset >= partition.log_start);
         let mut batches: Vec<Batch> = older.collect();
         batches.append(&mut partition.batches);
-        batch_state::resolve(&mut batches, &partition.open.iter().copied().collect());
+        batch_state::resolve(&mut batches, &partition.open_transactions.iter().copied().collect());
         batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
         partition.batches = batches;
     }
 
-    /// Forgets a deleted topic. A new topic may have the same name.
-    pub fn forget(&mut self, topic: &str) {
-        self.batches.retain(|(known, _), _| known != topic);
+    /// Removes the batches of a deleted topic, because a new topic may reuse its name.
+    pub fn remove_topic(&mut self, topic: &str) {
+        self.batches.retain(|(name, _), _| name != topic);
     }
 }
 

@@ -9,9 +9,9 @@ pub struct Block {
     pub x: f64,
     pub width: f64,
     /// Consumers can read the batch, because it is below the high watermark.
-    pub visible: bool,
+    pub is_readable: bool,
     /// The leader does not have the batch. Only a replica that diverged has it.
-    pub beyond: bool,
+    pub diverged: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -31,16 +31,16 @@ fn block_width(batch: &Batch) -> f64 {
     (records.sqrt() * 18.0 + 8.0).clamp(MIN_WIDTH.max(digits * 7.2 + 12.0), MAX_WIDTH)
 }
 
-/// Lays out the batches that fit into `room`. All replicas of a partition share the layout. With a smaller `scale`, batches
-/// have no room for their offsets.
-pub fn lay_out(partition: &Partition, room: f64, scale: f64) -> Tape {
+/// Lays out the batches that fit into `max_width`. All replicas of a partition share the layout. A `scale`
+/// below 1 shrinks the blocks, for views that show no offsets.
+pub fn lay_out(partition: &Partition, max_width: f64, scale: f64) -> Tape {
     let block_width = |batch: &Batch| block_width(batch) * scale;
-    let batches: Vec<&Batch> = partition.batches.iter().chain(&partition.beyond).collect();
+    let batches: Vec<&Batch> = partition.batches.iter().chain(&partition.diverged).collect();
     let mut width = 0.0;
     let mut first = batches.len();
     while first > 0 {
         let next = block_width(batches[first - 1]) + if width > 0.0 { GAP } else { 0.0 };
-        if width + next > room && width > 0.0 {
+        if width + next > max_width && width > 0.0 {
             break;
         }
         width += next;
@@ -50,8 +50,9 @@ pub fn lay_out(partition: &Partition, room: f64, scale: f64) -> Tape {
     let mut blocks = Vec::with_capacity(batches.len() - first);
     for &batch in &batches[first..] {
         let width = block_width(batch);
-        let (visible, beyond) = (batch.last_offset < partition.high_watermark, batch.base_offset >= partition.log_end);
-        blocks.push(Block { batch: *batch, x, width, visible, beyond });
+        let is_readable = batch.last_offset < partition.high_watermark;
+        let diverged = batch.base_offset >= partition.log_end;
+        blocks.push(Block { batch: *batch, x, width, is_readable, diverged });
         x += width + GAP;
     }
     Tape { blocks, width }
@@ -99,15 +100,15 @@ mod tests {
     #[test]
     fn the_newest_batches_that_fit_are_shown() {
         let tape = lay_out(&partition(&[(0, 0), (1, 1), (2, 2), (3, 3)], 3), 60.0, 1.0);
-        let shown: Vec<_> = tape.blocks.iter().map(|block| (block.batch.base_offset, block.visible)).collect();
+        let shown: Vec<_> = tape.blocks.iter().map(|block| (block.batch.base_offset, block.is_readable)).collect();
         assert_eq!(shown, [(2, true), (3, false)]);
         assert!(tape.width <= 60.0);
-        let all = lay_out(&partition(&[(0, 0)], 1), 10.0, 1.0);
-        assert_eq!(all.blocks.len(), 1, "the newest batch is shown even if it does not fit");
+        let narrow = lay_out(&partition(&[(0, 0)], 1), 10.0, 1.0);
+        assert_eq!(narrow.blocks.len(), 1, "the newest batch is shown even if it does not fit");
     }
 
     #[test]
-    fn an_offset_is_inside_its_batch() {
+    fn an_offset_is_positioned_inside_its_batch() {
         let tape = lay_out(&partition(&[(0, 3), (4, 7)], 8), 500.0, 1.0);
         let (first, second) = (tape.blocks[0], tape.blocks[1]);
         assert_eq!(tape.x_of(0), 0.0);

@@ -1,19 +1,19 @@
-//! Formats texts, numbers and times for the page. Records are always shown as plain text: control and bidirectional
+//! Formats strings, numbers and times for the page. Records are always shown as plain text: control and bidirectional
 //! characters are escaped, and the length is limited.
 
-/// Bytes as text. Invisible characters and invalid UTF-8 are escaped.
-pub fn shown(bytes: &[u8], cap: usize) -> String {
+/// Converts bytes to a string, truncated at `max_len`. Invisible characters and invalid UTF-8 are escaped.
+pub fn escape(bytes: &[u8], max_len: usize) -> String {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
-        for character in chunk.valid().chars() {
-            if text.len() >= cap {
+        for ch in chunk.valid().chars() {
+            if text.len() >= max_len {
                 text.push('…');
                 return text;
             }
-            if is_invisible(character) {
-                text.extend(character.escape_unicode());
+            if is_invisible(ch) {
+                text.extend(ch.escape_unicode());
             } else {
-                text.push(character);
+                text.push(ch);
             }
         }
         for byte in chunk.invalid() {
@@ -23,20 +23,20 @@ pub fn shown(bytes: &[u8], cap: usize) -> String {
     text
 }
 
-/// Control characters, characters that change the direction of text, and characters without width.
-fn is_invisible(character: char) -> bool {
-    character.is_control()
-        || matches!(character, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+/// Control characters, bidirectional controls, and zero-width characters.
+fn is_invisible(ch: char) -> bool {
+    ch.is_control()
+        || matches!(ch, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
             | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 
-/// The texts that are not empty, with commas between them.
-pub fn joined(texts: [&str; 2]) -> String {
-    texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
+/// Joins the non-empty strings with commas.
+pub fn join_non_empty(parts: [&str; 2]) -> String {
+    parts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
-/// `1234567` as `1,234,567`.
-pub fn grouped(number: i64) -> String {
+/// Adds thousands separators: `1234567` becomes `1,234,567`.
+pub fn format_number(number: i64) -> String {
     let digits = number.unsigned_abs().to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3 + 1);
     if number < 0 {
@@ -54,7 +54,7 @@ pub fn grouped(number: i64) -> String {
 /// `1 partition`, `3 partitions`.
 pub fn count(number: impl TryInto<i64>, noun: &str) -> String {
     let number = number.try_into().unwrap_or(i64::MAX);
-    format!("{} {noun}{}", grouped(number), if number == 1 { "" } else { "s" })
+    format!("{} {noun}{}", format_number(number), if number == 1 { "" } else { "s" })
 }
 
 /// The name of a partition, as in Kafka's logs: `orders-0`.
@@ -96,24 +96,24 @@ pub fn clock(micros: u64) -> String {
     }
 }
 
-/// The same without hundredths and thousandths: `00:12.3`.
+/// Like [`clock`], in tenths of a second: `00:12.3`.
 pub fn clock_in_tenths(micros: u64) -> String {
     let mut time = clock(micros);
     time.truncate(time.len() - 2);
     time
 }
 
-/// The same in whole seconds: `00:12`.
+/// Like [`clock`], in whole seconds: `00:12`.
 pub fn clock_in_seconds(micros: u64) -> String {
     let mut time = clock(micros);
     time.truncate(time.len() - 4);
     time
 }
 
-/// Records per second from thousandths.
+/// Formats a rate that is given in thousandths of a record per second.
 pub fn rate(milli: u32) -> String {
     if milli.is_multiple_of(1_000) {
-        grouped(i64::from(milli / 1_000))
+        format_number(i64::from(milli / 1_000))
     } else {
         format!("{}.{}", milli / 1_000, milli % 1_000 / 100)
     }
@@ -122,14 +122,15 @@ pub fn rate(milli: u32) -> String {
 /// A UTC date and time with milliseconds, from milliseconds since 1970.
 pub fn timestamp(millis: i64) -> String {
     let days = millis.div_euclid(86_400_000);
-    let of_day = millis.rem_euclid(86_400_000);
-    let (year, month, day) = civil(days);
-    let (hours, minutes, seconds) = (of_day / 3_600_000, of_day / 60_000 % 60, of_day / 1_000 % 60);
-    format!("{year:04}-{month:02}-{day:02} {hours:02}:{minutes:02}:{seconds:02}.{:03} UTC", of_day % 1_000)
+    let millis_of_day = millis.rem_euclid(86_400_000);
+    let (year, month, day) = civil_from_days(days);
+    let (hours, minutes, seconds) =
+        (millis_of_day / 3_600_000, millis_of_day / 60_000 % 60, millis_of_day / 1_000 % 60);
+    format!("{year:04}-{month:02}-{day:02} {hours:02}:{minutes:02}:{seconds:02}.{:03} UTC", millis_of_day % 1_000)
 }
 
-/// The Gregorian date so many days after 1970-01-01 (eras of 400 years, years that begin in March).
-fn civil(days: i64) -> (i64, i64, i64) {
+/// Converts days since 1970-01-01 to a Gregorian date. Counts in 400-year eras, with years that start in March.
+fn civil_from_days(days: i64) -> (i64, i64, i64) {
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);
     let day_of_era = shifted.rem_euclid(146_097);
@@ -147,16 +148,19 @@ mod tests {
 
     #[test]
     fn invisible_characters_are_escaped() {
-        assert_eq!(shown("Zürich 東京".as_bytes(), 99), "Zürich 東京");
-        assert_eq!(shown("a\u{202e}b\nc\0".as_bytes(), 99), "a\\u{202e}b\\u{a}c\\u{0}");
-        assert_eq!(shown(&[b'a', 0xff, b'b'], 99), "a\\xffb");
-        assert_eq!(shown(b"<script>", 99), "<script>", "markup is text like any other");
-        assert_eq!(shown(b"abcdef", 3), "abc…");
+        assert_eq!(escape("Zürich 東京".as_bytes(), 99), "Zürich 東京");
+        assert_eq!(escape("a\u{202e}b\nc\0".as_bytes(), 99), "a\\u{202e}b\\u{a}c\\u{0}");
+        assert_eq!(escape(&[b'a', 0xff, b'b'], 99), "a\\xffb");
+        assert_eq!(escape(b"<script>", 99), "<script>", "markup is text like any other");
+        assert_eq!(escape(b"abcdef", 3), "abc…");
     }
 
     #[test]
-    fn numbers_are_easy_to_read() {
-        assert_eq!([grouped(0), grouped(999), grouped(-1_234_567)], ["0", "999", "\u{2212}1,234,567"]);
+    fn numbers_are_formatted_with_separators_and_units() {
+        assert_eq!(
+            [format_number(0), format_number(999), format_number(-1_234_567)],
+            ["0", "999", "\u{2212}1,234,567"]
+        );
         assert_eq!([count(1, "record"), count(2_000_usize, "record")], ["1 record", "2,000 records"]);
         assert_eq!([size(0), size(999), size(1_240), size(34_000_000)], ["0 B", "999 B", "1.2 kB", "34 MB"]);
         assert_eq!([duration(420), duration(12_300), duration(1_560_000)], ["0.4 ms", "12 ms", "1.5 s"]);

@@ -62,7 +62,7 @@ pub struct WriteSet {
     pub sync: bool,
 }
 
-/// All files of a store, as they are after the transactions that were planned so far.
+/// All files of a store, including the changes of all planned transactions.
 #[derive(Clone, Debug, Default)]
 pub struct FileTable {
     by_name: BTreeMap<FileName, File>,
@@ -151,7 +151,7 @@ impl FileTable {
             StoreOp::Replace { file, bytes } => self.replace(file, bytes, set),
             StoreOp::Rename { from, to } => self.rename(&from, to, set),
             StoreOp::RenameDirectory { from, to } => {
-                for name in self.below(&from) {
+                for name in self.names_below(&from) {
                     let rest = &name.as_str()[from.as_str().len() + 1..];
                     let renamed = to.join(rest);
                     self.rename(&name, renamed, set);
@@ -159,7 +159,7 @@ impl FileTable {
             }
             StoreOp::Delete { file } => self.delete(&file, set),
             StoreOp::DeleteDirectory { directory } => {
-                for name in self.below(&directory) {
+                for name in self.names_below(&directory) {
                     self.delete(&name, set);
                 }
             }
@@ -184,11 +184,11 @@ impl FileTable {
         }
         if let Some(last) = file.chunks.last_mut() {
             let last_key = ChunkKey { file: file.id, position: last.position };
-            let open = set.changes.iter_mut().rev().take(64).find_map(|change| match change {
+            let pending_parts = set.changes.iter_mut().rev().take(64).find_map(|change| match change {
                 Change::PutChunk { key, parts } if *key == last_key => Some(parts),
                 _ => None,
             });
-            if let Some(parts) = open
+            if let Some(parts) = pending_parts
                 && last.len as usize + bytes.len() <= MAX_CHUNK
             {
                 parts.push(bytes.clone());
@@ -270,7 +270,7 @@ impl FileTable {
         })
     }
 
-    fn below(&self, directory: &FileName) -> Vec<FileName> {
+    fn names_below(&self, directory: &FileName) -> Vec<FileName> {
         self.by_name.keys().filter(|name| name.is_below(directory)).cloned().collect()
     }
 }
@@ -282,14 +282,14 @@ fn truncate_chunk(changes: &[Change], key: ChunkKey, len: u32) -> Change {
         _ => None,
     });
     let Some(parts) = written else { return Change::TruncateChunk { key, len } };
-    let mut left = len as usize;
+    let mut remaining = len as usize;
     let mut kept = Vec::new();
     for part in parts {
-        let take = part.len().min(left);
+        let take = part.len().min(remaining);
         if take > 0 {
             kept.push(part.slice(..take));
         }
-        left -= take;
+        remaining -= take;
     }
     Change::PutChunk { key, parts: kept }
 }
@@ -399,8 +399,8 @@ mod tests {
         let mut files = FileTable::default();
         plan(&mut files, vec![append("n1/a", 0, "abcdef")]);
         let next = Change::DeleteChunksFrom { key: ChunkKey { file: 0, position: 1 } };
-        let cut = Change::TruncateChunk { key: ChunkKey { file: 0, position: 0 }, len: 4 };
-        assert_eq!(plan(&mut files, vec![StoreOp::Truncate { file: "n1/a".into(), len: 4 }]), [next, cut]);
+        let truncation = Change::TruncateChunk { key: ChunkKey { file: 0, position: 0 }, len: 4 };
+        assert_eq!(plan(&mut files, vec![StoreOp::Truncate { file: "n1/a".into(), len: 4 }]), [next, truncation]);
         let truncated =
             plan(&mut files, vec![append("n1/a", 4, "gh"), StoreOp::Truncate { file: "n1/a".into(), len: 5 }]);
         assert_eq!(truncated.last(), Some(&put(0, 4, &["g"])));

@@ -10,7 +10,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant, NodeId, Wall};
+use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_log::storage::{StoreCall, StoreReply};
 use shore_sim::layout::{Layout, base_config};
@@ -31,14 +31,13 @@ const MAX_ITERATION_MICROS: u64 = 10_000;
 const MAX_MEMORY_BYTES: u64 = 1 << 30;
 const MAX_CACHE_BYTES: u64 = 256 << 20;
 
-/// Returns the layout of the cluster in a store. `wanted` is the number of brokers, by default those that the store
-/// has.
-pub async fn stored_layout(store: &Store, wanted: Option<i32>) -> Result<Layout, String> {
+/// Returns the layout of the cluster in a store. `requested` is the broker count, and defaults to the stored one.
+pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layout, String> {
     let mut stored = 0;
     while store.has_node(NodeId(stored + 1)).await? {
         stored += 1;
     }
-    let brokers = wanted.unwrap_or(stored.max(1));
+    let brokers = requested.unwrap_or(stored.max(1));
     if brokers < stored {
         return Err(format!("the store has {stored} brokers, so at least as many must start, not {brokers}"));
     }
@@ -71,9 +70,9 @@ pub struct Host {
     store: Rc<Store>,
     calls: Vec<(NodeId, StoreCall)>,
     /// The nodes whose calls the store is executing.
-    running: Vec<NodeId>,
+    in_flight_nodes: Vec<NodeId>,
     replies: Rc<RefCell<Vec<StoreReply>>>,
-    /// Since when calls are pending.
+    /// The time since which calls have been pending.
     busy_since: Option<Instant>,
     on_reply: Rc<dyn Fn()>,
     /// World outputs that have not been polled yet.
@@ -95,7 +94,7 @@ impl Host {
             pace: Pace::new(now_micros()),
             store,
             calls: Vec::new(),
-            running: Vec::new(),
+            in_flight_nodes: Vec::new(),
             replies: Rc::default(),
             busy_since: None,
             on_reply,
@@ -122,9 +121,12 @@ impl Host {
     }
 
     /// The cluster's wall clock.
-    pub fn wall(&self) -> Wall {
+    pub fn wall(&self) -> WallTime {
         let step = self.pace.peek(now_micros());
-        later(self.world.wall(), if self.follows_real_time() { step.passed + step.lost } else { Duration::ZERO })
+        add_duration(
+            self.world.wall(),
+            if self.follows_real_time() { step.passed + step.skipped } else { Duration::ZERO },
+        )
     }
 
     fn follows_real_time(&self) -> bool {
@@ -170,9 +172,9 @@ impl Host {
             return;
         }
         self.world.advance(self.world.now() + step.passed);
-        if step.lost > Duration::ZERO {
+        if step.skipped > Duration::ZERO {
             // Record timestamps must follow the real wall clock, even if the cluster was suspended.
-            self.world.set_wall(later(self.world.wall(), step.lost));
+            self.world.set_wall(add_duration(self.world.wall(), step.skipped));
         }
     }
 
@@ -181,7 +183,7 @@ impl Host {
     fn run_until(&mut self, until: Instant) {
         let start = now_micros();
         loop {
-            self.collect();
+            self.collect_outputs();
             if self.outputs.iter().any(|output| matches!(output, WorldOutput::Program { .. } | WorldOutput::Timer(_))) {
                 return;
             }
@@ -200,11 +202,11 @@ impl Host {
 
     /// Returns the world's next output, except for store calls.
     pub fn poll(&mut self) -> Option<WorldOutput> {
-        self.collect();
+        self.collect_outputs();
         self.outputs.pop_front()
     }
 
-    fn collect(&mut self) {
+    fn collect_outputs(&mut self) {
         loop {
             if !self.is_paused {
                 // Delivers messages without latency.
@@ -230,7 +232,7 @@ impl Host {
             return;
         }
         self.busy_since = (!self.calls.is_empty()).then(|| self.world.now());
-        for (node, reply) in self.running.drain(..).zip(replies) {
+        for (node, reply) in self.in_flight_nodes.drain(..).zip(replies) {
             self.world.store_reply(node, reply);
         }
     }
@@ -238,10 +240,10 @@ impl Host {
     /// Starts pending store calls. Returns how long to sleep before the next iteration, or `None` if only a store
     /// reply or an action can make progress.
     pub fn prepare_sleep(&mut self, has_clients: bool) -> Option<Duration> {
-        self.collect();
-        if self.running.is_empty() && !self.calls.is_empty() {
+        self.collect_outputs();
+        if self.in_flight_nodes.is_empty() && !self.calls.is_empty() {
             let (nodes, calls) = std::mem::take(&mut self.calls).into_iter().unzip();
-            self.running = nodes;
+            self.in_flight_nodes = nodes;
             let (replies, on_reply) = (self.replies.clone(), self.on_reply.clone());
             self.store.start(calls, move |completed| {
                 replies.replace(completed);
@@ -249,7 +251,7 @@ impl Host {
             });
         }
         if self.fast_forward_to.is_some() {
-            return self.running.is_empty().then_some(Duration::ZERO);
+            return self.in_flight_nodes.is_empty().then_some(Duration::ZERO);
         }
         if self.is_paused || self.world.is_paused() {
             return None;
@@ -263,6 +265,6 @@ impl Host {
     }
 }
 
-fn later(wall: Wall, by: Duration) -> Wall {
-    Wall::from_millis(wall.as_millis() + by.as_millis() as i64)
+fn add_duration(wall: WallTime, by: Duration) -> WallTime {
+    WallTime::from_millis(wall.as_millis() + by.as_millis() as i64)
 }

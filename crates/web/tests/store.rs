@@ -1,4 +1,4 @@
-//! The IndexedDB store in a real browser: the suite that all stores pass, and what only this store promises.
+//! The IndexedDB store in a real browser: the suite that all stores pass, and the guarantees specific to this store.
 #![cfg(target_arch = "wasm32")]
 
 use std::collections::BTreeMap;
@@ -41,8 +41,8 @@ async fn calls_complete_in_order_and_a_load_sees_earlier_stores() {
     let store = open(&fresh_name()).await;
     let replies =
         store.execute(vec![append(1, 0, "one"), append(2, 3, "two"), load(3), append(4, 6, "three"), load(5)]).await;
-    let texts: Vec<_> = replies.iter().map(shore_log::suite::reply_text).collect();
-    assert_eq!(texts.len(), 5);
+    let formatted: Vec<_> = replies.iter().map(shore_log::suite::reply_text).collect();
+    assert_eq!(formatted.len(), 5);
     assert_eq!(loaded(&replies[2]), "onetwo");
     assert_eq!(loaded(&replies[4]), "onetwothree");
 }
@@ -69,7 +69,7 @@ async fn merging_small_appends_loses_nothing() {
 }
 
 #[wasm_bindgen_test]
-async fn a_second_owner_is_refused_and_learns_who_holds_the_store() {
+async fn a_second_owner_is_refused_with_the_lock_holder() {
     let name = fresh_name();
     let first = IndexedStore::open(&name, Uuid([1; 16]), "https://example.com/orders").await.expect("opens");
     let Err(OpenError::Held(holder)) = IndexedStore::open(&name, Uuid::ZERO, "").await else { panic!("not held") };
@@ -91,7 +91,7 @@ async fn an_owner_without_a_lock_cannot_write_after_another_has_opened_the_store
 }
 
 #[wasm_bindgen_test]
-async fn a_failed_append_fails_no_other_call() {
+async fn a_failed_append_does_not_affect_other_calls() {
     let store = open(&fresh_name()).await;
     let replies = store.execute(vec![append(1, 0, "a"), append(2, 9, "gap"), append(3, 1, "b")]).await;
     let results: Vec<_> =

@@ -92,11 +92,11 @@ impl<'a> Reader<'a> {
 
     #[inline]
     pub fn take(&mut self, count: usize) -> Result<&'a [u8]> {
-        self.take_as("a field", count)
+        self.take_named("a field", count)
     }
 
     #[inline]
-    fn take_as(&mut self, what: &'static str, count: usize) -> Result<&'a [u8]> {
+    fn take_named(&mut self, what: &'static str, count: usize) -> Result<&'a [u8]> {
         match self.rest.split_at_checked(count) {
             Some((taken, rest)) => {
                 self.rest = rest;
@@ -107,7 +107,7 @@ impl<'a> Reader<'a> {
     }
 
     #[inline]
-    fn array_of<const N: usize>(&mut self, what: &'static str) -> Result<[u8; N]> {
+    fn read_fixed<const N: usize>(&mut self, what: &'static str) -> Result<[u8; N]> {
         match self.rest.split_first_chunk::<N>() {
             Some((taken, rest)) => {
                 self.rest = rest;
@@ -119,37 +119,37 @@ impl<'a> Reader<'a> {
 
     #[inline]
     pub fn u8(&mut self) -> Result<u8> {
-        self.array_of("a byte").map(|[byte]| byte)
+        self.read_fixed("a byte").map(|[byte]| byte)
     }
 
     #[inline]
     pub fn i8(&mut self) -> Result<i8> {
-        self.array_of("an int8").map(i8::from_be_bytes)
+        self.read_fixed("an int8").map(i8::from_be_bytes)
     }
 
     #[inline]
     pub fn i16(&mut self) -> Result<i16> {
-        self.array_of("an int16").map(i16::from_be_bytes)
+        self.read_fixed("an int16").map(i16::from_be_bytes)
     }
 
     #[inline]
     pub fn u16(&mut self) -> Result<u16> {
-        self.array_of("a uint16").map(u16::from_be_bytes)
+        self.read_fixed("a uint16").map(u16::from_be_bytes)
     }
 
     #[inline]
     pub fn i32(&mut self) -> Result<i32> {
-        self.array_of("an int32").map(i32::from_be_bytes)
+        self.read_fixed("an int32").map(i32::from_be_bytes)
     }
 
     #[inline]
     pub fn u32(&mut self) -> Result<u32> {
-        self.array_of("a uint32").map(u32::from_be_bytes)
+        self.read_fixed("a uint32").map(u32::from_be_bytes)
     }
 
     #[inline]
     pub fn i64(&mut self) -> Result<i64> {
-        self.array_of("an int64").map(i64::from_be_bytes)
+        self.read_fixed("an int64").map(i64::from_be_bytes)
     }
 
     /// Reads a boolean. Like Kafka, treats every byte except 0 as true.
@@ -159,7 +159,7 @@ impl<'a> Reader<'a> {
     }
 
     pub fn uuid(&mut self) -> Result<Uuid> {
-        self.array_of("a uuid").map(Uuid)
+        self.read_fixed("a uuid").map(Uuid)
     }
 
     #[inline]
@@ -182,12 +182,12 @@ impl<'a> Reader<'a> {
 
     pub fn string(&mut self) -> Result<&'a str> {
         let length = self.i16()?;
-        self.nullable_text(i64::from(length))?.ok_or(DecodeError::Invalid { what: "string length", value: -1 })
+        self.nullable_str(i64::from(length))?.ok_or(DecodeError::Invalid { what: "string length", value: -1 })
     }
 
     pub fn nullable_string(&mut self) -> Result<Option<&'a str>> {
         let length = self.i16()?;
-        self.nullable_text(i64::from(length))
+        self.nullable_str(i64::from(length))
     }
 
     pub fn compact_string(&mut self) -> Result<&'a str> {
@@ -196,7 +196,7 @@ impl<'a> Reader<'a> {
 
     pub fn compact_nullable_string(&mut self) -> Result<Option<&'a str>> {
         let length = i64::from(self.unsigned_varint()?) - 1;
-        self.nullable_text(length)
+        self.nullable_str(length)
     }
 
     pub fn bytes(&mut self) -> Result<&'a [u8]> {
@@ -284,7 +284,7 @@ impl<'a> Reader<'a> {
             }
             previous = Some(tag);
             let length = self.unsigned_varint()?;
-            let mut value = Reader::new(self.take_as("a tagged field", length as usize)?);
+            let mut value = Reader::new(self.take_named("a tagged field", length as usize)?);
             if read_field(tag, &mut value)? {
                 value.finish()?;
             }
@@ -300,13 +300,13 @@ impl<'a> Reader<'a> {
     #[inline]
     fn nullable_slice(&mut self, what: &'static str, length: i64) -> Result<Option<&'a [u8]>> {
         match usize::try_from(length) {
-            Ok(length) => self.take_as(what, length).map(Some),
+            Ok(length) => self.take_named(what, length).map(Some),
             Err(_) if length == -1 => Ok(None),
             Err(_) => Err(DecodeError::Invalid { what: "length", value: length }),
         }
     }
 
-    fn nullable_text(&mut self, length: i64) -> Result<Option<&'a str>> {
+    fn nullable_str(&mut self, length: i64) -> Result<Option<&'a str>> {
         match self.nullable_slice("a string", length)? {
             Some(bytes) => {
                 std::str::from_utf8(bytes).map(Some).map_err(|_| DecodeError::InvalidUtf8 { what: "a string" })
@@ -415,12 +415,12 @@ impl Writer {
         self.buffer.push(value as u8);
     }
 
-    /// Writes a zigzag varint, as records use it.
+    /// Writes a zigzag varint, as used in records.
     pub fn varint(&mut self, value: i32) {
         self.unsigned_varint(((value << 1) ^ (value >> 31)) as u32);
     }
 
-    /// Writes a zigzag varlong, as records use it.
+    /// Writes a zigzag varlong, as used in records.
     pub fn varlong(&mut self, value: i64) {
         self.unsigned_varlong(((value << 1) ^ (value >> 63)) as u64);
     }
@@ -474,7 +474,7 @@ impl Writer {
         self.raw(value.unwrap_or_default());
     }
 
-    /// Writes bytes after their length as a zigzag varint, as keys and values of records use it. Null has length -1.
+    /// Writes bytes with a zigzag varint length prefix, as used for record keys and values. Null has length -1.
     pub fn varint_nullable_bytes(&mut self, value: Option<&[u8]>) {
         match value {
             Some(value) => {
@@ -561,7 +561,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reader_returns_what_writer_wrote() {
+    fn primitives_round_trip() {
         let mut writer = Writer::new();
         writer.i8(-1);
         writer.i16(-2);
@@ -636,7 +636,7 @@ mod tests {
         }
         assert!(Reader::new(&[0xff, 0xff, 0xff, 0xff, 0x0f]).compact_array(Reader::i8).is_err());
         assert!(Reader::new(&[0x00, 0x01, 0xff]).string().is_err());
-        // The tags do not ascend. Then: a known field is not read completely.
+        // First, tags that are not in ascending order. Second, a known field that is not read completely.
         assert!(Reader::new(&[2, 1, 0, 1, 0]).skip_tagged_fields().is_err());
         assert!(Reader::new(&[1, 0, 1, 7]).tagged_fields(|_, _| Ok(true)).is_err());
     }

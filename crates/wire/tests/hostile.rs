@@ -100,7 +100,7 @@ fn damage(bytes: &Bytes) -> impl Iterator<Item = Bytes> {
     let step = bytes.len() / 400 + 1;
     let positions = move || (0..bytes.len()).step_by(step);
     let mut random = Random::stream(bytes.len() as u64, "damage");
-    let cut = (0..bytes.len()).map(|end| bytes.slice(..end));
+    let truncated = (0..bytes.len()).map(|end| bytes.slice(..end));
     let flipped = positions().map({
         let bit = 1 << random.below(8);
         move |at| {
@@ -119,7 +119,7 @@ fn damage(bytes: &Bytes) -> impl Iterator<Item = Bytes> {
             damaged.into()
         })
     });
-    cut.chain(flipped).chain(huge_lengths)
+    truncated.chain(flipped).chain(huge_lengths)
 }
 
 /// Runs `work` and fails if it allocates more than `bytes` plus [`BASE_MEMORY`] at once.

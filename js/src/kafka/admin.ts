@@ -14,7 +14,7 @@ import type { AdminEvents } from './types/events.js';
 type Options<Method extends Exclude<keyof Admin, 'events'>> = NonNullable<Parameters<Admin[Method]>[0]>;
 
 const DEFAULT_TIMEOUT = 5_000;
-/** How often `createTopics` looks for the leaders, in milliseconds. */
+/** The interval at which `createTopics` polls for leaders, in milliseconds. */
 const LEADER_POLL_INTERVAL = 20;
 
 export class AdminClient extends Client<AdminEvents> implements Admin {
@@ -23,7 +23,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async createTopics({ topics, validateOnly, waitForLeaders = true, timeout = DEFAULT_TIMEOUT }: Options<'createTopics'>) {
-    const wanted = readTopics('topics', topics).map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
+    const requested = readTopics('topics', topics).map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
       name: topic,
       partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
       replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
@@ -32,16 +32,16 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       ),
       configs: readConfigs(configEntries ?? []),
     }));
-    const outcomes = await this.#change({ type: 'createTopics', topics: wanted, validateOnly: Boolean(validateOnly) }, timeout);
+    const outcomes = await this.#alter({ type: 'createTopics', topics: requested, validateOnly: Boolean(validateOnly) }, timeout);
     const failures = outcomes.flatMap(({ name, error }) => (error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : []));
     if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS')) throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
     if (failures.length > 0) return false;
-    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(wanted.map(({ name }) => name), timeout);
+    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(requested.map(({ name }) => name), timeout);
     return true;
   }
 
   async deleteTopics({ topics, timeout }: Options<'deleteTopics'>) {
-    await this.#change({ type: 'deleteTopics', names: readNames('topic', topics) }, timeout).then(throwFirst).catch(this.#wrapMissingTopic);
+    await this.#alter({ type: 'deleteTopics', names: readNames('topic', topics) }, timeout).then(throwFirst).catch(this.#wrapMissingTopic);
   }
 
   async createPartitions({ topicPartitions, validateOnly, timeout }: Options<'createPartitions'>) {
@@ -49,7 +49,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       const replicas = readArray('assignments', assignments ?? []).map(readReplicas);
       return { type: 'createPartitions', topic, total: readNumber('count', count), replicas, validateOnly: Boolean(validateOnly) };
     });
-    throwFirst((await Promise.all(calls.map((call) => this.#change(call, timeout)))).flat());
+    throwFirst((await Promise.all(calls.map((call) => this.#alter(call, timeout)))).flat());
     return true;
   }
 
@@ -77,16 +77,16 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async deleteTopicRecords({ topic, partitions }: Options<'deleteTopicRecords'>) {
-    const wanted = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, END);
+    const requested = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, END);
     const { length: count } = await this.#partitionsOf(topic);
-    const failureOf = ({ partition, offset }: (typeof wanted)[0], error: errors.KafkaJSError) => ({ partition, offset: String(offset), error });
-    const missing = wanted.filter(({ partition }) => partition >= count);
+    const failureOf = ({ partition, offset }: (typeof requested)[0], error: errors.KafkaJSError) => ({ partition, offset: String(offset), error });
+    const missing = requested.filter(({ partition }) => partition >= count);
     if (missing.length > 0) {
       const error = new errors.KafkaJSBrokerNotFound(`${topic} has only ${count} partitions.`, { retriable: false });
       throw new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: missing.map((entry) => failureOf(entry, error)) });
     }
-    const outcomes = await Promise.all(wanted.map((entry) => this.#change({ type: 'deleteRecords', partition: entry, offset: entry.offset })));
-    const failures = outcomes.flat().flatMap(({ error }, index) => (error ? failureOf(wanted[index]!, errorOf(error)) : []));
+    const outcomes = await Promise.all(requested.map((entry) => this.#alter({ type: 'deleteRecords', partition: entry, offset: entry.offset })));
+    const failures = outcomes.flat().flatMap(({ error }, index) => (error ? failureOf(requested[index]!, errorOf(error)) : []));
     if (failures.length === 0) return;
     const cause = new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: failures });
     throw new errors.KafkaJSNonRetriableError(cause, { cause });
@@ -101,7 +101,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async deleteGroups(groupIds: string[]) {
-    const outcomes = (await Promise.all(readNames('groupId', groupIds).map((group) => this.#change({ type: 'deleteGroup', group })))).flat();
+    const outcomes = (await Promise.all(readNames('groupId', groupIds).map((group) => this.#alter({ type: 'deleteGroup', group })))).flat();
     const failed = outcomes.flatMap(({ name, error }) => (error ? { groupId: name, errorCode: error.code!, error: errorOf(error) } : []));
     if (failed.length > 0) throw new errors.KafkaJSDeleteGroupsError('Error in DeleteGroups', failed);
     return outcomes.map(({ name }) => ({ groupId: name, errorCode: 0 }));
@@ -114,7 +114,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const found = await this.session.call<GroupOffset[]>({ type: 'fetchGroupOffsets', group, partitions });
     throwFirst(found);
     const offsets = byTopic(found, ({ partition, offset, metadata }) => ({ partition, offset, metadata: metadata || null }));
-    return resolveOffsets ? Promise.all(offsets.map((one) => this.#resolve(groupId, one))) : offsets;
+    return resolveOffsets ? Promise.all(offsets.map((topicOffsets) => this.#resolveOffsets(groupId, topicOffsets))) : offsets;
   }
 
   async setOffsets({ groupId, topic, partitions }: Options<'setOffsets'>) {
@@ -126,7 +126,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     if (state !== 'Empty' && state !== 'Dead') {
       throw new errors.KafkaJSNonRetriableError(`The consumer group must have no running instances, current state: ${state}`);
     }
-    throwFirst(await this.#change({ type: 'alterGroupOffsets', group, offsets }));
+    throwFirst(await this.#alter({ type: 'alterGroupOffsets', group, offsets }));
   }
 
   async resetOffsets({ groupId, topic, earliest }: Options<'resetOffsets'>) {
@@ -142,8 +142,8 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       throwFirst(found);
       // kafkajs declares `configValue` as a string, but it also returns null.
       const entries = found[0]!.configEntries as ConfigEntries[];
-      const wanted = entries.filter(({ configName }) => names.length === 0 || names.includes(configName));
-      const configEntries = includeSynonyms ? wanted : wanted.map((entry) => ({ ...entry, configSynonyms: [] }));
+      const selected = entries.filter(({ configName }) => names.length === 0 || names.includes(configName));
+      const configEntries = includeSynonyms ? selected : selected.map((entry) => ({ ...entry, configSynonyms: [] }));
       return { errorCode: 0, errorMessage: '', resourceType: type, resourceName: name, configEntries };
     });
     return { resources: await Promise.all(described), throttleTime: 0 };
@@ -153,7 +153,7 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const calls = (await this.#readResources(resources)).map(({ type, name, configEntries }): AdminCall => {
       return { type: 'replaceConfigs', kind: type, name, configs: readConfigs(configEntries), validateOnly: Boolean(validateOnly) };
     });
-    throwFirst((await Promise.all(calls.map((call) => this.#change(call)))).flat());
+    throwFirst((await Promise.all(calls.map((call) => this.#alter(call)))).flat());
     return { resources: resources.map(({ type, name }) => ({ errorCode: 0, errorMessage: null, resourceType: type, resourceName: name })) };
   }
 
@@ -166,8 +166,8 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
         ],
       ),
     );
-    const [whole, ...outcomes] = await this.#change({ type: 'reassign', partitions }, timeout);
-    throwFirst([whole!]);
+    const [topLevel, ...outcomes] = await this.#alter({ type: 'reassign', partitions }, timeout);
+    throwFirst([topLevel!]);
     const failures = outcomes.flatMap(({ name, partition, error }) =>
       error ? new errors.KafkaJSAlterPartitionReassignmentsError(errorOf(error), name, partition!) : [],
     );
@@ -177,10 +177,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async listPartitionReassignments({ topics, timeout = DEFAULT_TIMEOUT }: Options<'listPartitionReassignments'> = {}) {
     for (const { partitions } of readTopics('topics', topics ?? [])) readArray('partitions', partitions);
     const all = await this.session.call<Reassignment[]>({ type: 'listReassignments' }, readNumber('timeout', timeout));
-    const isWanted = ({ topic, partition }: Reassignment): boolean =>
-      !topics || topics.some((wanted) => wanted.topic === topic && wanted.partitions.includes(partition));
+    const isRequested = ({ topic, partition }: Reassignment): boolean =>
+      !topics || topics.some((requested) => requested.topic === topic && requested.partitions.includes(partition));
     // kafkajs declares `topic` and `partitionIndex`, but returns `name` and `partition`.
-    const found = byTopic(all.filter(isWanted), ({ topic: _, ...moving }) => ({ ...moving, partitionIndex: moving.partition }));
+    const found = byTopic(all.filter(isRequested), ({ topic: _, ...reassignment }) => ({ ...reassignment, partitionIndex: reassignment.partition }));
     return { topics: found.map((entry) => ({ ...entry, name: entry.topic })) };
   }
 
@@ -196,28 +196,29 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     return this.#callAuthorizer({ type: 'deleteAcls', acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)) });
   }
 
-  #change(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
+  #alter(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
     return this.session.call(call, readNumber('timeout', timeout));
   }
 
   /**
-   * In some calls, kafkajs uses up its retries on a missing topic. These clients throw the same error without the wait.
+   * In some calls, kafkajs exhausts its retries on a missing topic. These clients throw the same error without the
+   * wait.
    */
   readonly #wrapMissingTopic = (error: errors.KafkaJSProtocolError): never => {
     throw error.type === 'UNKNOWN_TOPIC_OR_PARTITION' ? afterRetries(error, this.session.context.retry) : error;
   };
 
-  /** Fails with the error of the broker, which has no authorizer. */
+  /** Always throws the broker's error, because the broker has no authorizer. */
   async #callAuthorizer(call: AdminCall): Promise<never> {
-    throwFirst(await this.#change(call));
+    throwFirst(await this.#alter(call));
     throw notImplemented('The response of an authorizer');
   }
 
   async #waitForLeaders(names: string[], timeout: number): Promise<void> {
-    for (const began = this.session.now(); ; ) {
+    for (const startedAt = this.session.now(); ; ) {
       const topics = await this.session.call<TopicDescription[]>({ type: 'describeTopics', names, creates: false });
       if (topics.every(({ error, partitions }) => !error && partitions.every(({ leader }) => leader >= 0))) return;
-      if (this.session.now() - began >= timeout) throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
+      if (this.session.now() - startedAt >= timeout) throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
       await (await this.session.host()).startTimer(LEADER_POLL_INTERVAL).done;
     }
   }
@@ -228,10 +229,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   /** Replaces the sentinel offsets for the beginning and the end with real offsets, and commits them. */
-  async #resolve(groupId: string, { topic, partitions }: GroupOffsets): Promise<GroupOffsets> {
-    const known = await this.fetchTopicOffsets(topic);
+  async #resolveOffsets(groupId: string, { topic, partitions }: GroupOffsets): Promise<GroupOffsets> {
+    const watermarks = await this.fetchTopicOffsets(topic);
     const resolved = partitions.map(({ offset, ...entry }) => {
-      const { high, low } = known.find(({ partition }) => partition === entry.partition)!;
+      const { high, low } = watermarks.find(({ partition }) => partition === entry.partition)!;
       return { ...entry, offset: offset === String(BEGINNING) ? low : offset === String(END) ? high : offset };
     });
     await this.setOffsets({ groupId, topic, partitions: resolved });

@@ -7,8 +7,8 @@ const MAX_NAME_LENGTH = 10_000;
 
 export function check(isValid: unknown, what: string, value: unknown, expected: string): asserts isValid {
   if (isValid) return;
-  const shown = typeof value === 'string' ? `'${value.slice(0, 80)}'` : Array.isArray(value) ? `[${value.length} items]` : String(value);
-  throw new KafkaJSNonRetriableError(`Invalid ${what} ${shown}: expected ${expected}`);
+  const formatted = typeof value === 'string' ? `'${value.slice(0, 80)}'` : Array.isArray(value) ? `[${value.length} items]` : String(value);
+  throw new KafkaJSNonRetriableError(`Invalid ${what} ${formatted}: expected ${expected}`);
 }
 
 export function readName(what: string, value: unknown): string {

@@ -40,7 +40,7 @@ export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; Me
       return encode(version, topics, userData);
     },
     decode(bytes) {
-      // A member that the leader has left out gets no bytes.
+      // A member that the leader did not assign anything to gets an empty buffer.
       if (bytes.length < 2) return null;
       const read = readerOf(bytes);
       const topic = () => [read.string(), read.array(read.int)] as const;
@@ -66,10 +66,10 @@ function string(text: string): number[] {
 function readerOf(source: Uint8Array) {
   const view = viewOf(source);
   const slice = slicerOf(source);
-  let at = 0;
+  let cursor = 0;
   const skip = (length: number): number => {
-    if (length < 0 || at + length > source.length) throw new RangeError("The assigner's data is truncated.");
-    return (at += length) - length;
+    if (length < 0 || cursor + length > source.length) throw new RangeError("The assigner's data is truncated.");
+    return (cursor += length) - length;
   };
   const take = (length: number) => (length === -1 ? null : slice(skip(length), length)) as Buffer;
   const read = {
@@ -79,7 +79,7 @@ function readerOf(source: Uint8Array) {
     string: () => decoder.decode(take(read.short())),
     array<T>(item: () => T): T[] {
       const items = [];
-      for (let left = read.int(); left > 0; left -= 1) items.push(item());
+      for (let remaining = read.int(); remaining > 0; remaining -= 1) items.push(item());
       return items;
     },
   };

@@ -4,11 +4,11 @@ import { BEGINNING, END } from './offsets.js';
 import type { Session } from './session.js';
 import type { Cluster } from './types/assigners.js';
 
-/** The metadata of a consumer's topics, as its assigners get it. */
+/** The metadata of a consumer's topics, in the form that assigners expect. */
 export function clusterOf(session: Session): Cluster {
   let topics: TopicDescription[] = [];
   let brokers: ClusterDescription['brokers'] = [];
-  const missing = (method: string) => (): never => {
+  const unimplemented = (method: string) => (): never => {
     throw notImplemented(`cluster.${method}()`);
   };
   const cluster: Cluster = {
@@ -34,9 +34,9 @@ export function clusterOf(session: Session): Cluster {
     refreshMetadata: () => cluster.addMultipleTargetTopics(topics.map(({ name }) => name)),
     refreshMetadataIfNecessary: () => cluster.refreshMetadata(),
     defaultOffset: ({ fromBeginning }) => (fromBeginning ? BEGINNING : END),
-    fetchTopicsOffset: (wanted) =>
+    fetchTopicsOffset: (requested) =>
       Promise.all(
-        wanted.map(async ({ topic, partitions, fromBeginning = false, fromTimestamp }) => {
+        requested.map(async ({ topic, partitions, fromBeginning = false, fromTimestamp }) => {
           const topicPartitions = partitions.map(({ partition }) => ({ topic, partition }));
           const timestamp = fromTimestamp ?? cluster.defaultOffset({ fromBeginning });
           const found = await session.listOffsets(topicPartitions, timestamp);
@@ -44,13 +44,13 @@ export function clusterOf(session: Session): Cluster {
         }),
       ),
     isConnected: () => brokers.length > 0 && !session.isClusterClosed,
-    connect: missing('connect'),
-    disconnect: missing('disconnect'),
-    removeBroker: missing('removeBroker'),
-    findBroker: missing('findBroker'),
-    findControllerBroker: missing('findControllerBroker'),
-    findGroupCoordinator: missing('findGroupCoordinator'),
-    findGroupCoordinatorMetadata: missing('findGroupCoordinatorMetadata'),
+    connect: unimplemented('connect'),
+    disconnect: unimplemented('disconnect'),
+    removeBroker: unimplemented('removeBroker'),
+    findBroker: unimplemented('findBroker'),
+    findControllerBroker: unimplemented('findControllerBroker'),
+    findGroupCoordinator: unimplemented('findGroupCoordinator'),
+    findGroupCoordinatorMetadata: unimplemented('findGroupCoordinatorMetadata'),
   };
   return cluster;
 }

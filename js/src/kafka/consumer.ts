@@ -18,32 +18,32 @@ import type { ConsumerEvents } from './types/events.js';
 /** Starts, stops and restarts a `Runner`, which calls the handlers with the records of its `Member`. */
 export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   readonly #groupId: string;
-  /** Whether to read each topic from its beginning. */
+  /** The subscribed topics, with their `fromBeginning` setting. */
   readonly #topics = new Map<string, boolean>();
   readonly #membership: Membership;
   readonly #restartOnFailure: RetryOptions['restartOnFailure'];
   #runner: Runner | undefined;
   #started: Promise<void> | undefined;
   /** The settings of the last `run`, until `stop`. A consumer restarts only if they are still the same. */
-  #wanted: ConsumerRunConfig | undefined;
+  #runConfig: ConsumerRunConfig | undefined;
   #restart: Timer | undefined;
 
   constructor(context: Context, config: ConsumerConfig) {
     super(context, CONSUMER_EVENTS);
-    const number = (name: keyof ConsumerConfig, fallback: number, min = 0): number => readNumber(name, config[name] ?? fallback, min);
+    const readOption = (name: keyof ConsumerConfig, fallback: number, min = 0): number => readNumber(name, config[name] ?? fallback, min);
     const groupId = (this.#groupId = readName('groupId', config.groupId));
     const options = {
       client: context.options,
       groupId,
       topics: this.#topics,
-      sessionTimeout: number('sessionTimeout', 30_000),
-      rebalanceTimeout: number('rebalanceTimeout', 60_000),
-      heartbeatInterval: number('heartbeatInterval', 3_000),
-      minBytes: number('minBytes', 1),
-      maxBytes: number('maxBytes', 10_485_760),
-      maxBytesPerPartition: number('maxBytesPerPartition', 1_048_576),
-      maxWaitTime: number('maxWaitTimeInMs', 5_000),
-      maxInFlight: number('maxInFlightRequests', MAX_INT, 1),
+      sessionTimeout: readOption('sessionTimeout', 30_000),
+      rebalanceTimeout: readOption('rebalanceTimeout', 60_000),
+      heartbeatInterval: readOption('heartbeatInterval', 3_000),
+      minBytes: readOption('minBytes', 1),
+      maxBytes: readOption('maxBytes', 10_485_760),
+      maxBytesPerPartition: readOption('maxBytesPerPartition', 1_048_576),
+      maxWaitTime: readOption('maxWaitTimeInMs', 5_000),
+      maxInFlight: readOption('maxInFlightRequests', MAX_INT, 1),
       readUncommitted: Boolean(config.readUncommitted),
       rackId: config.rackId ? readName('rackId', config.rackId) : '',
     };
@@ -51,7 +51,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     check(heartbeatInterval < sessionTimeout, 'heartbeatInterval', heartbeatInterval, `less than sessionTimeout (${sessionTimeout}), ideally a third of it`);
     const cluster = clusterOf(this.session);
     const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
-    this.#membership = { options, cluster, assigners: factories.map((make) => make({ cluster, groupId, logger: context.logger })) };
+    this.#membership = { options, cluster, assigners: factories.map((createAssigner) => createAssigner({ cluster, groupId, logger: context.logger })) };
     this.#restartOnFailure = config.retry?.restartOnFailure;
   }
 
@@ -62,20 +62,20 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async subscribe(subscription: Partial<ConsumerSubscribeTopics & ConsumerSubscribeTopic>): Promise<void> {
     if (this.#runner) throw new KafkaJSNonRetriableError('Cannot subscribe to topic while consumer is running');
-    const wanted = readArray('topics', subscription.topics ?? (subscription.topic ? [subscription.topic] : undefined));
-    const existing = wanted.some((topic) => topic instanceof RegExp) ? (await this.session.describeTopics(null)).map(({ name }) => name) : [];
-    const names = wanted.flatMap((topic) => (topic instanceof RegExp ? existing.filter((name) => name.search(topic) >= 0) : readName('topic', topic)));
+    const requested = readArray('topics', subscription.topics ?? (subscription.topic ? [subscription.topic] : undefined));
+    const existing = requested.some((topic) => topic instanceof RegExp) ? (await this.session.describeTopics(null)).map(({ name }) => name) : [];
+    const names = requested.flatMap((topic) => (topic instanceof RegExp ? existing.filter((name) => name.search(topic) >= 0) : readName('topic', topic)));
     await this.#membership.cluster.addMultipleTargetTopics(names);
     for (const name of names) this.#topics.set(name, Boolean(subscription.fromBeginning));
   }
 
   async run(config: ConsumerRunConfig = {}): Promise<void> {
     if (this.#runner) return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
-    await this.#start((this.#wanted = { ...config }));
+    await this.#start((this.#runConfig = { ...config }));
   }
 
   async stop(): Promise<void> {
-    this.#wanted = undefined;
+    this.#runConfig = undefined;
     this.#restart?.finish();
     await this.#stopRunner();
   }
@@ -98,10 +98,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
-    const given = readArray('offsets', offsets).map((offset) => readOffsetEntry(offset));
+    const entries = readArray('offsets', offsets).map((offset) => readOffsetEntry(offset));
     // Programs commit without waiting for run().
     if (this.#member().generation < 0) await this.#started;
-    const committed = this.#member().commit(given);
+    const committed = this.#member().commit(entries);
     await committed.catch((error: Error) => Promise.reject(afterRetries(error, this.session.context.retry)));
   }
 
@@ -117,7 +117,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   #setPaused(topics: { topic: string; partitions?: number[] }[], isPaused: boolean): void {
     const checked = readArray('topics', topics).map((entry) => ({
       topic: readName('topic', entry?.topic),
-      partitions: entry.partitions === undefined ? undefined : readArray('partitions', entry.partitions).map((one) => readNumber('partition', one)),
+      partitions: entry.partitions === undefined ? undefined : readArray('partitions', entry.partitions).map((partition) => readNumber('partition', partition)),
     }));
     const member = this.#member();
     for (const { topic, partitions } of checked) member.setPaused(topic, partitions, isPaused);
@@ -144,7 +144,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   async #crash(error: Error, config: ConsumerRunConfig): Promise<void> {
     const groupId = this.#groupId;
     // A consumer that ends with its cluster has not crashed.
-    if (this.#wanted !== config || this.session.isClusterClosed) return this.#stopRunner();
+    if (this.#runConfig !== config || this.session.isClusterClosed) return this.#stopRunner();
     this.logger().error(`Crash: ${error.name}: ${error.message}`, { groupId, stack: error.stack });
     await this.#stopRunner();
     await this.session.disconnect();
@@ -154,9 +154,9 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   async #shouldRestart(error: Error): Promise<boolean> {
-    let origin = error as KafkaJSError;
-    while (origin.cause) origin = origin.cause as KafkaJSError;
-    if (!(error instanceof KafkaJSNumberOfRetriesExceeded || origin.retriable)) return false;
+    let rootCause = error as KafkaJSError;
+    while (rootCause.cause) rootCause = rootCause.cause as KafkaJSError;
+    if (!(error instanceof KafkaJSNumberOfRetriesExceeded || rootCause.retriable)) return false;
     try {
       return !this.#restartOnFailure || Boolean(await this.#restartOnFailure(error));
     } catch (failure) {
@@ -167,10 +167,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async #restartLater(config: ConsumerRunConfig, retryTime: number): Promise<void> {
     const host = await this.session.host().catch(() => undefined);
-    if (!host || this.#wanted !== config) return;
+    if (!host || this.#runConfig !== config) return;
     this.logger().error(`Restarting the consumer in ${retryTime}ms`, { groupId: this.#groupId, retryTime });
     this.#restart = host.startTimer(retryTime);
     await this.#restart.done;
-    if (this.#wanted === config) await this.#start(config);
+    if (this.#runConfig === config) await this.#start(config);
   }
 }

@@ -27,7 +27,7 @@ export class CoreClient {
     this.#retry = retry;
     this.#id = host.openClient(open, (event) => {
       if ('call' in event) return this.settle(event.call, event.error && errorOf(event.error), event.result);
-      if (event.type === 'unreachable') this.#giveUpIfLate(event.broker);
+      if (event.type === 'unreachable') this.#abortIfRetriesExhausted(event.broker);
       if (event.type === 'closed') this.#finish();
       listener(event);
     });
@@ -74,7 +74,7 @@ export class CoreClient {
    * The core reconnects forever, but a call must fail once its total retry time has elapsed. The whole client is then
    * aborted, so that it cannot deliver a record later whose send has already been rejected.
    */
-  #giveUpIfLate(broker: string): void {
+  #abortIfRetriesExhausted(broker: string): void {
     const now = this.host.wall;
     let since = this.#isClosing && this.#calls.size === 0 ? -Infinity : Infinity;
     for (const call of this.#calls.values()) since = Math.min(since, (call.blockedSince ??= now));

@@ -1,4 +1,4 @@
-// Makes the errors that these clients throw.
+// Creates the errors that these clients throw.
 import type { Failure } from '../wasm/kafka_shore.js';
 import { KafkaJSError, KafkaJSNotImplemented, KafkaJSProtocolError } from './errors.js';
 

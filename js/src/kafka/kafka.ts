@@ -48,7 +48,7 @@ export class Kafka {
 }
 
 /**
- * Makes the clients of one cluster.
+ * Creates a `Kafka` whose clients use this cluster.
  *
  * @internal
  */
@@ -76,11 +76,11 @@ export function provideCluster(find: FindCluster): void {
   findNewestCluster = find;
 }
 
-const REFUSED_OPTIONS = ['ssl', 'sasl', 'socketFactory'] as const;
+const UNSUPPORTED_OPTIONS = ['ssl', 'sasl', 'socketFactory'] as const;
 const SHARED_OPTIONS = 'retry metadataMaxAge allowAutoTopicCreation maxInFlightRequests';
 const OPTIONS = {
   Kafka: `brokers clientId connectionTimeout requestTimeout enforceRequestTimeout retry logLevel logCreator authenticationTimeout
-    reauthenticationThreshold ${REFUSED_OPTIONS.join(' ')}`,
+    reauthenticationThreshold ${UNSUPPORTED_OPTIONS.join(' ')}`,
   Producer: `createPartitioner idempotent transactionalId transactionTimeout ${SHARED_OPTIONS}`,
   Consumer: `groupId partitionAssigners sessionTimeout rebalanceTimeout heartbeatInterval minBytes maxBytes maxBytesPerPartition
     maxWaitTimeInMs readUncommitted rackId ${SHARED_OPTIONS}`,
@@ -94,25 +94,25 @@ class ContextFactory {
   readonly #offsetListeners: Context['offsetListeners'] = new Set();
 
   constructor(config: Partial<KafkaConfig>) {
-    const refused = REFUSED_OPTIONS.find((name) => config[name]);
-    if (refused) throw notImplemented(`The option '${refused}'`);
+    const unsupported = UNSUPPORTED_OPTIONS.find((name) => config[name]);
+    if (unsupported) throw notImplemented(`The option '${unsupported}'`);
     this.config = config;
     this.logger = createLogger(config.logLevel ?? logLevel.INFO, config.logCreator);
-    this.#warnOfUnknownOptions('Kafka', config);
+    this.#warnAboutUnknownOptions('Kafka', config);
   }
 
-  make(kind: 'Producer' | 'Consumer' | 'Admin', own: Partial<ConsumerConfig>): Context {
-    this.#warnOfUnknownOptions(kind, own);
+  make(kind: 'Producer' | 'Consumer' | 'Admin', clientConfig: Partial<ConsumerConfig>): Context {
+    this.#warnAboutUnknownOptions(kind, clientConfig);
     const { clientId, connectionTimeout, requestTimeout, enforceRequestTimeout = true, retry } = this.config;
     return {
       options: {
         clientId: readName('clientId', clientId || 'kafkajs'),
         connectionTimeout: readNumber('connectionTimeout', connectionTimeout ?? 1_000, 1),
         requestTimeout: enforceRequestTimeout ? readNumber('requestTimeout', requestTimeout ?? 30_000, 1) : MAX_INT,
-        metadataMaxAge: readNumber('metadataMaxAge', own.metadataMaxAge ?? 300_000),
-        allowAutoTopicCreation: kind !== 'Admin' && Boolean(own.allowAutoTopicCreation ?? true),
+        metadataMaxAge: readNumber('metadataMaxAge', clientConfig.metadataMaxAge ?? 300_000),
+        allowAutoTopicCreation: kind !== 'Admin' && Boolean(clientConfig.allowAutoTopicCreation ?? true),
       },
-      retry: readRetry({ ...retry, ...own.retry }),
+      retry: readRetry({ ...retry, ...clientConfig.retry }),
       logger: this.logger.namespace(kind),
       offsetListeners: this.#offsetListeners,
       findCluster: this.findCluster,
@@ -120,10 +120,10 @@ class ContextFactory {
   }
 
   /** kafkajs ignores unknown options, so they must not be errors here. */
-  #warnOfUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
-    const known = OPTIONS[kind].split(/\s+/);
+  #warnAboutUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
+    const validNames = OPTIONS[kind].split(/\s+/);
     for (const name of Object.keys(config)) {
-      if (!known.includes(name)) this.logger.warn(`${kind} has no option '${name}', so it has no effect. The options are ${known.join(', ')}.`);
+      if (!validNames.includes(name)) this.logger.warn(`${kind} has no option '${name}', so it has no effect. The options are ${validNames.join(', ')}.`);
     }
   }
 }

@@ -7,7 +7,7 @@ export enum logLevel {
 }
 
 export interface Logger extends Record<'error' | 'warn' | 'info' | 'debug', (message: string, extra?: object) => void> {
-  /** A logger that puts this name before its messages. Without a level of its own, it follows `setLogLevel`. */
+  /** A logger that prefixes its messages with this name. Without a level of its own, it follows `setLogLevel`. */
   namespace(namespace: string, level?: logLevel): Logger;
   setLogLevel(level: logLevel): void;
 }
@@ -36,15 +36,15 @@ export function createLogger(level: logLevel, create: logCreator = () => toConso
   let sharedLevel = forced ?? level;
   const write = create(sharedLevel);
   const loggerFor = (namespace: string, ownLevel?: logLevel): Logger => {
-    const at = (level: logLevel) => (message: string, extra?: object) => {
+    const methodFor = (level: logLevel) => (message: string, extra?: object) => {
       if (level > (ownLevel ?? sharedLevel)) return;
       write({ namespace, level, label: logLevel[level], log: { timestamp: new Date().toISOString(), logger: 'kafkajs', message, ...extra } });
     };
     return {
-      error: at(logLevel.ERROR),
-      warn: at(logLevel.WARN),
-      info: at(logLevel.INFO),
-      debug: at(logLevel.DEBUG),
+      error: methodFor(logLevel.ERROR),
+      warn: methodFor(logLevel.WARN),
+      info: methodFor(logLevel.INFO),
+      debug: methodFor(logLevel.DEBUG),
       namespace: (name, level) => loggerFor(name, forced ?? level),
       setLogLevel: (level) => void (sharedLevel = level),
     };

@@ -4,7 +4,7 @@ import { check, readName } from './arguments.js';
 import type { CoreClient } from './core-client.js';
 import { errorOf } from './failures.js';
 import { byTopic, toAssignment, toOffsets } from './offsets.js';
-import { decodeRecords, type ReadRecords } from './records.js';
+import { decodeRecords, type FetchedRecords } from './records.js';
 import type { Session } from './session.js';
 import type { Assigner, Cluster } from './types/assigners.js';
 import type { TopicPartition, TopicPartitions } from './types/common.js';
@@ -42,8 +42,8 @@ export class Member {
   readonly #membership: Membership;
   readonly #ids: { readonly groupId: string; memberId: string };
   readonly #partitions = new Map<string, Progress>();
-  /** These two also cover partitions that the member gets later. */
-  readonly #paused = new Map<string, { all: boolean; single: Map<number, boolean> }>();
+  /** Pauses and seeks also apply to partitions that are assigned later. */
+  readonly #paused = new Map<string, { all: boolean; overrides: Map<number, boolean> }>();
   readonly #seeks = new Map<string, OffsetEntry>();
   #client: CoreClient | undefined;
   #joinedAt = 0;
@@ -64,7 +64,7 @@ export class Member {
     if (!this.#isStopping) await this.#client.expect(JOIN_CALL);
   }
 
-  /** Ends the wait of `join`. */
+  /** Makes a pending `join` return. */
   stopJoining(): void {
     this.#isStopping = true;
     this.#client?.settle(JOIN_CALL, null);
@@ -76,7 +76,7 @@ export class Member {
   }
 
   /** Returns the next records. A pending rebalance proceeds once there are none. */
-  poll(): ReadRecords[] {
+  poll(): FetchedRecords[] {
     const bytes = this.#client!.use((cluster, id) => cluster.pollRecords(id));
     return bytes ? decodeRecords(bytes) : [];
   }
@@ -113,8 +113,8 @@ export class Member {
 
   /** Without `partitions`, for the whole topic. */
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
-    if (!partitions || !this.#paused.has(topic)) this.#paused.set(topic, { all: !partitions && isPaused, single: new Map() });
-    for (const partition of partitions ?? []) this.#paused.get(topic)!.single.set(partition, isPaused);
+    if (!partitions || !this.#paused.has(topic)) this.#paused.set(topic, { all: !partitions && isPaused, overrides: new Map() });
+    for (const partition of partitions ?? []) this.#paused.get(topic)!.overrides.set(partition, isPaused);
     for (const progress of this.#partitions.values()) {
       if (progress.topic === topic) this.#pauseInCore(progress, this.isPaused(progress));
     }
@@ -122,7 +122,7 @@ export class Member {
 
   isPaused({ topic, partition }: TopicPartition): boolean {
     const paused = this.#paused.get(topic);
-    return paused !== undefined && (paused.single.get(partition) ?? paused.all);
+    return paused !== undefined && (paused.overrides.get(partition) ?? paused.all);
   }
 
   paused(): TopicPartitions[] {
@@ -152,9 +152,9 @@ export class Member {
   }
 
   readonly #recordCommitted = (groupId: string, offsets: readonly OffsetEntry[]): void => {
-    for (const given of groupId === this.#ids.groupId ? offsets : []) {
-      const progress = this.progressOf(given);
-      if (progress) progress.committed = given.offset;
+    for (const entry of groupId === this.#ids.groupId ? offsets : []) {
+      const progress = this.progressOf(entry);
+      if (progress) progress.committed = entry.offset;
     }
   };
 
@@ -256,7 +256,7 @@ function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 
-/** Checks a result of an assigner. */
+/** Validates a name and bytes that an assigner returned. */
 function pairOf(what: string, name: string, bytes: Uint8Array): [string, Uint8Array] {
   check(ArrayBuffer.isView(bytes), `${what} of an assigner`, bytes, 'a Buffer from AssignerProtocol');
   return [readName(`name in the ${what} of an assigner`, name), new Uint8Array(bytes)];

@@ -33,7 +33,7 @@ export function byTopic<P extends TopicPartition, T>(entries: Iterable<P>, descr
   return [...topics].map(([topic, partitions]) => ({ topic, partitions }));
 }
 
-/** The numbers of the partitions of each topic. */
+/** The partition ids of each topic. */
 export function toAssignment(entries: Iterable<TopicPartition>): Record<string, number[]> {
   return Object.fromEntries(byTopic(entries, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]));
 }

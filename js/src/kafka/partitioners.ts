@@ -44,15 +44,15 @@ function murmur2(bytes: Uint8Array): number {
   const factor = 0x5bd1e995;
   const words = bytes.length & ~3;
   let hash = 0x9747b28c ^ bytes.length;
-  for (let at = 0; at < words; at += 4) {
-    let word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
+  for (let position = 0; position < words; position += 4) {
+    let word = bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24);
     word = Math.imul(word, factor);
     word = Math.imul(word ^ (word >>> 24), factor);
     hash = Math.imul(hash, factor) ^ word;
   }
   if (words < bytes.length) {
     let rest = 0;
-    for (let at = bytes.length - 1; at >= words; at -= 1) rest = (rest << 8) | bytes[at]!;
+    for (let position = bytes.length - 1; position >= words; position -= 1) rest = (rest << 8) | bytes[position]!;
     hash = Math.imul(hash ^ rest, factor);
   }
   hash = Math.imul(hash ^ (hash >>> 13), factor);
@@ -63,8 +63,8 @@ function murmur2(bytes: Uint8Array): number {
 function legacyMurmur2(bytes: Uint8Array): number {
   const factor = 0x5bd1e995;
   let hash = 0x9747b28c ^ bytes.length;
-  for (let at = 0; at < bytes.length; at += 4) {
-    const byte = (index: number): number => bytes[at + index] ?? 0;
+  for (let position = 0; position < bytes.length; position += 4) {
+    const byte = (index: number): number => bytes[position + index] ?? 0;
     let word = byte(0) + (byte(1) << 8) + (byte(2) << 16) + (byte(3) << 24);
     word *= factor;
     word ^= word >>> 24;
@@ -72,7 +72,7 @@ function legacyMurmur2(bytes: Uint8Array): number {
   }
   const words = bytes.length & ~3;
   if (words < bytes.length) {
-    for (let at = bytes.length - 1; at >= words; at -= 1) hash ^= bytes[at]! << (8 * (at - words));
+    for (let position = bytes.length - 1; position >= words; position -= 1) hash ^= bytes[position]! << (8 * (position - words));
     hash *= factor;
   }
   hash ^= hash >>> 13;

@@ -16,15 +16,15 @@ import type { ProducerEvents } from './types/events.js';
 import type { Message, PartitionerArgs, Producer, ProducerBatch, ProducerConfig, ProducerRecord, RecordMetadata, Transaction } from './types/producer.js';
 
 /** The checked arguments of a send. */
-interface Send {
+interface SendArgs {
   readonly topics: ReadonlyMap<string, Message[]>;
   readonly acks: number;
   readonly compression: CompressionTypes;
   readonly timeout: number;
 }
 
-/** Where a send gets its client from. */
-type Source = Pick<LazyClient, 'current' | 'get'>;
+/** Provides the client for a send. */
+type ClientSource = Pick<LazyClient, 'current' | 'get'>;
 type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, logStartOffset: number];
 
 export class ProducerClient extends Client<ProducerEvents> implements Producer {
@@ -109,7 +109,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       hasEnded = true;
       throw error;
     }
-    // The core takes one step at a time, but programs send the offsets of several partitions at once.
+    // The core runs one transaction step at a time, but programs send the offsets of several partitions at once.
     let sendingOffsets: Promise<unknown> = Promise.resolve();
     return {
       send: (record) => send(record, [record]),
@@ -128,22 +128,22 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     };
   }
 
-  async #send(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'], source: Source): Promise<RecordMetadata[]> {
+  async #send(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'], source: ClientSource): Promise<RecordMetadata[]> {
     const send = this.#readSend(options, topicMessages, source !== this.#plain || this.isIdempotent());
     const client = source.current;
     const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
-    const batches = isReady ? this.#begin(client, send) : await this.#beginLater(source, send);
+    const batches = isReady ? this.#startSend(client, send) : await this.#startSendLater(source, send);
     try {
       const results = batches.length === 1 ? [await batches[0]!] : await Promise.all(batches);
       return send.acks === 0 ? [] : results;
     } catch (error) {
       // The topic may be gone, or have other partitions.
       for (const topic of send.topics.keys()) this.#topics.get(topic)!.expires = 0;
-      throw this.#explain(error as KafkaJSProtocolError);
+      throw this.#wrapError(error as KafkaJSProtocolError);
     }
   }
 
-  #readSend(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'] = [], isIdempotent: boolean): Send {
+  #readSend(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'] = [], isIdempotent: boolean): SendArgs {
     check(options, 'argument', options, 'an object with the messages');
     const { acks = -1, timeout = 30_000, compression = CompressionTypes.None } = options;
     check(acks === -1 || acks === 0 || acks === 1, 'acks', acks, '-1, 0 or 1');
@@ -164,15 +164,15 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     return { topics, acks, compression, timeout: readNumber('timeout', timeout) };
   }
 
-  #unknownTopics({ topics }: Send): string[] {
+  #unknownTopics({ topics }: SendArgs): string[] {
     const now = this.session.now();
     return [...topics.keys()].filter((topic) => (this.#topics.get(topic)?.expires ?? 0) <= now);
   }
 
-  #beginLater(source: Source, send: Send): Promise<Promise<RecordMetadata>[]> {
+  #startSendLater(source: ClientSource, send: SendArgs): Promise<Promise<RecordMetadata>[]> {
     // Sends look up their topics concurrently, so that they also fail together if no broker responds.
     const ready = Promise.all([source.get(), this.#loadTopics(this.#unknownTopics(send)), this.#waiting]);
-    const started = ready.then(([client]) => this.#begin(client, send));
+    const started = ready.then(([client]) => this.#startSend(client, send));
     const waiting: Promise<unknown> = Promise.allSettled([this.#waiting, started]).then(() => {
       if (this.#waiting === waiting) this.#waiting = undefined;
     });
@@ -193,7 +193,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   /** Hands the messages to the core. Returns the result of each batch. */
-  #begin(client: CoreClient, { topics, acks, compression, timeout }: Send): Promise<RecordMetadata>[] {
+  #startSend(client: CoreClient, { topics, acks, compression, timeout }: SendArgs): Promise<RecordMetadata>[] {
     // An invalid message must fail the call before any topic gets its messages.
     const encoded = [];
     for (const [topic, messages] of topics) {
@@ -220,7 +220,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   /** The core reports a retriable error only after its last retry. */
-  #explain(error: KafkaJSProtocolError): Error {
+  #wrapError(error: KafkaJSProtocolError): Error {
     if (!error.retriable || error instanceof KafkaJSConnectionClosedError) return error;
     const cause = error.type === 'NETWORK_EXCEPTION' ? (this.#lastTimeout ?? new KafkaJSConnectionClosedError(error)) : error;
     queueMicrotask(() => (this.#lastTimeout = undefined));

@@ -28,31 +28,31 @@ function writeHeaders(writer: Writer, headers: IHeaders): void {
   for (const part of pairs.flat()) writer.bytes('header', part);
 }
 
-/** A reused buffer, so that only very large sends allocate. */
-let shared: { bytes: Buffer; view: DataView } | undefined;
+/** Scratch buffer, reused across sends so that only very large ones allocate. */
+let scratch: { bytes: Buffer; view: DataView } | undefined;
 
-function allocate(size: number): NonNullable<typeof shared> {
+function allocate(size: number): NonNullable<typeof scratch> {
   const bytes = toBuffer(new Uint8Array(size));
   return { bytes, view: viewOf(bytes) };
 }
 
 class Writer {
-  #memory = (shared ??= allocate(1 << 20));
-  #at = 0;
+  #memory = (scratch ??= allocate(1 << 20));
+  #cursor = 0;
 
   int(value: number): void {
-    this.#reserve(4).view.setInt32(this.#at, value, true);
-    this.#at += 4;
+    this.#reserve(4).view.setInt32(this.#cursor, value, true);
+    this.#cursor += 4;
   }
 
   float(value: number): void {
-    this.#reserve(8).view.setFloat64(this.#at, value, true);
-    this.#at += 8;
+    this.#reserve(8).view.setFloat64(this.#cursor, value, true);
+    this.#cursor += 8;
   }
 
   bytes(what: string, value: unknown): void {
     if (value == null) return this.int(-1);
-    const start = this.#at + 4;
+    const start = this.#cursor + 4;
     let length: number;
     if (typeof value === 'string') {
       const { bytes } = this.#reserve(4 + 3 * value.length);
@@ -64,26 +64,26 @@ class Writer {
       this.#reserve(4 + length).bytes.set(value as Uint8Array, start);
     }
     this.int(length);
-    this.#at += length;
+    this.#cursor += length;
   }
 
   finish(): Uint8Array {
-    return new Uint8Array(this.#memory.bytes.buffer, 0, this.#at);
+    return new Uint8Array(this.#memory.bytes.buffer, 0, this.#cursor);
   }
 
-  #reserve(size: number): NonNullable<typeof shared> {
+  #reserve(size: number): NonNullable<typeof scratch> {
     const { bytes } = this.#memory;
-    if (this.#at + size > bytes.length) {
-      this.#memory = allocate(2 * this.#at + size);
-      this.#memory.bytes.set(bytes.subarray(0, this.#at));
+    if (this.#cursor + size > bytes.length) {
+      this.#memory = allocate(2 * this.#cursor + size);
+      this.#memory.bytes.set(bytes.subarray(0, this.#cursor));
     }
     return this.#memory;
   }
 }
 
 /** The records of a partition that were read together. */
-export interface ReadRecords extends TopicPartition {
-  /** The offset after them. */
+export interface FetchedRecords extends TopicPartition {
+  /** The offset after the last record. */
   readonly position: number;
   readonly highWatermark: number;
   readonly messages: RecordBatchEntry[];
@@ -92,11 +92,11 @@ export interface ReadRecords extends TopicPartition {
 const BATCH_HEADER_BYTES = 61;
 
 /** Decodes records from the core. Keys and values are views of `buffer`. */
-export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
+export function decodeRecords(buffer: Uint8Array): FetchedRecords[] {
   const view = viewOf(buffer);
   const slice = slicerOf(buffer);
-  let at = 0;
-  const skip = (length: number): number => (at += length) - length;
+  let cursor = 0;
+  const skip = (length: number): number => (cursor += length) - length;
   const int = (): number => view.getInt32(skip(4), true);
   const float = (): number => view.getFloat64(skip(8), true);
   const bytes = (): Buffer | null => {
@@ -116,8 +116,8 @@ export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
     }
     return Object.fromEntries(byName);
   };
-  const read: ReadRecords[] = [];
-  while (at < buffer.length) {
+  const fetched: FetchedRecords[] = [];
+  while (cursor < buffer.length) {
     const topic = text();
     const partition = int();
     const position = float();
@@ -126,7 +126,7 @@ export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
     const messages = [];
     while (messages.length < count) {
       const batchContext = readBatchHeader(view, skip(BATCH_HEADER_BYTES));
-      for (let left = int(); left > 0; left -= 1) {
+      for (let remaining = int(); remaining > 0; remaining -= 1) {
         messages.push({
           offset: String(float()),
           timestamp: String(float()),
@@ -140,14 +140,14 @@ export function decodeRecords(buffer: Uint8Array): ReadRecords[] {
         });
       }
     }
-    read.push({ topic, partition, position, highWatermark, messages });
+    fetched.push({ topic, partition, position, highWatermark, messages });
   }
-  return read;
+  return fetched;
 }
 
 /** The header is in Kafka's own format, which is big-endian. */
 function readBatchHeader(view: DataView, start: number) {
-  const long = (at: number): string => String(view.getBigInt64(start + at));
+  const long = (offset: number): string => String(view.getBigInt64(start + offset));
   const attribute = (bit: number): number => (view.getInt16(start + 21) >> bit) & 1;
   return {
     firstOffset: long(0),

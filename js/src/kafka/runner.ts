@@ -5,7 +5,7 @@ import { KafkaJSError, KafkaJSNonRetriableError, type KafkaJSProtocolError } fro
 import { errorOf } from './failures.js';
 import type { Member, Progress } from './member.js';
 import { fromOffsets, toOffsets } from './offsets.js';
-import type { ReadRecords } from './records.js';
+import type { FetchedRecords } from './records.js';
 import { retriesExceeded } from './retry.js';
 import type { Session } from './session.js';
 import type { Batch, ConsumerRunConfig } from './types/consumer.js';
@@ -25,7 +25,7 @@ export class Runner {
   readonly #joined = new Deferred();
   #isRunning = true;
   #running: Promise<void> | undefined;
-  /** As in kafkajs, failures add up until the next generation, also if handlers succeed between them. */
+  /** As in kafkajs, failures accumulate until the next generation, even if handlers succeed between them. */
   #failures = { generation: -1, count: 0 };
 
   constructor(session: Session, member: Member, config: ConsumerRunConfig) {
@@ -67,8 +67,8 @@ export class Runner {
   async #readOnce(): Promise<void> {
     const seeks = this.member.applySeeks();
     if (seeks.length > 0) return this.#autoCommit(seeks);
-    const read = this.member.poll();
-    if (read.length > 0) await this.#process(read);
+    const fetched = this.member.poll();
+    if (fetched.length > 0) await this.#process(fetched);
     else await new Promise<void>((resolve) => (this.member.onChange = resolve));
   }
 
@@ -99,10 +99,10 @@ export class Runner {
   }
 
   /** Processes the records of some partitions. Those that the handlers do not finish are read again. */
-  async #process(read: ReadRecords[]): Promise<void> {
+  async #process(fetched: FetchedRecords[]): Promise<void> {
     const errors: unknown[] = [];
-    const queue = read.values();
-    const work = async (): Promise<void> => {
+    const queue = fetched.values();
+    const drainQueue = async (): Promise<void> => {
       for (const records of queue) {
         const progress = this.member.progressOf(records);
         let next = Number(records.messages[0]!.offset);
@@ -115,7 +115,7 @@ export class Runner {
         if (next !== records.position) this.member.moveTo(records, next);
       }
     };
-    await Promise.all(read.slice(0, this.#concurrency).map(work));
+    await Promise.all(fetched.slice(0, this.#concurrency).map(drainQueue));
     if (errors.length > 0) throw errors[0];
   }
 
@@ -123,16 +123,16 @@ export class Runner {
     return this.#mayContinue() && !this.member.hasSeek(progress) && !this.member.isPaused(progress);
   }
 
-  async #processBatch(progress: Progress, records: ReadRecords): Promise<void> {
+  async #processBatch(progress: Progress, records: FetchedRecords): Promise<void> {
     const batch = batchOf(records);
     const { topic, partition, highWatermark, messages } = batch;
     const offsets = { firstOffset: batch.firstOffset()!, lastOffset: batch.lastOffset(), offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() };
     const summary = { topic, partition, highWatermark, batchSize: messages.length, ...offsets };
-    const began = this.#session.now();
+    const startedAt = this.#session.now();
     this.#session.emit('START_BATCH_PROCESS', summary);
     try {
       await (this.#config.eachMessage ? this.#callEachMessage(progress, batch) : this.#callEachBatch(progress, batch, records.position));
-      this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - began });
+      this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - startedAt });
     } catch (error) {
       const details = { topic, partition, offset: String(progress.next), error, stack: (error as Error | undefined)?.stack };
       const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
@@ -200,7 +200,7 @@ export class Runner {
   }
 }
 
-function batchOf({ topic, partition, position, highWatermark, messages }: ReadRecords): Batch {
+function batchOf({ topic, partition, position, highWatermark, messages }: FetchedRecords): Batch {
   const first = messages[0]!.offset;
   return {
     topic,

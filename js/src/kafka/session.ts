@@ -117,7 +117,7 @@ export class Session {
   on(name: string, listener: Listener): () => void {
     const names = Object.values(this.#names);
     check(names.includes(name), 'event', name, `one of ${names.join(', ')}`);
-    // A function can be added twice, and each removal takes away one of them.
+    // A function can be added twice, and each removal removes one registration.
     const entry: Listener = (event) => listener(event);
     const change = (edit: (listeners: readonly Listener[]) => Listener[]): void => {
       this.#listeners.set(name, edit(this.#listeners.get(name) ?? []));
@@ -140,7 +140,8 @@ export class Session {
   }
 
   /**
-   * A request as events and errors describe it. The core builds a request when it can send it, so none is ever pending.
+   * Converts a request to its form in events and errors. The core builds a request when it can send it, so none is ever
+   * pending.
    */
   describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
     const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;
@@ -148,8 +149,8 @@ export class Session {
   }
 
   #updateReportLevel(): void {
-    const isWanted = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
-    for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isWanted));
+    const isEnabled = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isEnabled));
   }
 
   #emitNetworkEvent(event: core.ClientEvent): void {

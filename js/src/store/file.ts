@@ -6,7 +6,7 @@ import { StoreFailedError, messageOf } from '../errors.js';
 import type { Files } from '../imports.js';
 import { DirectoryLock } from './lock.js';
 
-/** Files that stay open between commits. Beyond that, the least recently used one is closed. */
+/** The number of files that stay open between commits. Beyond that, the least recently used one is closed. */
 const MAX_OPEN_FILES = 128;
 /** The maximum number of buffers in one `writev`. Operating systems allow about a thousand. */
 const MAX_BUFFERS = 64;
@@ -105,11 +105,11 @@ export class FileStore implements Files {
 
   async clusterId(fresh: string): Promise<string> {
     const file = path.join(this.#root, CLUSTER_ID);
-    const known = (await orIfAbsent(fs.readFile(file, 'utf8'), '')).trim();
-    if (known) return known;
-    const draft = `${file}${TEMPORARY_SUFFIX}`;
-    await writeAndSync(draft, `${fresh}\n`);
-    await fs.rename(draft, file);
+    const stored = (await orIfMissing(fs.readFile(file, 'utf8'), '')).trim();
+    if (stored) return stored;
+    const temporary = `${file}${TEMPORARY_SUFFIX}`;
+    await writeAndSync(temporary, `${fresh}\n`);
+    await fs.rename(temporary, file);
     return fresh;
   }
 
@@ -129,12 +129,12 @@ export class FileStore implements Files {
   async list(directory: string): Promise<[file: string, length: number][]> {
     const entries: [string, number][] = [];
     const visit = async (name: string): Promise<void> => {
-      const children = await orIfAbsent(fs.readdir(this.#path(name), { withFileTypes: true }), []);
+      const children = await orIfMissing(fs.readdir(this.#path(name), { withFileTypes: true }), []);
       for (const child of children) {
         const childName = `${name}/${child.name}`;
         if (child.isDirectory()) await visit(childName);
         else if (!child.name.endsWith(TEMPORARY_SUFFIX)) {
-          const stats = await orIfAbsent<Stats | undefined>(fs.stat(this.#path(childName)), undefined);
+          const stats = await orIfMissing<Stats | undefined>(fs.stat(this.#path(childName)), undefined);
           if (stats?.isFile()) entries.push([childName, stats.size]);
         }
       }
@@ -161,7 +161,7 @@ export class FileStore implements Files {
   }
 
   async #truncate(file: string, length: number): Promise<void> {
-    const open = await orIfAbsent<OpenFile | undefined>(this.#open(file, false), undefined);
+    const open = await orIfMissing<OpenFile | undefined>(this.#open(file, false), undefined);
     if (!open || open.length <= length) return;
     await open.handle.truncate(length);
     open.length = length;
@@ -170,7 +170,7 @@ export class FileStore implements Files {
 
   /** Writes and flushes a temporary file first, so that a crash leaves either the old or the new bytes. */
   async #replace(file: string, bytes: Uint8Array): Promise<void> {
-    await this.#forget(file);
+    await this.#release(file);
     const target = this.#path(file);
     await this.#makeDirectory(path.dirname(target));
     const temporary = target + TEMPORARY_SUFFIX;
@@ -180,19 +180,19 @@ export class FileStore implements Files {
   }
 
   async #rename(from: string, to: string): Promise<void> {
-    await this.#forget(from);
-    await this.#forget(to);
+    await this.#release(from);
+    await this.#release(to);
     await this.#move(from, to);
   }
 
   async #delete(file: string): Promise<void> {
-    await this.#forget(file);
-    await orIfAbsent(fs.unlink(this.#path(file)), undefined);
+    await this.#release(file);
+    await orIfMissing(fs.unlink(this.#path(file)), undefined);
     this.#dirtyDirectories.add(path.dirname(this.#path(file)));
   }
 
   async #deleteDirectory(directory: string): Promise<void> {
-    await this.#forgetBelow(directory);
+    await this.#releaseBelow(directory);
     await fs.rm(this.#path(directory), { recursive: true, force: true });
     this.#dirtyDirectories.add(path.dirname(this.#path(directory)));
   }
@@ -201,19 +201,19 @@ export class FileStore implements Files {
     const source = this.#path(from);
     const target = this.#path(to);
     await this.#makeDirectory(path.dirname(target));
-    await orIfAbsent(fs.rename(source, target), undefined);
+    await orIfMissing(fs.rename(source, target), undefined);
     this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
   }
 
   async #renameDirectory(from: string, to: string): Promise<void> {
-    await this.#forgetBelow(from);
-    await this.#forgetBelow(to);
+    await this.#releaseBelow(from);
+    await this.#releaseBelow(to);
     const source = this.#path(from);
     const target = this.#path(to);
     this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
-    if ((await orIfAbsent<Stats | undefined>(fs.stat(target), undefined)) === undefined) {
+    if ((await orIfMissing<Stats | undefined>(fs.stat(target), undefined)) === undefined) {
       await this.#makeDirectory(path.dirname(target));
-      return orIfAbsent(fs.rename(source, target), undefined);
+      return orIfMissing(fs.rename(source, target), undefined);
     }
     for (const [file] of await this.list(from)) await this.#move(file, to + file.slice(from.length));
     await fs.rm(source, { recursive: true, force: true });
@@ -221,7 +221,7 @@ export class FileStore implements Files {
 
   async #sync(): Promise<void> {
     for (const file of this.#dirtyFiles) {
-      const open = await orIfAbsent<OpenFile | undefined>(this.#open(file, false), undefined);
+      const open = await orIfMissing<OpenFile | undefined>(this.#open(file, false), undefined);
       await open?.handle.datasync();
     }
     this.#dirtyFiles.clear();
@@ -241,7 +241,7 @@ export class FileStore implements Files {
     try {
       handle = await fs.open(target, 'r+');
     } catch (error) {
-      if (!create || !isAbsent(error)) throw error;
+      if (!create || !isMissing(error)) throw error;
       await this.#makeDirectory(path.dirname(target));
       handle = await fs.open(target, 'w+');
       this.#dirtyDirectories.add(path.dirname(target));
@@ -263,24 +263,24 @@ export class FileStore implements Files {
     this.#directories.add(directory);
   }
 
-  async #forget(file: string): Promise<void> {
+  async #release(file: string): Promise<void> {
     this.#dirtyFiles.delete(file);
     const open = this.#openFiles.get(file);
     this.#openFiles.delete(file);
     await open?.handle.close();
   }
 
-  async #forgetBelow(directory: string): Promise<void> {
-    const below = `${directory}/`;
-    await this.#closeFiles((file) => file.startsWith(below));
-    for (const file of this.#dirtyFiles) if (file.startsWith(below)) this.#dirtyFiles.delete(file);
+  async #releaseBelow(directory: string): Promise<void> {
+    const prefix = `${directory}/`;
+    await this.#closeFiles((file) => file.startsWith(prefix));
+    for (const file of this.#dirtyFiles) if (file.startsWith(prefix)) this.#dirtyFiles.delete(file);
     // Directories below this one no longer exist.
     this.#directories.clear();
   }
 
-  async #closeFiles(which: (file: string) => boolean): Promise<void> {
+  async #closeFiles(predicate: (file: string) => boolean): Promise<void> {
     for (const [file, { handle }] of this.#openFiles) {
-      if (!which(file)) continue;
+      if (!predicate(file)) continue;
       this.#openFiles.delete(file);
       await handle.close();
     }
@@ -315,7 +315,7 @@ async function writeAndSync(file: string, content: Uint8Array | string): Promise
 }
 
 async function syncDirectory(directory: string): Promise<void> {
-  const handle = await orIfAbsent<fs.FileHandle | undefined>(fs.open(directory, 'r'), undefined);
+  const handle = await orIfMissing<fs.FileHandle | undefined>(fs.open(directory, 'r'), undefined);
   try {
     await handle?.sync();
   } finally {
@@ -323,11 +323,11 @@ async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
-async function orIfAbsent<T>(result: Promise<T>, absent: T): Promise<T> {
+async function orIfMissing<T>(result: Promise<T>, fallback: T): Promise<T> {
   try {
     return await result;
   } catch (error) {
-    if (isAbsent(error)) return absent;
+    if (isMissing(error)) return fallback;
     throw error;
   }
 }
@@ -336,7 +336,7 @@ function codeOf(error: unknown): unknown {
   return (error as { code?: unknown } | undefined)?.code;
 }
 
-function isAbsent(error: unknown): boolean {
+function isMissing(error: unknown): boolean {
   return codeOf(error) === 'ENOENT';
 }
 

@@ -8,7 +8,7 @@ import { StoreFailedError, StoreLockedError, messageOf, type StoreHolder } from 
 const LOCK_FILE = '.lock.node';
 
 /** The process that created the lock file. */
-interface Claim {
+interface LockOwner {
   readonly pid: number;
   readonly host: string;
   readonly since: number;
@@ -32,28 +32,28 @@ export class DirectoryLock {
   static async acquire(uri: string, directory: string): Promise<DirectoryLock> {
     const root = await fs.realpath(directory);
     const file = path.join(root, LOCK_FILE);
-    const claim: Claim = { pid: process.pid, host: os.hostname(), since: Date.now() };
+    const owner: LockOwner = { pid: process.pid, host: os.hostname(), since: Date.now() };
     // Written under another name and then linked, so that no process reads a partial lock file.
-    const draft = `${file}.${claim.pid}.${Math.random().toString(36).slice(2)}`;
-    if (HELD.has(root)) throw new StoreLockedError(uri, holderOf(claim));
+    const temporary = `${file}.${owner.pid}.${Math.random().toString(36).slice(2)}`;
+    if (HELD.has(root)) throw new StoreLockedError(uri, holderOf(owner));
     HELD.add(root);
     try {
-      await fs.writeFile(draft, `${JSON.stringify(claim)}\n`);
+      await fs.writeFile(temporary, `${JSON.stringify(owner)}\n`);
       for (;;) {
         try {
-          await fs.link(draft, file);
+          await fs.link(temporary, file);
           break;
         } catch (error) {
           if ((error as { code?: unknown }).code !== 'EEXIST') throw error;
         }
-        await removeIfAbandoned(uri, file, draft);
+        await removeIfStale(uri, file, temporary);
       }
       // The native broker also publishes its lock before it looks for ours. So of two that start together, at least
       // one sees the other.
       const native = await nativeHolder(root);
       if (native !== undefined) {
         await fs.rm(file, { force: true });
-        throw new StoreLockedError(uri, { description: `process ${native} on ${claim.host}`, pid: native, host: claim.host });
+        throw new StoreLockedError(uri, { description: `process ${native} on ${owner.host}`, pid: native, host: owner.host });
       }
       return new DirectoryLock(root);
     } catch (error) {
@@ -62,7 +62,7 @@ export class DirectoryLock {
         ? error
         : new StoreFailedError(`cannot lock the directory ${root}: ${messageOf(error)}`, error);
     } finally {
-      await fs.rm(draft, { force: true });
+      await fs.rm(temporary, { force: true });
     }
   }
 
@@ -90,34 +90,34 @@ async function nativeHolder(root: string): Promise<number | undefined> {
 }
 
 /** Removes the lock file if its holder has ended. Throws if the holder is running. */
-async function removeIfAbandoned(uri: string, file: string, draft: string): Promise<void> {
+async function removeIfStale(uri: string, file: string, temporary: string): Promise<void> {
   const text = await fs.readFile(file, 'utf8').catch(() => '');
   if (text === '') return;
-  const claim = parseClaim(text);
-  if (claim && isAlive(claim)) throw new StoreLockedError(uri, holderOf(claim));
+  const owner = parseOwner(text);
+  if (owner && isAlive(owner)) throw new StoreLockedError(uri, holderOf(owner));
   // Two processes may remove the same stale lock file. The slower one may then move the faster one's new lock file by
   // mistake, and must restore it.
-  const aside = `${draft}.abandoned`;
+  const staleFile = `${temporary}.abandoned`;
   try {
-    await fs.rename(file, aside);
+    await fs.rename(file, staleFile);
   } catch {
     return;
   }
-  if ((await fs.readFile(aside, 'utf8')) !== text) await fs.link(aside, file).catch(() => undefined);
-  await fs.rm(aside, { force: true });
+  if ((await fs.readFile(staleFile, 'utf8')) !== text) await fs.link(staleFile, file).catch(() => undefined);
+  await fs.rm(staleFile, { force: true });
 }
 
-function parseClaim(text: string): Claim | undefined {
+function parseOwner(text: string): LockOwner | undefined {
   try {
-    const claim = JSON.parse(text) as Partial<Claim>;
-    if (Number.isInteger(claim.pid) && typeof claim.host === 'string') return { since: 0, ...claim } as Claim;
+    const owner = JSON.parse(text) as Partial<LockOwner>;
+    if (Number.isInteger(owner.pid) && typeof owner.host === 'string') return { since: 0, ...owner } as LockOwner;
   } catch {
     // A power loss left a partial file.
   }
   return undefined;
 }
 
-function isAlive({ pid, host }: Claim): boolean {
+function isAlive({ pid, host }: LockOwner): boolean {
   if (host !== os.hostname()) return true;
   // Containers reuse process ids. `HELD` knows what this process has locked.
   if (pid === process.pid) return false;
@@ -129,7 +129,7 @@ function isAlive({ pid, host }: Claim): boolean {
   }
 }
 
-function holderOf({ pid, host, since }: Claim): StoreHolder {
-  const own = pid === process.pid && host === os.hostname();
-  return { description: own ? 'this process' : `process ${pid} on ${host}`, pid, host, since };
+function holderOf({ pid, host, since }: LockOwner): StoreHolder {
+  const isThisProcess = pid === process.pid && host === os.hostname();
+  return { description: isThisProcess ? 'this process' : `process ${pid} on ${host}`, pid, host, since };
 }

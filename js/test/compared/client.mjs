@@ -20,9 +20,9 @@ export const CASES = {
       .map((name) => Object.keys(kafkajs[name]).map((key) => [name, key, api[name][key]])),
   'the error classes have the same bases': ({ api }) =>
     ERRORS.map((name) => [name, ERRORS.filter((base) => api[name].prototype instanceof api[base])]),
-  'errors have the same names, and are retriable alike': ({ api }) =>
+  'errors have the same names, and the same retriable flags': ({ api }) =>
     ERRORS.map((name) => new api[name](Object.assign(new Error('why'), { partitions: [] }), {})).map(({ name, retriable }) => [name, retriable]),
-  'a program can make errors': ({ api }) => {
+  'a program can construct errors': ({ api }) => {
     const cause = Object.assign(new Error('why'), { type: 'OFFSET_OUT_OF_RANGE', code: 1, retriable: false });
     const made = [
       new api.KafkaJSError('text', { retriable: false, cause }),
@@ -33,8 +33,8 @@ export const CASES = {
   },
   'clients have the same members': ({ kafka }) => clientsOf(kafka).map(shapeOf),
   'clients have the same events': ({ kafka }) => clientsOf(kafka).map(({ events }) => events),
-  'methods work without their object': ({ producer: { send } }) => send({ topic: 't', messages: [{ value: 'a' }] }),
-  'an unknown event is refused': ({ kafka }) => Promise.all(clientsOf(kafka).map((client) => failure(() => client.on('nothing', () => {})))),
+  'methods work unbound': ({ producer: { send } }) => send({ topic: 't', messages: [{ value: 'a' }] }),
+  'an unknown event is rejected': ({ kafka }) => Promise.all(clientsOf(kafka).map((client) => failure(() => client.on('nothing', () => {})))),
   'connect and disconnect are events': async ({ kafka }) => {
     const events = [];
     for (const client of clientsOf(kafka)) {

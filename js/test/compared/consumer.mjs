@@ -1,6 +1,6 @@
-import { collect, describeError, failure, offsetsOf, refusals, shapeOf, until } from './sides.mjs';
+import { collect, describeError, failure, offsetsOf, errorsOf, shapeOf, until } from './sides.mjs';
 
-const at = (offset, partition = 0) => ({ topic: 't', partition, offset });
+const offsetEntry = (offset, partition = 0) => ({ topic: 't', partition, offset });
 const committedOffsets = (commits) => commits.map(({ topics }) => String(topics[0].partitions[0].offset));
 
 /**
@@ -46,7 +46,7 @@ export const CASES = {
     return shape;
   }),
   'eachBatch gets the same arguments': withConsumer(({ readBatches }) => readBatches(1, (payload) => [shapeOf(payload), payload.isRunning(), payload.isStale()])),
-  'a batch knows its offsets, and maxBytesPerPartition limits it': withConsumer(async ({ fill, readBatches }) => {
+  'a batch reports its offsets, and maxBytesPerPartition limits it': withConsumer(async ({ fill, readBatches }) => {
     await fill(3);
     const describe = ({ batch: b }) => [b.topic, b.partition, b.highWatermark, b.isEmpty(), b.firstOffset(), b.lastOffset(), b.offsetLag(), b.offsetLagLow()];
     return readBatches(2, describe, { maxBytesPerPartition: 10 });
@@ -78,20 +78,20 @@ export const CASES = {
     return (await read(2, { topics: [/^(eu|us)-/i] })).map(({ topic }) => topic).sort();
   },
   'a subscription to a missing topic can be an error': ({ newConsumer }) => failure(newConsumer({ allowAutoTopicCreation: false })),
-  'invalid subscriptions are refused': withConsumer(({ consumer }) => refusals(consumer.subscribe, {}, { topics: 't' }, { topics: [7] })),
+  'invalid subscriptions are rejected': withConsumer(({ consumer }) => errorsOf(consumer.subscribe, {}, { topics: 't' }, { topics: [7] })),
   'a running consumer cannot subscribe': withConsumer(async ({ consumer, start }) => start(consumer).then(() => failure(consumer.subscribe({ topic: 'u' })))),
-  'invalid options are refused': ({ kafka }) =>
-    refusals((options) => kafka.consumer(options), undefined, { groupId: '' }, { groupId: 'g', heartbeatInterval: 30_000 }),
+  'invalid options are rejected': ({ kafka }) =>
+    errorsOf((options) => kafka.consumer(options), undefined, { groupId: '' }, { groupId: 'g', heartbeatInterval: 30_000 }),
   'a consumer must run before it is changed': withConsumer(async ({ consumer: { seek, pause, resume, commitOffsets, paused } }) => [
-    await Promise.all([() => seek(at('1')), () => pause([at()]), () => resume([at()]), () => commitOffsets([at('1')])].map(failure)),
+    await Promise.all([() => seek(offsetEntry('1')), () => pause([offsetEntry()]), () => resume([offsetEntry()]), () => commitOffsets([offsetEntry('1')])].map(failure)),
     paused(),
   ]),
-  'invalid offsets and partitions are refused': withConsumer(async ({ consumer, start }) => {
+  'invalid offsets and partitions are rejected': withConsumer(async ({ consumer, start }) => {
     await start(consumer);
     return Promise.all([
-      refusals(consumer.seek, { partition: 0, offset: '1' }, at('1', 'x'), at('x'), at('-3')),
-      refusals(consumer.commitOffsets, [at('-1')], [at('x')], [{ ...at('1'), metadata: 7 }]),
-      refusals(consumer.pause, [{}], [{ topic: 't', partitions: 0 }], [{ topic: 't', partitions: ['x'] }]),
+      errorsOf(consumer.seek, { partition: 0, offset: '1' }, offsetEntry('1', 'x'), offsetEntry('x'), offsetEntry('-3')),
+      errorsOf(consumer.commitOffsets, [offsetEntry('-1')], [offsetEntry('x')], [{ ...offsetEntry('1'), metadata: 7 }]),
+      errorsOf(consumer.pause, [{}], [{ topic: 't', partitions: 0 }], [{ topic: 't', partitions: ['x'] }]),
     ]);
   }),
   'a second run changes nothing': withConsumer(async ({ consumer, start }) => {
@@ -116,15 +116,15 @@ export const CASES = {
   'commitOffsets stores metadata': withConsumer(async ({ consumer, start, committed }) => {
     await start(consumer, { autoCommit: false });
     await consumer.commitOffsets([]);
-    await consumer.commitOffsets([{ ...at('3'), metadata: 'note' }]);
+    await consumer.commitOffsets([{ ...offsetEntry('3'), metadata: 'note' }]);
     return committed();
   }),
   'each of several commits has its own result': withConsumer(async ({ consumer, start, committed }) => {
     await start(consumer, { autoCommit: false });
-    const commit = (offset, metadata) => consumer.commitOffsets([{ ...at(offset), metadata }]);
+    const commit = (offset, metadata) => consumer.commitOffsets([{ ...offsetEntry(offset), metadata }]);
     return [await Promise.all([commit('4'), failure(commit('3', 'x'.repeat(5_000))), commit('1')]), await committed()];
   }),
-  'messages that eachBatch has not resolved come again': withConsumer(({ readBatches }) => {
+  'messages that eachBatch has not resolved are redelivered': withConsumer(({ readBatches }) => {
     const resolveFirst = ({ batch, resolveOffset }) => resolveOffset(batch.firstOffset()) ?? offsetsOf(batch.messages);
     return readBatches(3, resolveFirst, {}, { eachBatchAutoResolve: false });
   }),
@@ -150,28 +150,28 @@ export const CASES = {
   }),
   'a handler sees that its consumer stops': withConsumer(({ readBatches }) => readBatches(1, ({ isRunning }, consumer) => [isRunning(), void consumer.stop(), isRunning()])),
   'a seek makes the batch stale': withConsumer(({ readBatches }) =>
-    readBatches(2, ({ batch, isStale }, consumer) => [batch.firstOffset(), isStale(), consumer.seek(at('3')), isStale()]),
+    readBatches(2, ({ batch, isStale }, consumer) => [batch.firstOffset(), isStale(), consumer.seek(offsetEntry('3')), isStale()]),
   ),
   'a seek in eachMessage skips the rest of the batch': withConsumer(({ consumer, take }) =>
-    take(3, { eachMessage: (_, number) => void (number === 2 && consumer.seek(at('4'))) }),
+    take(3, { eachMessage: (_, number) => void (number === 2 && consumer.seek(offsetEntry('4'))) }),
   ),
   'a seek before the consumer has joined counts, and the last one wins': withConsumer(({ consumer, take }) => {
     const taken = take(2);
-    for (const target of [at('1'), at('3'), at('0', 9)]) consumer.seek(target);
+    for (const target of [offsetEntry('1'), offsetEntry('3'), offsetEntry('0', 9)]) consumer.seek(target);
     return taken;
   }),
   'a seek to -2 leads to the beginning': withConsumer(({ consumer, take }) =>
-    take(7, { eachMessage: (_, number) => void (number === 2 && consumer.seek(at('-2'))) }),
+    take(7, { eachMessage: (_, number) => void (number === 2 && consumer.seek(offsetEntry('-2'))) }),
   ),
-  'a seek beyond the end starts as the subscription says': withConsumer(({ consumer, take }) => [take(5), consumer.seek(at('99'))][0]),
+  'a seek beyond the end starts as the subscription says': withConsumer(({ consumer, take }) => [take(5), consumer.seek(offsetEntry('99'))][0]),
   'a seek is committed': withConsumer(async ({ consumer, start, committed }) => {
-    await Promise.all([start(consumer), consumer.pause([{ topic: 't' }]), consumer.seek(at('2'))]);
+    await Promise.all([start(consumer), consumer.pause([{ topic: 't' }]), consumer.seek(offsetEntry('2'))]);
     return until(async () => (await committed()).find(({ offset }) => offset !== '-1'));
   }),
   'a group whose messages are deleted continues with the first one left': withConsumer(async ({ read, admin }) => {
     await read(1);
     await admin.fetchTopicOffsets('t');
-    await admin.deleteTopicRecords({ topic: 't', partitions: [at('3')] });
+    await admin.deleteTopicRecords({ topic: 't', partitions: [offsetEntry('3')] });
     return offsetsOf(await read(2));
   }),
   'a handler pauses its partition': withConsumer(async ({ consumer, start, committed }) => {
@@ -195,17 +195,17 @@ export const CASES = {
     await create(4);
     for (const partition of [0, 1, 2, 3]) await fill(2, { partition });
     let busy = 0;
-    let most = 0;
+    let maxBusy = 0;
     let done = 0;
     const eachMessage = async () => {
-      most = Math.max(most, (busy += 1));
+      maxBusy = Math.max(maxBusy, (busy += 1));
       await admin.listTopics();
       busy -= 1;
       done += 1;
     };
     await start(await newConsumer(), { partitionsConsumedConcurrently: 3, eachMessage });
     await until(() => done === 8);
-    return most;
+    return maxBusy;
   },
   'a handler that has failed gets the same message again': withConsumer(({ take }) =>
     take(6, { eachMessage: (_, number) => number === 2 && Promise.reject(new Error('not now')) }),
@@ -222,13 +222,13 @@ export const CASES = {
   'a KafkaJSNonRetriableError is not retried': crashOf((api) => new api.KafkaJSNonRetriableError('no')),
   'restartOnFailure can refuse': crashOf(() => new Error('no'), { restartOnFailure: async () => false }),
   'a consumer restarts if restartOnFailure fails': crashOf(() => new Error('no'), { restartOnFailure: () => Promise.reject(new Error('no')) }),
-  'events tell the story of a crash and a restart': withConsumer(
+  'a crash and a restart emit events in order': withConsumer(
     async ({ consumer, take }) => {
-      const story = [];
+      const sequence = [];
       for (const name of ['CONNECT', 'GROUP_JOIN', 'START_BATCH_PROCESS', 'END_BATCH_PROCESS', 'COMMIT_OFFSETS', 'CRASH', 'STOP', 'DISCONNECT']) {
-        consumer.on(consumer.events[name], () => story.push(name));
+        consumer.on(consumer.events[name], () => sequence.push(name));
       }
-      return [await take(7, { eachMessage: (_, number) => [2, 3].includes(number) && Promise.reject(new Error('no')) }), [...story]];
+      return [await take(7, { eachMessage: (_, number) => [2, 3].includes(number) && Promise.reject(new Error('no')) }), [...sequence]];
     },
     { retry: { retries: 1 } },
   ),
@@ -239,9 +239,9 @@ export const CASES = {
     return [starts, ends.map((end) => ({ ...end, duration: typeof end.duration }))];
   }),
   'fetches and heartbeats have events': withConsumer(async ({ consumer, start }) => {
-    const [starts, fetches, beats] = ['FETCH_START', 'FETCH', 'HEARTBEAT'].map((name) => collect(consumer, name));
+    const [starts, fetches, heartbeats] = ['FETCH_START', 'FETCH', 'HEARTBEAT'].map((name) => collect(consumer, name));
     await start(consumer);
-    await until(() => beats.length > 0 && fetches.length > 0);
-    return [Number(starts[0].nodeId), Object.keys(fetches[0]).sort(), fetches[0].numberOfBatches, shapeOf(beats[0]), beats[0].groupGenerationId];
+    await until(() => heartbeats.length > 0 && fetches.length > 0);
+    return [Number(starts[0].nodeId), Object.keys(fetches[0]).sort(), fetches[0].numberOfBatches, shapeOf(heartbeats[0]), heartbeats[0].groupGenerationId];
   }),
 };

@@ -1,12 +1,12 @@
 import { collect, failure, offsetsOf, on, shapeOf, until } from './sides.mjs';
 
-const THREE = { brokers: 3 };
-const one = { topic: 't', messages: [{ value: 'a' }] };
+const THREE_BROKERS = { brokers: 3 };
+const oneMessage = { topic: 't', messages: [{ value: 'a' }] };
 const ON_1_AND_2 = { replicaAssignment: [{ partition: 0, replicas: [1, 2] }] };
 
 /** A case whose partition has a follower that cannot fetch, so that its leader acknowledges nothing. */
 const withCutFollower = (run) =>
-  on(THREE, async (side) => {
+  on(THREE_BROKERS, async (side) => {
     await side.create(-1, ON_1_AND_2);
     await side.fill(1);
     await side.cluster.act('cut-link from=1 to=2');
@@ -22,15 +22,15 @@ export const CASES = {
   'a send that has failed for lack of brokers is not delivered later': async ({ cluster, newKafka, connect, create, admin }) => {
     await create();
     const producer = await connect(newKafka({ retry: { retries: 2, initialRetryTime: 20 } }).producer());
-    await producer.send(one);
+    await producer.send(oneMessage);
     await cluster.act('kill-node node=1');
-    const { retriable } = await failure(producer.send(one));
+    const { retriable } = await failure(producer.send(oneMessage));
     await cluster.act('start-node node=1');
     await until(() => admin.connect().then(() => admin.fetchTopicOffsets('t')).catch(() => false));
     await producer.connect();
-    return [retriable, await producer.send(one)];
+    return [retriable, await producer.send(oneMessage)];
   },
-  'a producer and a consumer follow a new leader': on(THREE, async ({ create, fill, newConsumer, start, cluster }) => {
+  'a producer and a consumer follow a new leader': on(THREE_BROKERS, async ({ create, fill, newConsumer, start, cluster }) => {
     await create(-1, ON_1_AND_2);
     const messages = await start(await newConsumer());
     await fill(1);
@@ -39,23 +39,23 @@ export const CASES = {
     await until(() => messages.some(({ offset }) => offset === '1'));
     return [...new Set(offsetsOf(messages))].slice(0, 2);
   }),
-  'too few in-sync replicas fail a send after its retries': on(THREE, async ({ create, newProducer, cluster, admin }) => {
+  'too few in-sync replicas fail a send after its retries': on(THREE_BROKERS, async ({ create, newProducer, cluster, admin }) => {
     await create(-1, { ...ON_1_AND_2, configs: { 'min.insync.replicas': '2' } });
     const producer = await newProducer({ retry: { retries: 3 } });
     await cluster.act('stop-node node=2');
     await until(() => admin.describeCluster().then(({ brokers }) => brokers.length === 2, () => false));
-    await until(() => producer.send({ ...one, acks: 1 }).catch(() => false));
+    await until(() => producer.send({ ...oneMessage, acks: 1 }).catch(() => false));
     const requests = collect(producer, 'REQUEST');
-    return [await failure(producer.send(one)), requests.filter(({ apiName }) => apiName === 'Produce').length];
+    return [await failure(producer.send(oneMessage)), requests.filter(({ apiName }) => apiName === 'Produce').length];
   }),
   'timeout limits how long a leader waits for its followers': withCutFollower(async ({ newProducer }) =>
-    failure((await newProducer({ retry: { retries: 1 } })).send({ ...one, timeout: 30 })),
+    failure((await newProducer({ retry: { retries: 1 } })).send({ ...oneMessage, timeout: 30 })),
   ),
-  'maxInFlightRequests makes a queue': withCutFollower(async ({ newProducer, cluster }) => {
+  'maxInFlightRequests queues further requests': withCutFollower(async ({ newProducer, cluster }) => {
     const producer = await newProducer({ maxInFlightRequests: 1 });
-    await producer.send({ ...one, acks: 1 });
+    await producer.send({ ...oneMessage, acks: 1 });
     const queues = collect(producer, 'REQUEST_QUEUE_SIZE');
-    const sends = [1, 2, 3].map(() => producer.send(one));
+    const sends = [1, 2, 3].map(() => producer.send(oneMessage));
     await until(() => queues.length === 2);
     await cluster.act('heal-link from=1 to=2');
     await Promise.all(sends);
@@ -64,10 +64,10 @@ export const CASES = {
   'requestTimeout limits how long a client waits': withCutFollower(async ({ newKafka, connect }) => {
     const producer = await connect(newKafka({ requestTimeout: 3_000 }).producer({ retry: { retries: 0 } }));
     const timeouts = collect(producer, 'REQUEST_TIMEOUT');
-    return [await failure(producer.send(one)), timeouts[0].apiName, shapeOf(timeouts[0])];
+    return [await failure(producer.send(oneMessage)), timeouts[0].apiName, shapeOf(timeouts[0])];
   }),
   'without enforceRequestTimeout a client waits for the broker': withCutFollower(async ({ newKafka, connect }) => {
     const producer = await connect(newKafka({ requestTimeout: 50, enforceRequestTimeout: false }).producer({ retry: { retries: 0 } }));
-    return failure(producer.send({ ...one, timeout: 400 }));
+    return failure(producer.send({ ...oneMessage, timeout: 400 }));
   }),
 };

@@ -17,11 +17,11 @@ const withGroup = (run) => async (side) => {
 const assignments = ({ joins }) => joins.map(({ memberAssignment, isLeader, groupProtocol }) => [memberAssignment, isLeader, groupProtocol]);
 const crashes = (member) => member.crashes.map(({ error, restart }) => [describeError(error), restart]);
 
-/** An assigner that gives each member the partitions that it asks for in its user data. */
-const wishing = ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, wish) => () => ({
+/** An assigner that gives each member the partitions that it requests in its user data. */
+const userDataAssigner = ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, requested) => () => ({
   name: 'Wishes',
   version: 1,
-  protocol: ({ topics }) => ({ name: 'Wishes', metadata: MemberMetadata.encode({ version: 0, topics, userData: Buffer.from(wish()) }) }),
+  protocol: ({ topics }) => ({ name: 'Wishes', metadata: MemberMetadata.encode({ version: 0, topics, userData: Buffer.from(requested()) }) }),
   assign: async ({ members }) =>
     members.map(({ memberId, memberMetadata }) => {
       const assignment = { t: [...MemberMetadata.decode(memberMetadata).userData] };
@@ -31,8 +31,8 @@ const wishing = ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, wis
 
 /** The default assigner, which first calls `before`. */
 const observed = (api, before) => (context) => {
-  const usual = api.PartitionAssigners.roundRobin(context);
-  return { ...usual, assign: (group) => before(context, group).then(() => usual.assign(group)) };
+  const roundRobin = api.PartitionAssigners.roundRobin(context);
+  return { ...roundRobin, assign: (group) => before(context, group).then(() => roundRobin.assign(group)) };
 };
 
 export const CASES = {
@@ -65,21 +65,21 @@ export const CASES = {
     await fill(2);
     return [offsetsOf(await read(2)), offsetsOf(await read(2, { groupId: 'other' }))];
   }),
-  'a pause lasts over a rebalance': withGroup(async ({ join }) => {
+  'a pause survives a rebalance': withGroup(async ({ join }) => {
     const a = await join('a');
     a.consumer.pause([{ topic: 't', partitions: [1, 2] }]);
     await join('b');
     await until(() => a.joins.length === 2);
     return a.consumer.paused();
   }),
-  'heartbeat tells a busy handler of a rebalance, which ends the batch': withGroup(async ({ join, fill }) => {
+  'heartbeat notifies a busy handler of a rebalance, which ends the batch': withGroup(async ({ join, fill }) => {
     await fill(4, { partition: 1 });
-    let refusal;
-    const a = await join('a', {}, { eachMessage: async ({ heartbeat }) => (refusal = await until(() => heartbeat().catch(describeError))) });
+    let rejection;
+    const a = await join('a', {}, { eachMessage: async ({ heartbeat }) => (rejection = await until(() => heartbeat().catch(describeError))) });
     await until(() => a.messages.length > 0);
     const b = await join('b');
     await until(() => b.messages.at(-1)?.offset === '3');
-    return [refusal, offsetsOf(a.messages), offsetsOf(b.messages)];
+    return [rejection, offsetsOf(a.messages), offsetsOf(b.messages)];
   }),
   'new partitions are assigned when the metadata has expired': withGroup(async ({ join, admin }) => {
     const a = await join('a', { metadataMaxAge: 50 });
@@ -97,30 +97,30 @@ export const CASES = {
     return [group, members.map((member) => [shapeOf(member), member.clientId, member.memberMetadata, member.memberAssignment])];
   }),
   'a custom assigner decides by the user data of each generation': withGroup(async ({ join, api }) => {
-    let wish = [2];
-    const a = await join('a', { partitionAssigners: [wishing(api, () => wish)] });
-    wish = [1];
-    const b = await join('b', { partitionAssigners: [wishing(api, () => [0, 2])] });
+    let requested = [2];
+    const a = await join('a', { partitionAssigners: [userDataAssigner(api, () => requested)] });
+    requested = [1];
+    const b = await join('b', { partitionAssigners: [userDataAssigner(api, () => [0, 2])] });
     await until(() => a.joins.length === 2);
     return [assignments(a), assignments(b)];
   }),
   'the group chooses an assigner that all members have': withGroup(async ({ join, api }) => {
-    await join('a', { partitionAssigners: [wishing(api, () => [0]), api.PartitionAssigners.roundRobin] });
+    await join('a', { partitionAssigners: [userDataAssigner(api, () => [0]), api.PartitionAssigners.roundRobin] });
     return assignments(await join('b'));
   }),
   'a member without a common assigner crashes': withGroup(async ({ join, api }) => {
     await join('a');
-    return crashes(await join('b', { partitionAssigners: [wishing(api, () => [0])] }));
+    return crashes(await join('b', { partitionAssigners: [userDataAssigner(api, () => [0])] }));
   }),
   'an assigner can ask the cluster': withGroup(async ({ join, api, fill }) => {
     await fill(2);
     let seen;
-    const ask = async ({ cluster, groupId }, { topics }) => {
+    const queryCluster = async ({ cluster, groupId }, { topics }) => {
       const ends = await cluster.fetchTopicsOffset([{ topic: 't', partitions: [{ partition: 0 }], fromBeginning: false }]);
       const partitions = [byPartition(cluster.findTopicPartitionMetadata('t')), cluster.findLeaderForPartitions('t', [0, 2])];
       seen = [groupId, topics, ends, partitions, cluster.findTopicPartitionMetadata('none'), cluster.isConnected(), cluster.getNodeIds().map(Number)];
     };
-    await join('a', { partitionAssigners: [observed(api, ask)] });
+    await join('a', { partitionAssigners: [observed(api, queryCluster)] });
     return seen;
   }),
   'an error of an assigner crashes the consumer': withGroup(async ({ join, api }) =>

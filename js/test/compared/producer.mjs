@@ -1,6 +1,6 @@
-import { byPartition, failure, on, refusals, until } from './sides.mjs';
+import { byPartition, failure, on, errorsOf, until } from './sides.mjs';
 
-const one = { topic: 't', messages: [{ value: 'a' }] };
+const oneMessage = { topic: 't', messages: [{ value: 'a' }] };
 
 /** A case that sends messages and returns some fields of what arrives. */
 const roundTrip = (messages, fields, options) => async ({ producer, read }) => {
@@ -21,7 +21,7 @@ export const CASES = {
     return [byPartition(await send()), byPartition(await send())];
   },
   'sendBatch merges the messages of a topic': async ({ producer, read }) => {
-    const sent = await producer.sendBatch({ topicMessages: [one, { ...one, topic: 'u' }, { topic: 't', messages: [{ value: 'b' }] }] });
+    const sent = await producer.sendBatch({ topicMessages: [oneMessage, { ...oneMessage, topic: 'u' }, { topic: 't', messages: [{ value: 'b' }] }] });
     return [sent.toSorted((a, b) => a.topicName.localeCompare(b.topicName)), (await read(2)).map(({ value }) => value)];
   },
   'a send without messages returns nothing': async ({ producer }) => [await producer.send({ topic: 't', messages: [] }), await producer.sendBatch({})],
@@ -35,7 +35,7 @@ export const CASES = {
   ),
   'a message without headers has an empty object': roundTrip([{ value: 'a' }, { value: 'b', headers: {} }], ['headers']),
   'a timestamp can be given': roundTrip([{ value: 'a', timestamp: '1700000000123' }, { value: 'b', timestamp: 1600000000000 }], ['timestamp']),
-  'gzip is read again': roundTrip([{ value: 'a'.repeat(1_000) }, { key: 'k', value: '' }], ['offset', 'key', 'value'], { compression: 1 }),
+  'gzip round-trips': roundTrip([{ value: 'a'.repeat(1_000) }, { key: 'k', value: '' }], ['offset', 'key', 'value'], { compression: 1 }),
   'compression applies before the size limit': ({ producer }) => producer.send({ topic: 't', messages: [{ value: 'a'.repeat(3e6) }], compression: 1 }),
   'the broker can set the timestamp': async ({ create, producer, read }) => {
     await create(1, { configs: { 'message.timestamp.type': 'LogAppendTime' } });
@@ -43,10 +43,10 @@ export const CASES = {
     const [{ timestamp, batchContext }] = await read(1);
     return [logAppendTime === timestamp, timestamp === '5', batchContext.timestampType];
   },
-  'acks 1 returns offsets': ({ producer }) => producer.send({ ...one, acks: 1 }),
+  'acks 1 returns offsets': ({ producer }) => producer.send({ ...oneMessage, acks: 1 }),
   'acks 0 returns nothing, and the message arrives': async ({ create, producer, read }) => {
     await create();
-    return [await producer.send({ ...one, acks: 0 }), (await read(1))[0].value];
+    return [await producer.send({ ...oneMessage, acks: 0 }), (await read(1))[0].value];
   },
   'each of many sends at once is a batch': async ({ fill }) => {
     await fill(1);
@@ -72,52 +72,52 @@ export const CASES = {
     await create(3);
     const calls = [];
     const producer = await newProducer({ createPartitioner: () => (call) => calls.push({ ...call, partitionMetadata: byPartition(call.partitionMetadata) }) });
-    return [await producer.send(one), calls];
+    return [await producer.send(oneMessage), calls];
   },
-  'the error of a partitioner fails the send': async ({ newProducer }) => failure((await newProducer({ createPartitioner: () => () => null.partition })).send(one)),
+  'the error of a partitioner fails the send': async ({ newProducer }) => failure((await newProducer({ createPartitioner: () => () => null.partition })).send(oneMessage)),
   'new partitions are used when the metadata has expired': async ({ create, newProducer, admin }) => {
     await create(1);
     const producer = await newProducer({ metadataMaxAge: 50, createPartitioner: () => ({ partitionMetadata }) => partitionMetadata.length - 1 });
-    await producer.send(one);
+    await producer.send(oneMessage);
     await admin.createPartitions({ topicPartitions: [{ topic: 't', count: 3 }] });
-    return until(async () => (await producer.send(one)).find(({ partition }) => partition > 0));
+    return until(async () => (await producer.send(oneMessage)).find(({ partition }) => partition > 0));
   },
   'a send creates its topic with the defaults of the broker': on({ config: { 'num.partitions': 4 } }, async ({ fill, admin }) => {
     await fill(1);
     return byPartition(await admin.fetchTopicOffsets('t'));
   }),
   'without allowAutoTopicCreation a missing topic is an error': async ({ newProducer }) =>
-    failure((await newProducer({ allowAutoTopicCreation: false, retry: { retries: 1 } })).send(one)),
+    failure((await newProducer({ allowAutoTopicCreation: false, retry: { retries: 1 } })).send(oneMessage)),
   'a broker can refuse to create the topic': on({ config: { 'auto.create.topics.enable': false } }, async ({ newProducer }) =>
-    failure((await newProducer({ retry: { retries: 1 } })).send(one)),
+    failure((await newProducer({ retry: { retries: 1 } })).send(oneMessage)),
   ),
-  'an invalid topic name is an error': ({ producer }) => failure(producer.send({ ...one, topic: 'a b' })),
-  'invalid arguments of send are refused': ({ producer }) => refusals(producer.send, { messages: [] }, { topic: 't' }, { topic: 't', messages: [{ key: 'a' }] }),
-  'a message that is too large is refused': ({ producer }) => failure(producer.send({ topic: 't', messages: [{ value: Buffer.alloc(1_100_000) }] })),
+  'an invalid topic name is an error': ({ producer }) => failure(producer.send({ ...oneMessage, topic: 'a b' })),
+  'invalid arguments of send are rejected': ({ producer }) => errorsOf(producer.send, { messages: [] }, { topic: 't' }, { topic: 't', messages: [{ key: 'a' }] }),
+  'a message that is too large is rejected': ({ producer }) => failure(producer.send({ topic: 't', messages: [{ value: Buffer.alloc(1_100_000) }] })),
   'a batch that is too large is refused as a whole': async ({ producer, fill }) => [
     await failure(producer.send({ topic: 't', messages: Array(3).fill({ value: Buffer.alloc(400_000) }) })),
     await fill(1),
   ],
   'a compacted topic needs keys': async ({ create, producer }) => {
     await create(1, { configs: { 'cleanup.policy': 'compact' } });
-    return failure(producer.send(one));
+    return failure(producer.send(oneMessage));
   },
-  'a timestamp in the far future is refused': ({ producer }) => failure(producer.send({ topic: 't', messages: [{ value: 'a', timestamp: '9000000000000' }] })),
-  'a producer must connect first': ({ kafka }) => kafka.producer().send(one).catch(({ name, message, retriable }) => [name, message, retriable]),
-  'a producer that is disconnecting takes no messages': ({ producer }) => Promise.all([producer.disconnect(), failure(producer.send(one))]),
+  'a timestamp in the far future is rejected': ({ producer }) => failure(producer.send({ topic: 't', messages: [{ value: 'a', timestamp: '9000000000000' }] })),
+  'a producer must connect first': ({ kafka }) => kafka.producer().send(oneMessage).catch(({ name, message, retriable }) => [name, message, retriable]),
+  'a producer that is disconnecting takes no messages': ({ producer }) => Promise.all([producer.disconnect(), failure(producer.send(oneMessage))]),
   'a producer can connect again': async ({ producer }) => {
-    await producer.send(one);
+    await producer.send(oneMessage);
     await producer.disconnect();
-    const refusal = await failure(producer.send(one));
+    const rejection = await failure(producer.send(oneMessage));
     await producer.connect();
-    return [refusal, await producer.send(one)];
+    return [rejection, await producer.send(oneMessage)];
   },
-  'an idempotent producer numbers its batches': async ({ create, newProducer, fill, read }) => {
+  'an idempotent producer assigns sequence numbers': async ({ create, newProducer, fill, read }) => {
     await create();
     const sender = await newProducer({ idempotent: true });
     for (const count of [2, 1]) await fill(count, { sender });
     return [sender.isIdempotent(), (await read(3)).map(({ batchContext: batch }) => [batch.producerId, batch.producerEpoch, batch.firstSequence])];
   },
-  'an idempotent producer needs acks -1': async ({ newProducer }) => failure((await newProducer({ idempotent: true })).send({ ...one, acks: 1 })),
+  'an idempotent producer needs acks -1': async ({ newProducer }) => failure((await newProducer({ idempotent: true })).send({ ...oneMessage, acks: 1 })),
   'an idempotent producer needs retries': ({ kafka }) => failure(() => kafka.producer({ idempotent: true, retry: { retries: 0 } })),
 };

@@ -23,7 +23,7 @@ export async function runOnBothSides(run) {
 /** Marks a case that needs more brokers, or other configs. */
 export const on = (cluster, run) => Object.assign(run, { cluster });
 
-/** The error of a call, without its text. */
+/** The error of a call, without its message. */
 export async function failure(call) {
   let result;
   try {
@@ -35,7 +35,7 @@ export async function failure(call) {
 }
 
 /** The errors of a method for each of these arguments. */
-export const refusals = (method, ...all) => Promise.all(all.map((argument) => failure(() => method(argument))));
+export const errorsOf = (method, ...all) => Promise.all(all.map((argument) => failure(() => method(argument))));
 
 export function describeError({ name, type, code, retriable, retryCount, topic, partition, cause, errors, groups, partitions }) {
   const parts = (groups ?? partitions)?.map(({ error, ...rest }) => ({ ...rest, error: describeError(error) })) ?? errors?.map(describeError);
@@ -112,11 +112,11 @@ class Side {
   /** Runs a consumer, and returns the list that its messages are added to. */
   start = async (consumer, { eachMessage, ...config } = {}) => {
     const messages = [];
-    const note = async (payload) => {
+    const record = async (payload) => {
       messages.push({ ...payload.message, topic: payload.topic, partition: payload.partition });
       await eachMessage?.(payload, messages.length);
     };
-    await consumer.run({ ...config, eachMessage: note });
+    await consumer.run({ ...config, eachMessage: record });
     return messages;
   };
 

@@ -1,7 +1,7 @@
 import { failure, offsetsOf, until } from './sides.mjs';
 
 const BANK = { transactionalId: 'bank', idempotent: true, maxInFlightRequests: 1 };
-const one = { topic: 't', messages: [{ value: 'a' }] };
+const oneMessage = { topic: 't', messages: [{ value: 'a' }] };
 const offsets = (offset) => ({ consumerGroupId: 'g', topics: [{ topic: 't', partitions: [{ partition: 0, offset }] }] });
 
 /**
@@ -39,18 +39,18 @@ export const CASES = {
   'a transaction spans topics': withBank(async ({ bank, create, read }) => {
     await create(1, { topic: 'u' });
     const transaction = await bank.transaction();
-    await transaction.sendBatch({ topicMessages: [one, { ...one, topic: 'u' }] });
+    await transaction.sendBatch({ topicMessages: [oneMessage, { ...oneMessage, topic: 'u' }] });
     await transaction.commit();
     return (await read(2, { topics: ['t', 'u'] })).map(({ topic }) => topic).sort();
   }),
   'a transaction can compress': withBank(async ({ bank }) => (await bank.transaction()).send({ topic: 't', messages: [{ value: 'a'.repeat(3e6) }], compression: 1 })),
-  'a transaction needs acks -1': withBank(async ({ bank }) => failure((await bank.transaction()).send({ ...one, acks: 1 }))),
+  'a transaction needs acks -1': withBank(async ({ bank }) => failure((await bank.transaction()).send({ ...oneMessage, acks: 1 }))),
   'a transaction needs a transactional id': ({ producer }) => failure(producer.transaction()),
   'a producer has one transaction at a time': withBank(async ({ bank, write }) => [(await write()).isActive(), await failure(bank.transaction())]),
   'a transaction that has ended refuses all calls': withBank(async ({ write }) => {
     const ended = await write('commit');
     await write();
-    return Promise.all([ended.isActive(), ...[ended.send(one), ended.sendOffsets(offsets('1')), ended.commit(), ended.abort()].map(failure)]);
+    return Promise.all([ended.isActive(), ...[ended.send(oneMessage), ended.sendOffsets(offsets('1')), ended.commit(), ended.abort()].map(failure)]);
   }),
   'an empty transaction writes nothing': withBank(async ({ bank, fill }) => {
     for (const end of ['commit', 'abort']) await (await bank.transaction())[end]();
@@ -58,7 +58,7 @@ export const CASES = {
   }),
   'a transactional producer also sends outside of transactions': withBank(async ({ bank, write, read }) => {
     const transaction = await write();
-    await bank.send(one);
+    await bank.send(oneMessage);
     await transaction.abort();
     return offsetsOf(await read(1));
   }),
@@ -70,7 +70,7 @@ export const CASES = {
     }
     return committed();
   }),
-  'a consumer learns of the offsets that a transaction has sent': withBank(async ({ bank, fill, readBatches }) => {
+  'a consumer sees the offsets that a transaction has sent': withBank(async ({ bank, fill, readBatches }) => {
     await fill(3);
     const copy = async ({ resolveOffset, uncommittedOffsets }) => {
       resolveOffset('2');
@@ -101,13 +101,13 @@ export const CASES = {
   'a newer producer fences the sends of an older one': withBank(async ({ write, newProducer }) => {
     const old = await write();
     await (await newProducer(BANK)).transaction();
-    return failure(old.send(one));
+    return failure(old.send(oneMessage));
   }),
   'a transaction can be aborted after a refused message': withBank(async ({ write }) => {
     const transaction = await write();
-    const refusal = await failure(transaction.send({ topic: 't', messages: [{ value: Buffer.alloc(2e6) }] }));
+    const rejection = await failure(transaction.send({ topic: 't', messages: [{ value: Buffer.alloc(2e6) }] }));
     await transaction.abort();
-    return [refusal, (await write('commit')).isActive()];
+    return [rejection, (await write('commit')).isActive()];
   }),
   'the broker limits transactionTimeout': async ({ newProducer }) => failure((await newProducer({ transactionalId: 'bank', transactionTimeout: 1e9 })).transaction()),
 };

@@ -20,20 +20,20 @@ pub struct TopicsProps {
 
 #[component]
 pub fn AddProducer(props: &TopicsProps) -> Html {
-    let new = ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("", "") };
+    let defaults = ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("", "") };
     let onsubmit = {
-        let new = new.clone();
+        let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
             let id = form.trimmed("transactional");
             let transactions = (!id.is_empty()).then(|| transactions(&form, id));
             let topic = form.text("topic");
-            Some(Action::add(ProducerSpec { topic, transactions, ..read_producer(&form, &new) }).into())
+            Some(Action::add(ProducerSpec { topic, transactions, ..read_producer(&form, &defaults) }).into())
         })
     };
     html! {
         <Frame title="Add a producer" action="Add" {onsubmit}>
-            <TopicField topics={props.topics.clone()} chosen={None::<Rc<str>>} />
-            { producer_fields(&new) }
+            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
+            { producer_fields(&defaults) }
             <label class="field"><span>{ "Transactional id" }</span>
                 <input type="text" name="transactional" autocomplete="off" placeholder="none" />
                 <small>{ "With an id, the producer sends its records in transactions." }</small>
@@ -45,7 +45,7 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
 
 /// The settings of a producer except for its topic and its transactions.
 fn producer_fields(spec: &ProducerSpec) -> Html {
-    let acks = [("all", "all copies in sync"), ("1", "the leader (1)"), ("0", "nobody (0)")];
+    let acks = [("all", "all in-sync replicas"), ("1", "the leader (1)"), ("0", "nobody (0)")];
     let codecs = Codec::ALL.map(|codec| (codec.name(), codec.name()));
     let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
@@ -58,12 +58,12 @@ fn producer_fields(spec: &ProducerSpec) -> Html {
                     <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
                 </label>
             </div>
-            <p class="small quiet">{ "Records with the same key go to the same partition. With 0 they have no key." }</p>
+            <p class="small muted">{ "Records with the same key go to the same partition. With 0 they have no key." }</p>
             <div class="pair">
-                { choice("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
-                { choice("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
+                { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
+                { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
             </div>
-            <p class="small quiet">{ "Idempotence prevents duplicates after a retry. It works only if all copies in sync acknowledge." }</p>
+            <p class="small muted">{ "Idempotence prevents duplicates after a retry. It requires acks from all in-sync replicas." }</p>
             <div class="pair">
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
                     <Input kind="number" name="batch" min="1" max="1048576" value={spec.batch_bytes.to_string()} />
@@ -72,7 +72,7 @@ fn producer_fields(spec: &ProducerSpec) -> Html {
                     <Input kind="number" name="linger" min="0" max="10000" value={spec.linger.as_millis().to_string()} />
                 </label>
             </div>
-            { choice("compression", "Compression", &codecs, spec.compression.name()) }
+            { select_field("compression", "Compression", &codecs, spec.compression.name()) }
         </>
     }
 }
@@ -108,12 +108,17 @@ fn per_second(rate: Rate) -> String {
     (rate.in_1000_seconds() as f64 / 1_000.0).to_string()
 }
 
-/// A select with values and their texts.
-fn choice(name: &'static str, label: &'static str, choices: &[(&'static str, &'static str)], chosen: &str) -> Html {
+/// A labelled `<select>`. Each choice is a value and its label.
+fn select_field(
+    name: &'static str,
+    label: &'static str,
+    choices: &[(&'static str, &'static str)],
+    selected: &str,
+) -> Html {
     html! {
         <label class="field"><span>{ label }</span>
             <select {name}>
-                { for choices.iter().map(|(value, text)| html! { <option value={*value} selected={*value == chosen}>{ *text }</option> }) }
+                { for choices.iter().map(|(value, text)| html! { <option value={*value} selected={*value == selected}>{ *text }</option> }) }
             </select>
         </label>
     }
@@ -157,8 +162,8 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
         <Frame title="Add a processor" action="Add" {onsubmit}>
             <p class="small">{ "A processor reads records from one topic and writes them to another. Each transaction contains the new records and the offsets of the old ones, so every record is processed exactly once." }</p>
             <div class="pair">
-                <TopicField name="from" label="Read from" topics={props.topics.clone()} chosen={None::<Rc<str>>} />
-                <TopicField name="to" label="Write to" topics={props.topics.clone()} chosen={target} />
+                <TopicField name="from" label="Read from" topics={props.topics.clone()} selected={None::<Rc<str>>} />
+                <TopicField name="to" label="Write to" topics={props.topics.clone()} selected={target} />
             </div>
             <div class="pair">
                 <label class="field"><span>{ "Group" }</span>
@@ -189,7 +194,7 @@ const ASSIGNORS: [&str; 5] = ["range,cooperative-sticky", "range", "roundrobin",
 pub fn AddConsumer(props: &ConsumerProps) -> Html {
     let onsubmit = OnSubmit::from(|form: Form| {
         let consumer = ConsumerSpec {
-            instance_id: form.given("instance"),
+            instance_id: form.optional("instance"),
             ..read_consumer(&form, &demo::consumer("", &form.trimmed("group"), &form.text("topic")))
         };
         Some(Action::add(consumer).into())
@@ -202,7 +207,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 <datalist id="groups">{ for props.groups.iter().map(|group| html! { <option key={&**group} value={group.to_string()} /> }) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
-            <TopicField topics={props.topics.clone()} chosen={None::<Rc<str>>} />
+            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
             { consumer_fields(&demo::consumer("", "", "")) }
             <label class="field"><span>{ "Instance id" }</span>
                 <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
@@ -229,19 +234,19 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
         (None, Some(_)) => AT_INTERVALS,
         (None, None) => NEVER,
     };
-    let reactions = REACTIONS.map(|(name, _, text)| (name, text));
-    let reaction = REACTIONS.iter().find(|(_, reaction, _)| *reaction == spec.on_error).map_or("", |(name, ..)| name);
-    let pace = if spec.records_per_second == 0 { String::new() } else { spec.records_per_second.to_string() };
+    let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
+    let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
+    let rate = if spec.records_per_second == 0 { String::new() } else { spec.records_per_second.to_string() };
     html! {
         <>
             <div class="pair">
-                { choice("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
+                { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
                 <label class="field"><span>{ "Records per second" }</span>
-                    <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace} />
+                    <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={rate} />
                 </label>
             </div>
             <div class="pair">
-                { choice("commit", "Commits offsets", &commits, commit) }
+                { select_field("commit", "Commits offsets", &commits, commit) }
                 <label class="field"><span>{ "Time between commits (s)" }</span>
                     <Input kind="number" name="every" min="1" max="3600" value={spec.auto_commit.unwrap_or(Duration::from_secs(5)).as_secs().to_string()} />
                 </label>
@@ -250,15 +255,15 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 <label class="field"><span>{ "Fails on records with" }</span>
                     <Input name="fails-on" placeholder="nothing" value={spec.fails_on.clone().unwrap_or_default()} />
                 </label>
-                { choice("on-error", "After an error", &reactions, reaction) }
+                { select_field("on-error", "After an error", &error_policies, policy) }
             </div>
-            { choice("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
-            <p class="small quiet">{ "All members of a group need one assignor in common." }</p>
+            { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
+            <p class="small muted">{ "All members of a group need one assignor in common." }</p>
         </>
     }
 }
 
-const REACTIONS: [(&str, OnError, &str); 3] = [
+const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
     ("retry", OnError::Retry, "try again"),
     ("skip", OnError::Skip, "skip the record"),
     ("dead-letter", OnError::DeadLetter, "send it to TOPIC-dead"),
@@ -266,25 +271,25 @@ const REACTIONS: [(&str, OnError, &str); 3] = [
 
 /// Reads the settings from the form, and takes the remaining ones from `old`.
 fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
-    let is_strict = form.text("isolation") == Isolation::ReadCommitted.to_string();
+    let is_read_committed = form.text("isolation") == Isolation::ReadCommitted.to_string();
     let commit = form.text("commit");
-    let every = Duration::from_secs(form.text("every").parse().unwrap_or(5));
+    let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(5));
     let on_error = form.text("on-error");
     ConsumerSpec {
         assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
-        isolation: if is_strict { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
+        isolation: if is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
         records_per_second: form.text("pace").parse().unwrap_or(0),
-        auto_commit: (commit == AT_INTERVALS).then_some(every),
+        auto_commit: (commit == AT_INTERVALS).then_some(commit_interval),
         commit: match &*commit {
             BEFORE => Some(CommitTime::Before),
             AFTER => Some(CommitTime::After),
             _ => None,
         },
-        fails_on: form.given("fails-on"),
-        on_error: REACTIONS
+        fails_on: form.optional("fails-on"),
+        on_error: ERROR_POLICIES
             .iter()
             .find(|(name, ..)| *name == on_error)
-            .map_or(old.on_error, |(_, reaction, _)| *reaction),
+            .map_or(old.on_error, |(_, policy, _)| *policy),
         ..old.clone()
     }
 }
@@ -315,7 +320,7 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
                 ClientSpec::Consumer(spec) => consumer_fields(spec),
                 ClientSpec::Processor(_) => Html::default(),
             } }
-            <p class="small quiet">{ "A client reads its settings when it starts, so it restarts with the new ones." }</p>
+            <p class="small muted">{ "A client reads its settings when it starts, so it restarts with the new ones." }</p>
         </Frame>
     }
 }
@@ -340,14 +345,14 @@ pub fn ResetOffsets(props: &ResetProps) -> Html {
     let positions = [("-2", "the first record"), ("-1", "the next new record")];
     html! {
         <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
-            <TopicField topics={props.topics.clone()} chosen={None::<Rc<str>>} />
+            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
             <div class="pair">
-                { choice("position", "Continue with", &positions, "-2") }
+                { select_field("position", "Continue with", &positions, "-2") }
                 <label class="field"><span>{ "Or with offset" }</span>
                     <input type="number" name="offset" min="0" autocomplete="off" placeholder="none" />
                 </label>
             </div>
-            <p class="small quiet">{ "This applies to every partition of the topic. The group must have no members." }</p>
+            <p class="small muted">{ "This applies to every partition of the topic. The group must have no members." }</p>
         </Frame>
     }
 }

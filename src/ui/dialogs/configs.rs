@@ -22,7 +22,7 @@ pub fn rows(first: u32, configs: &[(&str, &str)]) -> Vec<Row> {
     (first..).zip(configs).map(row).collect()
 }
 
-/// A number that no row has.
+/// An unused row number.
 pub fn next_number(rows: &[Row]) -> u32 {
     rows.iter().map(|row| row.number + 1).max().unwrap_or(0)
 }
@@ -38,7 +38,7 @@ type Edit = Rc<dyn Fn(&mut Vec<Row>)>;
 
 #[component]
 pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
-    let Some(configs) = &props.configs else { return html! { <p class="small quiet">{ "Loading" }</p> } };
+    let Some(configs) = &props.configs else { return html! { <p class="small muted">{ "Loading" }</p> } };
     let change = |edit: Edit| {
         let (rows, onchange) = (props.rows.clone(), props.onchange.clone());
         move || {
@@ -47,13 +47,13 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
             onchange.emit(rows);
         }
     };
-    let is_taken = |name: &str| props.rows.iter().any(|row| &*row.name == name);
+    let is_overridden = |name: &str| props.rows.iter().any(|row| &*row.name == name);
     let add = {
-        let free = configs.iter().find(|config| !is_taken(&config.name)).cloned();
+        let unused = configs.iter().find(|config| !is_overridden(&config.name)).cloned();
         let add = change(Rc::new(move |rows| {
             let number = next_number(rows);
-            if let Some(free) = &free {
-                rows.push(Row { number, name: free.name.clone(), value: free.value.clone() });
+            if let Some(unused) = &unused {
+                rows.push(Row { number, name: unused.name.clone(), value: unused.value.clone() });
             }
         }));
         Callback::from(move |_: MouseEvent| add())
@@ -82,21 +82,21 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
                     })
                 };
                 let remove = change(Rc::new(move |rows| { rows.remove(index); }));
-                let known = configs.iter().find(|config| config.name == row.name);
+                let definition = configs.iter().find(|config| config.name == row.name);
                 html! {
                     <div key={row.number} class="config">
                         <select aria-label="Config" onchange={rename}>
-                            { for configs.iter().filter(|config| config.name == row.name || !is_taken(&config.name)).map(|config| html! {
+                            { for configs.iter().filter(|config| config.name == row.name || !is_overridden(&config.name)).map(|config| html! {
                                 <option key={&*config.name} value={config.name.to_string()} selected={config.name == row.name}>{ config.name.clone() }</option>
                             }) }
                         </select>
                         <input type="text" aria-label={row.name.to_string()} value={row.value.to_string()} oninput={set}
                             list={format!("choices-{}", row.number)} autocomplete="off" spellcheck="false" />
-                        { choices(row.number, known) }
+                        { choices(row.number, definition) }
                         <button type="button" class="button plain icon" aria-label={format!("Remove {}", row.name)} title="Use the default"
                             onclick={Callback::from(move |_: MouseEvent| remove())}>{ "×" }</button>
-                        if let Some(known) = known {
-                            <small>{ known.documentation.clone() }</small>
+                        if let Some(definition) = definition {
+                            <small>{ definition.documentation.clone() }</small>
                         }
                     </div>
                 }

@@ -52,7 +52,7 @@ impl Form {
     }
 
     /// `None` if the field is empty.
-    pub fn given(&self, name: &str) -> Option<String> {
+    pub fn optional(&self, name: &str) -> Option<String> {
         Some(self.text(name)).filter(|text| !text.is_empty())
     }
 
@@ -75,7 +75,7 @@ pub fn Frame(props: &FrameProps) -> Html {
             if let Some(dialog) = &dialog {
                 let _ = dialog.show_modal();
             }
-            // Return the focus. The browser does so only if the dialog closes on its own.
+            // Restore the focus. The browser does so only if the dialog closes on its own.
             move || {
                 dialog.iter().filter(|dialog| dialog.open()).for_each(HtmlDialogElement::close);
                 if let Some((opener, _)) = opener {
@@ -86,11 +86,11 @@ pub fn Frame(props: &FrameProps) -> Html {
     }
     let close = {
         let ui = ui.clone();
-        Callback::from(move |_: MouseEvent| ui.message(Msg::Open(None)))
+        Callback::from(move |_: MouseEvent| ui.send(Msg::SetDialog(None)))
     };
     let onclose = {
         let ui = ui.clone();
-        Callback::from(move |_: Event| ui.message(Msg::Open(None)))
+        Callback::from(move |_: Event| ui.send(Msg::SetDialog(None)))
     };
     let onsubmit = {
         let (ui, onsubmit) = (ui.clone(), props.onsubmit.clone());
@@ -98,7 +98,7 @@ pub fn Frame(props: &FrameProps) -> Html {
             event.prevent_default();
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));
             if let Some(command) = command {
-                ui.command_of_dialog(command);
+                ui.submit_dialog(command);
             }
         })
     };
@@ -114,7 +114,7 @@ pub fn Frame(props: &FrameProps) -> Html {
                 if let Some(error) = error {
                     <p class="form-error" role="alert">{ error }</p>
                 } else if is_pending && pending.paused {
-                    <p class="small quiet" role="status">{ "The cluster is paused. It answers when you let it play." }</p>
+                    <p class="small muted" role="status">{ "The cluster is paused. It will respond when you press Play." }</p>
                 }
                 <footer>
                     <button type="button" class="button" onclick={close}>{ if props.action.is_some() { "Cancel" } else { "Close" } }</button>
@@ -144,12 +144,12 @@ pub struct InputProps {
     pub step: Option<&'static str>,
     #[prop_or_default]
     pub list: Option<&'static str>,
-    /// Says what an empty field means. Without it, the field is required.
+    /// Describes what an empty field means. Without it, the field is required.
     #[prop_or_default]
     pub placeholder: Option<&'static str>,
 }
 
-/// A field with an initial value. Keeps what the visitor types when the dialog is drawn again.
+/// A field with an initial value. Keeps what the visitor types across renders.
 #[component]
 pub fn Input(props: &InputProps) -> Html {
     let value = use_state(|| props.value.clone());

@@ -11,9 +11,9 @@ pub fn Help() -> Html {
         ("Space", "Play or pause"),
         (",  .", "Step back, or to the next event while paused"),
         ("U", "Run until a condition holds"),
-        ("[  ]", "Go to the event before or after on the time bar; End returns to the end"),
+        ("[  ]", "Go to the previous or next event on the time bar; End returns to the end"),
         ("Tab", "Next control; Enter opens it"),
-        ("←  →  ↑  ↓", "Walk over partitions, brokers and their replicas; Enter opens one"),
+        ("←  →  ↑  ↓", "Move between partitions, brokers and their replicas; Enter opens one"),
         ("←  →", "In a leader's log: previous or next batch; Home and End for the first and last"),
         ("K", "Kill or start the focused broker"),
         ("Esc", "Close the panel or dialog"),
@@ -24,7 +24,7 @@ pub fn Help() -> Html {
             <p>{ "Kafka brokers run in this tab and store their data in this browser. Producers and consumers send them real \
                   Kafka requests. The list at the bottom shows each request, down to its bytes." }</p>
             <p>{ "Kill a broker to see how the others take over. Nothing that was acknowledged is lost. \
-                  The bar in the middle goes back to any moment: look around there, or change something and see what happens instead." }</p>
+                  The time bar rewinds to any point in time. You can inspect the cluster there, or change something and compare." }</p>
             <p>{ "Click a batch, request, client or partition for details. The cluster stops when you close this tab and \
                   continues when you open it again." }</p>
             <Legend />

@@ -50,7 +50,7 @@ pub fn dialogs(app: &App) -> Html {
             html! { <NewTopic configs={app.defaults.clone()} brokers={app.screen.brokers().count()} /> }
         }
         Dialog::AlterConfigs { topic } => {
-            let configs = app.configs.as_ref().filter(|(of, _)| of == topic).map(|(_, configs)| configs.clone());
+            let configs = app.configs.as_ref().filter(|(owner, _)| owner == topic).map(|(_, configs)| configs.clone());
             html! { <EditConfigs topic={topic.clone()} {configs} /> }
         }
         Dialog::CreatePartitions { topic } => {
@@ -75,13 +75,13 @@ pub fn dialogs(app: &App) -> Html {
         },
         Dialog::ResetOffsets { group } => {
             let committed =
-                app.screen.groups.iter().filter(|known| known.id == *group).flat_map(|group| &group.committed);
+                app.screen.groups.iter().filter(|candidate| candidate.id == *group).flat_map(|group| &group.committed);
             let mut topics: Vec<Rc<str>> = committed.map(|committed| committed.topic.clone()).collect();
             topics.dedup();
             html! { <ResetOffsets group={group.clone()} {topics} /> }
         }
         Dialog::Send { topic } => {
-            html! { <SendRecord {topics} topic={topic.clone()} all={app.screen.topics.clone()} /> }
+            html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
         }
         Dialog::DeleteTopic { topic } => html! {
             <Confirm title={format!("Delete topic {topic}?")}

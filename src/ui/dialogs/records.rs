@@ -14,23 +14,23 @@ use super::frame::{Form, Frame, OnSubmit};
 pub struct SendProps {
     pub topics: Vec<Rc<str>>,
     pub topic: Option<Rc<str>>,
-    pub all: Vec<Rc<Topic>>,
+    pub topic_details: Vec<Rc<Topic>>,
 }
 
 #[component]
 pub fn SendRecord(props: &SendProps) -> Html {
     let onsubmit = OnSubmit::from(|form: Form| Some(Action::Send(record(&form)).into()));
-    let chosen = use_state(|| props.topic.clone().or_else(|| props.topics.first().cloned()));
+    let selected = use_state(|| props.topic.clone().or_else(|| props.topics.first().cloned()));
     let onchange = {
-        let chosen = chosen.clone();
-        Callback::from(move |topic| chosen.set(Some(topic)))
+        let selected = selected.clone();
+        Callback::from(move |topic| selected.set(Some(topic)))
     };
-    let topic = props.all.iter().find(|topic| Some(&topic.name) == chosen.as_ref());
+    let topic = props.topic_details.iter().find(|topic| Some(&topic.name) == selected.as_ref());
     let partitions = topic.map_or(0, |topic| topic.partitions.len());
     html! {
         <Frame title="Send a record" action="Send" {onsubmit}>
             <div class="pair">
-                <TopicField topics={props.topics.clone()} chosen={(*chosen).clone()} {onchange} />
+                <TopicField topics={props.topics.clone()} selected={(*selected).clone()} {onchange} />
                 <label class="field"><span>{ "Partition" }</span>
                     <input type="number" name="partition" min="0" max={partitions.saturating_sub(1).to_string()} placeholder="automatic" />
                 </label>
@@ -56,7 +56,7 @@ fn record(form: &Form) -> RecordSpec {
         topic: form.text("topic"),
         by: None,
         partition: form.text("partition").parse().ok(),
-        key: form.given("key"),
+        key: form.optional("key"),
         value: (!form.checked("tombstone")).then(|| form.text("value")),
         headers: headers
             .lines()
@@ -74,21 +74,21 @@ pub struct TopicFieldProps {
     pub label: &'static str,
     pub topics: Vec<Rc<str>>,
     /// The initial choice; the first topic if there is none.
-    pub chosen: Option<Rc<str>>,
+    pub selected: Option<Rc<str>>,
     #[prop_or_default]
     pub onchange: Callback<Rc<str>>,
 }
 
 #[component]
 pub fn TopicField(props: &TopicFieldProps) -> Html {
-    let chosen = props.chosen.as_ref().or(props.topics.first());
+    let selected = props.selected.as_ref().or(props.topics.first());
     let onchange =
         props.onchange.reform(|event: Event| event.target_unchecked_into::<HtmlSelectElement>().value().into());
     html! {
         <label class="field"><span>{ props.label }</span>
             <select name={props.name} required=true {onchange}>
                 { for props.topics.iter().map(|topic| html! {
-                    <option key={&**topic} value={topic.to_string()} selected={chosen == Some(topic)}>{ topic.clone() }</option>
+                    <option key={&**topic} value={topic.to_string()} selected={selected == Some(topic)}>{ topic.clone() }</option>
                 }) }
             </select>
         </label>
@@ -131,9 +131,9 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
             </label>
             <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()} max={partition.high_watermark.to_string()}
                 value={offset.to_string()} {oninput} />
-            <p class="ends-of-range small quiet">
-                <span>{ format!("log start {}", text::grouped(partition.log_start)) }</span>
-                <span>{ format!("high watermark {}", text::grouped(partition.high_watermark)) }</span>
+            <p class="ends-of-range small muted">
+                <span>{ format!("log start {}", text::format_number(partition.log_start)) }</span>
+                <span>{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
             </p>
             <p>{ format!("This deletes {}.", text::count(deleted, "record")) }</p>
         </Frame>

@@ -27,15 +27,15 @@ pub fn Share(props: &ShareProps) -> Html {
                 if browser::copy_to_clipboard(&url).await {
                     ui.notify("Link copied", false);
                 } else {
-                    ui.notify("The browser does not let the page copy. Select the link and copy it.", true);
+                    ui.notify("Clipboard access was denied. Select the link and copy it.", true);
                 }
             });
         })
     };
     html! {
         <Frame title="Share this cluster">
-            <p>{ "The link starts a cluster with the same topics, clients and faults. Its records are new ones: those here \
-                  stay in this browser." }</p>
+            <p>{ "The link starts a cluster with the same topics, clients and faults. Records are not included: they \
+                stay in this browser." }</p>
             if let Some(url) = url {
                 <div class="link">
                     <input type="text" readonly=true aria-label="Link" value={url} />

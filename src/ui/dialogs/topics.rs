@@ -37,29 +37,29 @@ const PRESETS: [Preset; 3] = [
 
 #[component]
 pub fn NewTopic(props: &NewTopicProps) -> Html {
-    let chosen = use_state(Vec::<Row>::new);
+    let overrides = use_state(Vec::<Row>::new);
     let onsubmit = {
-        let chosen = chosen.clone();
+        let overrides = overrides.clone();
         OnSubmit::from(move |form: Form| {
             let create = AdminAction::CreateTopic {
                 name: form.trimmed("name"),
                 partitions: form.text("partitions").parse().unwrap_or(-1),
                 replication: form.text("replicas").parse().unwrap_or(-1),
-                config: chosen.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
+                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
             };
             Some(Action::Admin(create).into())
         })
     };
     let onchange = {
-        let chosen = chosen.clone();
-        Callback::from(move |rows| chosen.set(rows))
+        let overrides = overrides.clone();
+        Callback::from(move |rows| overrides.set(rows))
     };
     let apply_preset = {
-        let chosen = chosen.clone();
+        let overrides = overrides.clone();
         Callback::from(move |event: Event| {
             let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
             let preset = PRESETS.get(index as usize).map_or(&[][..], |(_, configs)| configs);
-            chosen.set(rows(next_number(&chosen), preset));
+            overrides.set(rows(next_number(&overrides), preset));
         })
     };
     html! {
@@ -78,7 +78,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
             <label class="field"><span>{ "Preset" }</span>
                 <select onchange={apply_preset}>{ for PRESETS.iter().enumerate().map(|(index, (name, _))| html! { <option selected={index == 0}>{ *name }</option> }) }</select>
             </label>
-            <ConfigRows configs={props.configs.clone()} rows={(*chosen).clone()} {onchange} />
+            <ConfigRows configs={props.configs.clone()} rows={(*overrides).clone()} {onchange} />
         </Frame>
     }
 }
@@ -94,7 +94,7 @@ pub fn EditConfigs(props: &ConfigsProps) -> Html {
     match &props.configs {
         Some(_) => html! { <ConfigsForm topic={props.topic.clone()} configs={props.configs.clone()} /> },
         None => {
-            html! { <Frame title={format!("Configs of {}", props.topic)}><p class="quiet">{ "Loading" }</p></Frame> }
+            html! { <Frame title={format!("Configs of {}", props.topic)}><p class="muted">{ "Loading" }</p></Frame> }
         }
     }
 }
@@ -102,31 +102,31 @@ pub fn EditConfigs(props: &ConfigsProps) -> Html {
 /// Starts with the overrides that the topic had when the dialog opened.
 #[component]
 fn ConfigsForm(props: &ConfigsProps) -> Html {
-    let own = use_memo((), |()| {
+    let initial = use_memo((), |()| {
         let configs = props.configs.iter().flat_map(|configs| configs.iter());
         configs
-            .filter(|config| config.own)
+            .filter(|config| config.is_override)
             .map(|config| (config.name.clone(), config.value.clone()))
             .collect::<Vec<_>>()
     });
-    let chosen = {
-        let own = own.clone();
+    let overrides = {
+        let initial = initial.clone();
         use_state(move || {
-            let own: Vec<(&str, &str)> = own.iter().map(|(name, value)| (&**name, &**value)).collect();
-            rows(0, &own)
+            let initial: Vec<(&str, &str)> = initial.iter().map(|(name, value)| (&**name, &**value)).collect();
+            rows(0, &initial)
         })
     };
     let onchange = {
-        let chosen = chosen.clone();
-        Callback::from(move |rows| chosen.set(rows))
+        let overrides = overrides.clone();
+        Callback::from(move |rows| overrides.set(rows))
     };
     let onsubmit = {
-        let (topic, chosen) = (props.topic.clone(), chosen.clone());
+        let (topic, overrides) = (props.topic.clone(), overrides.clone());
         OnSubmit::from(move |_| {
-            let reset = own.iter().filter(|(name, _)| !chosen.iter().any(|row| row.name == *name));
+            let reset = initial.iter().filter(|(name, _)| !overrides.iter().any(|row| row.name == *name));
             let alter = AdminAction::AlterConfigs {
                 topic: topic.to_string(),
-                config: chosen.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
+                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect(),
                 reset: reset.map(|(name, _)| name.to_string()).collect(),
             };
             Some(Action::Admin(alter).into())
@@ -134,10 +134,10 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
     };
     html! {
         <Frame title={format!("Configs of {}", props.topic)} action="Save" wide=true {onsubmit}>
-            if chosen.is_empty() {
-                <p class="small quiet">{ "No overrides. The broker's defaults apply." }</p>
+            if overrides.is_empty() {
+                <p class="small muted">{ "No overrides. The broker's defaults apply." }</p>
             }
-            <ConfigRows configs={props.configs.clone()} rows={(*chosen).clone()} {onchange} />
+            <ConfigRows configs={props.configs.clone()} rows={(*overrides).clone()} {onchange} />
         </Frame>
     }
 }
@@ -163,7 +163,7 @@ pub fn AddPartitions(props: &PartitionsProps) -> Html {
                 <Input kind="number" name="total" value={(props.current + 1).to_string()} />
                 <small>{ format!("Now {}. Partitions cannot be removed.", props.current) }</small>
             </label>
-            <p class="small quiet">{ "New records may go to another partition than older records with the same key." }</p>
+            <p class="small muted">{ "New records may go to another partition than older records with the same key." }</p>
         </Frame>
     }
 }

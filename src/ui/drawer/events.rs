@@ -57,7 +57,7 @@ fn EventRow(props: &EventRowProps) -> Html {
     });
     html! {
         <tr onclick={select}>
-            <td class="mono quiet">{ text::clock(event.at_micros) }</td>
+            <td class="mono muted">{ text::clock(event.at_micros) }</td>
             <td>
                 <button>
                     <i class={format!("swatch kind-{}", event.subject.slug())}></i>

@@ -33,8 +33,8 @@ pub fn drawer(app: &App, lesson: Option<Rc<str>>) -> Html {
             <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.unwrap_or_default()} />
             { match app.tab {
                 Tab::Requests => html! {
-                    <RequestList requests={app.shown_log().take(MAX_ROWS).cloned().collect::<Vec<_>>()}
-                        is_filtered={!app.log.is_empty()} {selected} />
+                    <RequestList requests={app.filtered_log().take(MAX_ROWS).cloned().collect::<Vec<_>>()}
+                        has_requests={!app.log.is_empty()} {selected} />
                 },
                 Tab::Events => html! {
                     <EventList events={app.events.iter().rev().take(MAX_ROWS).cloned().collect::<Vec<_>>()} />
@@ -61,12 +61,12 @@ fn DrawerHead(props: &HeadProps) -> Html {
         let ui = ui.clone();
         Callback::from(move |event: InputEvent| {
             let text = event.target_unchecked_into::<HtmlInputElement>().value();
-            ui.message(Msg::FilterText(text.into()));
+            ui.send(Msg::FilterText(text.into()));
         })
     };
     let freeze = {
         let (ui, is_frozen) = (ui.clone(), props.filter.is_frozen);
-        Callback::from(move |_| ui.message(Msg::FreezeLog(!is_frozen)))
+        Callback::from(move |_| ui.send(Msg::FreezeLog(!is_frozen)))
     };
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
@@ -81,7 +81,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
             let (next, _) = TABS[index];
             let tabs = event.target_unchecked_into::<Element>().parent_element();
             let button = tabs.and_then(|tabs| tabs.child_nodes().item(index as u32));
-            ui.message(Msg::Show(next));
+            ui.send(Msg::ShowTab(next));
             if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {
                 let _ = button.focus();
             }
@@ -95,7 +95,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
                     html! {
                         <button key={label} class="button slim" role="tab" aria-selected={(tab == props.tab).to_string()} aria-controls="drawer-list"
                             tabindex={if tab == props.tab { "0" } else { "-1" }}
-                            onclick={Callback::from(move |_| ui.message(Msg::Show(tab)))}>{ label }</button>
+                            onclick={Callback::from(move |_| ui.send(Msg::ShowTab(tab)))}>{ label }</button>
                     }
                 }) }
             </div>
@@ -104,7 +104,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
                     let ui = ui.clone();
                     html! {
                         <button key={kind.slug()} class="chip" aria-pressed={props.filter.shows(kind).to_string()}
-                            onclick={Callback::from(move |_| ui.message(Msg::Filter(kind)))}>
+                            onclick={Callback::from(move |_| ui.send(Msg::ToggleKind(kind)))}>
                             <i class={format!("swatch kind-{}", kind.slug())}></i>{ kind.label() }
                         </button>
                     }
@@ -134,7 +134,7 @@ fn use_row_count(scroll: &NodeRef) -> (usize, Callback<Event>) {
         let scrolled = scrolled.setter();
         Callback::from(move |event: Event| {
             let rows = f64::from(event.target_unchecked_into::<Element>().scroll_top()) / ROW_HEIGHT;
-            // Steps of 8 rows, so that scrolling seldom draws the list again.
+            // Round to 8 rows, so that scrolling rarely causes a render.
             scrolled.set((rows / 8.0).ceil() as usize * 8);
         })
     };

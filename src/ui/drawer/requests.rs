@@ -15,7 +15,7 @@ use crate::ui::context::use_ui;
 pub struct RequestListProps {
     pub requests: Vec<Rc<Exchange>>,
     /// There are requests, even if the filter shows none of them.
-    pub is_filtered: bool,
+    pub has_requests: bool,
     /// The id of the request in the panel.
     pub selected: Option<u64>,
 }
@@ -45,7 +45,7 @@ pub fn RequestList(props: &RequestListProps) -> Html {
                 </tbody>
             </table>
             if props.requests.is_empty() {
-                <p class="empty-list">{ if props.is_filtered { "No requests match the filter" } else { "No requests yet" } }</p>
+                <p class="empty-list">{ if props.has_requests { "No requests match the filter" } else { "No requests yet" } }</p>
             }
         </div>
     }
@@ -69,12 +69,12 @@ fn RequestRow(props: &RowProps) -> Html {
     let error = request.response.as_ref().and_then(|response| response.error.clone());
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
-            <td class="mono quiet">{ text::clock(request.sent_micros) }</td>
+            <td class="mono muted">{ text::clock(request.sent_micros) }</td>
             <td>
                 <button>
                     <i class={format!("swatch kind-{}", Kind::of(request.api_key).slug())}></i>
                     <span class="name">{ api::name(request.api_key) }</span>{ " " }
-                    <span class="quiet small">{ format!("v{}", request.version) }</span>
+                    <span class="muted small">{ format!("v{}", request.version) }</span>
                 </button>
             </td>
             <td>{ request.client.clone() }</td>

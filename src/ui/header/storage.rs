@@ -36,7 +36,7 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
         let open = open.clone();
         Callback::from(move |_| open.set(!*open))
     };
-    let keep = {
+    let request_persistence = {
         let (ui, close) = (ui.clone(), close.clone());
         Callback::from(move |_| {
             close();
@@ -45,12 +45,15 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
                 if browser::persist().await {
                     ui.notify("The browser will keep this cluster until you delete it.", false);
                 } else {
-                    ui.notify("The browser refused. It may delete this cluster when disk space is low.", true);
+                    ui.notify(
+                        "Persistent storage was denied. The browser may delete this cluster when disk space is low.",
+                        true,
+                    );
                 }
             });
         })
     };
-    let save = {
+    let export = {
         let (ui, close) = (ui.clone(), close.clone());
         Callback::from(move |_| {
             close();
@@ -90,25 +93,25 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
         <div class="menu" onkeydown={on_key} onfocusout={on_focus_out}>
             <button class="button plain" ref={button} onclick={toggle} aria-expanded={open.to_string()}>
                 { icon("M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0M4 12c0 4 16 4 16 0") }
-                <span class="sr">{ "Storage: " }</span>{ text::size(storage.used) }
+                <span class="sr-only">{ "Storage: " }</span>{ text::size(storage.used) }
             </button>
             if *open {
                 <ul>
                     <li class="note small">
                         <p>{ format!("Stored in {}", storage.kind) }</p>
                         if storage.quota > 0 {
-                            <p class="quiet">{ format!("{} of {} used", text::size(storage.used), text::size(storage.quota)) }</p>
+                            <p class="muted">{ format!("{} of {} used", text::size(storage.used), text::size(storage.quota)) }</p>
                             <div class="meter"><i style={format!("width:{percent_used}%")}></i></div>
                         }
                     </li>
                     if storage.memory_only.is_some() {
-                        <li class="note small quiet">{ "Closing or reloading this tab deletes it" }</li>
+                        <li class="note small muted">{ "Closing or reloading this tab deletes it" }</li>
                     } else if storage.persisted {
-                        <li class="note small quiet">{ "The browser keeps it until you delete it" }</li>
+                        <li class="note small muted">{ "The browser keeps it until you delete it" }</li>
                     } else {
-                        <li><button class="button plain" onclick={keep} title="Browsers may delete stored data when disk space is low">{ "Protect from deletion" }</button></li>
+                        <li><button class="button plain" onclick={request_persistence} title="Browsers may delete stored data when disk space is low">{ "Protect from deletion" }</button></li>
                     }
-                    <li><button class="button plain" onclick={save}>{ "Save a copy" }</button></li>
+                    <li><button class="button plain" onclick={export}>{ "Save a copy" }</button></li>
                     <li><button class="button plain" onclick={reset}>{ "Reset cluster" }</button></li>
                 </ul>
             }

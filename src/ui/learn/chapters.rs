@@ -18,41 +18,41 @@ const FILE: &str = "kafka-shore-lessons.txt";
 
 #[component]
 pub fn Chapters() -> Html {
-    let loaded = use_state(String::new);
-    let done = use_memo(loaded.clone(), |_| done::all());
+    let import_status = use_state(String::new);
+    let done = use_memo(import_status.clone(), |_| done::all());
     let save = Callback::from(|_: MouseEvent| browser::download(FILE, done::all().join("\n").as_bytes()));
     let load = {
-        let loaded = loaded.clone();
+        let import_status = import_status.clone();
         Callback::from(move |event: Event| {
             let input: HtmlInputElement = event.target_unchecked_into();
-            let (file, loaded) = (input.files().and_then(|files| files.get(0)), loaded.clone());
+            let (file, import_status) = (input.files().and_then(|files| files.get(0)), import_status.clone());
             input.set_value("");
             wasm_bindgen_futures::spawn_local(async move {
                 let Some(file) = file else { return };
                 let text = read_as_text(&file.into()).await.unwrap_or_default();
                 let lessons = LESSONS.iter().map(|(name, _)| *name);
                 let names: Vec<&str> =
-                    lessons.filter(|name| text.split_whitespace().any(|known| known == *name)).collect();
+                    lessons.filter(|name| text.split_whitespace().any(|entry| entry == *name)).collect();
                 done::add_all(&names);
-                loaded.set(match names.len() {
-                    0 => "This file names no lesson.".to_owned(),
+                import_status.set(match names.len() {
+                    0 => "This file contains no lessons.".to_owned(),
                     count => format!("Loaded {count}."),
                 });
             });
         })
     };
-    let next = LESSONS.iter().find(|(name, _)| !done.iter().any(|known| known == name));
-    let count = LESSONS.iter().filter(|(name, _)| done.iter().any(|known| known == name)).count();
+    let next = LESSONS.iter().find(|(name, _)| !done.iter().any(|entry| entry == name));
+    let count = LESSONS.iter().filter(|(name, _)| done.iter().any(|entry| entry == name)).count();
     html! {
         <>
             <Bar><div class="group push"><ThemeButton /></div></Bar>
             <main class="learn">
                 <h2>{ "Learn Kafka on a running cluster" }</h2>
-                <p class="quiet">{ "Each lesson runs a cluster of its own and checks what you do. Your sandbox stays as it is." }</p>
+                <p class="muted">{ "Each lesson runs a cluster of its own and checks what you do. Your sandbox stays as it is." }</p>
                 if let Some((name, text)) = next {
                     <section class="card next-lesson" aria-label="Next lesson">
                         <div>
-                            <p class="small quiet">{ chapter_label(name) }</p>
+                            <p class="small muted">{ chapter_label(name) }</p>
                             <h3>{ inline_markup(title(text)) }</h3>
                         </div>
                         <Link<Route> to={Route::Lesson { name: (*name).to_owned() }} classes="button primary">
@@ -60,14 +60,14 @@ pub fn Chapters() -> Html {
                         </Link<Route>>
                     </section>
                 }
-                <div class="group progress small quiet">
+                <div class="group progress small muted">
                     <p>{ format!("{count} of {} lessons done, saved in this browser", LESSONS.len()) }</p>
                     <button class="button plain slim" onclick={save}>{ "Save to a file" }</button>
-                    <label class="button plain slim">{ "Load from a file" }<input class="sr" type="file" accept=".txt" onchange={load} /></label>
-                    <span role="status">{ (*loaded).clone() }</span>
+                    <label class="button plain slim">{ "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} /></label>
+                    <span role="status">{ (*import_status).clone() }</span>
                 </div>
                 <div class="chapters">
-                    { for chapters().map(|chapter| view(&chapter, &done)) }
+                    { for chapters().map(|chapter| chapter_card(&chapter, &done)) }
                 </div>
             </main>
         </>
@@ -82,25 +82,25 @@ pub fn chapter_label(lesson: &str) -> Option<String> {
     })
 }
 
-fn view(chapter: &Chapter, done: &[String]) -> Html {
-    let all = chapter.lessons.len();
-    let finished = chapter.lessons.iter().filter(|(name, _)| done.iter().any(|known| known == name)).count();
+fn chapter_card(chapter: &Chapter, done: &[String]) -> Html {
+    let total = chapter.lessons.len();
+    let finished = chapter.lessons.iter().filter(|(name, _)| done.iter().any(|entry| entry == name)).count();
     html! {
         <section class="chapter" key={chapter.title}>
             { figure(chapter.title) }
-            <header style={format!("--done:{}%", finished * 100 / all)}>
+            <header style={format!("--done:{}%", finished * 100 / total)}>
                 <h3>{ chapter.title }</h3>
-                <span class="small quiet">{ if finished > 0 { format!("{finished} of {all}") } else { all.to_string() } }</span>
+                <span class="small muted">{ if finished > 0 { format!("{finished} of {total}") } else { total.to_string() } }</span>
             </header>
             <ol>
                 { for chapter.lessons.iter().map(|(name, text)| {
-                    let is_done = done.iter().any(|known| known == name);
+                    let is_done = done.iter().any(|entry| entry == name);
                     html! {
                         <li key={*name} class={classes!(is_done.then_some("met"))}>
                             <Link<Route> to={Route::Lesson { name: (*name).to_owned() }}>
                                 if is_done { { icon(super::lesson::CHECK) } } else { <i></i> }
                                 <span>{ inline_markup(title(text)) }</span>
-                                if is_done { <span class="sr">{ ", done" }</span> }
+                                if is_done { <span class="sr-only">{ ", done" }</span> }
                             </Link<Route>>
                         </li>
                     }

@@ -1,4 +1,4 @@
-//! The lessons that the visitor has finished. The browser remembers them.
+//! The lessons that the visitor has finished. They are kept in local storage.
 
 use crate::ui::browser;
 

@@ -9,10 +9,10 @@ fn x(index: usize) -> f64 {
 
 /// A row of boxes.
 fn boxes(indexes: std::ops::Range<usize>, y: f64, height: f64, kind: &'static str) -> Html {
-    let one = |index| {
+    let record_box = |index| {
         html! { <rect class={kind} x={x(index).to_string()} y={y.to_string()} width="9" height={height.to_string()} rx="1.6" /> }
     };
-    html! { <>{ for indexes.map(one) }</> }
+    html! { <>{ for indexes.map(record_box) }</> }
 }
 
 /// The position of a consumer below a row.

@@ -48,7 +48,7 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
         let hints = hints.clone();
         Callback::from(move |_| hints.set(*hints + 1))
     };
-    // If the previous step asked for a prediction, the page now reveals the right answer.
+    // If the previous step asked for a prediction, the page now reveals the correct answer.
     let last = progress.step.checked_sub(1).and_then(|last| Some((last, lesson.steps.get(last)?.prediction.as_ref()?)));
     let text = step.map_or(&lesson.end, |step| &step.text);
     let paragraphs = text.iter().enumerate().map(|(index, text)| {
@@ -59,7 +59,7 @@ pub fn LessonPanel(props: &LessonProps) -> Html {
         <div class="panel lesson-text">
             <header>
                 <div>
-                    <p class="small quiet">{ chapter_label(name) }</p>
+                    <p class="small muted">{ chapter_label(name) }</p>
                     <h2 tabindex="-1">{ inline_markup(&lesson.title) }</h2>
                 </div>
             </header>
@@ -130,14 +130,14 @@ fn prediction_form(prediction: &Prediction, step: usize, predictions: &UseStateH
     }
 }
 
-/// Shows the visitor's prediction beside the right answer.
+/// Shows the visitor's prediction beside the correct answer.
 fn prediction_result(prediction: &Prediction, chosen: Option<usize>) -> Html {
-    let right = &prediction.answers[prediction.right];
+    let correct = &prediction.answers[prediction.correct];
     html! {
         <p class="prediction-result small">
-            { inline_markup(&prediction.question) }{ " " }<b>{ inline_markup(right) }</b>
+            { inline_markup(&prediction.question) }{ " " }<b>{ inline_markup(correct) }</b>
             { match chosen {
-                Some(chosen) if chosen == prediction.right => html! { ", as you guessed." },
+                Some(chosen) if chosen == prediction.correct => html! { ", as you guessed." },
                 Some(chosen) => html! { <>{ ". You guessed: " }{ inline_markup(&prediction.answers[chosen]) }{ "." }</> },
                 None => html! { "." },
             } }
@@ -146,7 +146,7 @@ fn prediction_result(prediction: &Prediction, chosen: Option<usize>) -> Html {
 }
 
 fn next_lesson_link(name: &str) -> Html {
-    let mut lessons = LESSONS.iter().skip_while(|(known, _)| *known != name);
+    let mut lessons = LESSONS.iter().skip_while(|(other, _)| *other != name);
     match lessons.nth(1) {
         Some((next, _)) => html! {
             <Link<Route> to={Route::Lesson { name: (*next).to_owned() }} classes="button primary">

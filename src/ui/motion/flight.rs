@@ -62,23 +62,23 @@ pub struct Path {
 }
 
 /// Requests and responses keep this distance from the middle of their path, on different sides.
-const LANE: f64 = 5.0;
+const LANE_OFFSET: f64 = 5.0;
 /// A path ends at the vertical centre of an element, or anywhere on its side if the element is taller than this.
-const TALL_ELEMENT: f64 = 300.0;
+const TALL_ELEMENT_HEIGHT: f64 = 300.0;
 /// The minimum distance between the end of a path and the corners of a tall element.
-const CORNER: f64 = 14.0;
+const CORNER_MARGIN: f64 = 14.0;
 
 impl Path {
     /// Connects the facing edges of two elements.
     fn new(from: &Rect, to: &Rect, is_response: bool) -> Self {
-        let lane = if is_response { LANE } else { -LANE };
+        let lane = if is_response { LANE_OFFSET } else { -LANE_OFFSET };
         let (a, b) = (from.middle(), to.middle());
         let is_horizontal = from.right <= to.left || to.right <= from.left;
         let (from, to) = if is_horizontal {
             let (start, end) = if from.right <= to.left { (from.right, to.left) } else { (from.left, to.right) };
             let y = |element: &Rect, other: Point| {
-                if element.bottom - element.top > TALL_ELEMENT {
-                    other.y.clamp(element.top + CORNER, element.bottom - CORNER)
+                if element.bottom - element.top > TALL_ELEMENT_HEIGHT {
+                    other.y.clamp(element.top + CORNER_MARGIN, element.bottom - CORNER_MARGIN)
                 } else {
                     element.middle().y
                 }
@@ -99,12 +99,12 @@ impl Path {
     }
 
     /// Whether a part of the path is visible. On phones, clients may be scrolled out sideways.
-    pub fn is_in(&self, visible: Rect) -> bool {
-        let is_beside = |end: Point| !(visible.left..=visible.right).contains(&end.x);
+    pub fn is_visible_in(&self, visible: Rect) -> bool {
+        let is_off_screen = |end: Point| !(visible.left..=visible.right).contains(&end.x);
         self.from.y.max(self.to.y) > visible.top
             && self.from.y.min(self.to.y) < visible.bottom
-            && !is_beside(self.from)
-            && !is_beside(self.to)
+            && !is_off_screen(self.from)
+            && !is_off_screen(self.to)
     }
 
     /// The points of a cubic Bézier curve.
@@ -134,7 +134,7 @@ impl Flight {
     }
 
     /// Updates the path. Returns false if one of its ends no longer exists.
-    pub fn redirect(&mut self, anchors: &Anchors) -> bool {
+    pub fn update_path(&mut self, anchors: &Anchors) -> bool {
         let (Some(from), Some(to)) = (anchors.get(&self.from), anchors.get(&self.to)) else { return false };
         self.path =
             if self.is_replication { Path::between_replicas(from, to) } else { Path::new(from, to, self.is_response) };
@@ -144,14 +144,14 @@ impl Flight {
     /// Draws records as a bar, other requests as a dot, other responses as a ring. `progress` goes from 0 to 1.
     pub fn draw(&self, context: &CanvasRenderingContext2d, color: &str, progress: f64) {
         let curve = self.path.curve();
-        let [from, bend_from, bend_to, to] = curve;
+        let [from, control_from, control_to, to] = curve;
         context.set_stroke_style_str(color);
         context.set_fill_style_str(color);
         context.set_line_width(1.0);
         context.set_global_alpha(0.28 * (1.0 - (2.0 * progress - 1.0).powi(4)));
         context.begin_path();
         context.move_to(from.x, from.y);
-        context.bezier_curve_to(bend_from.x, bend_from.y, bend_to.x, bend_to.y, to.x, to.y);
+        context.bezier_curve_to(control_from.x, control_from.y, control_to.x, control_to.y, to.x, to.y);
         context.stroke();
 
         let eased = progress * progress * (3.0 - 2.0 * progress);

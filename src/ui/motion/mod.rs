@@ -26,11 +26,11 @@ const FLIGHT_MILLIS: f64 = 520.0;
 /// How long replicated records take from the leader to a follower.
 const REPLICATION_MILLIS: f64 = 320.0;
 /// At higher speeds (in percent) flights would be too fast to see.
-const MAX_PERCENT: u32 = 500;
+const MAX_SPEED_PERCENT: u32 = 500;
 /// The maximum number of flights on the canvas. The request list still shows all requests.
 const MAX_FLIGHTS: usize = 60;
-/// A request without a response is forgotten after this much cluster time.
-const FORGET_MILLIS: f64 = 60_000.0;
+/// A request without a response is dropped after this much cluster time.
+const REQUEST_EXPIRY_MILLIS: f64 = 60_000.0;
 
 #[derive(Clone)]
 pub struct Motion(Rc<Inner>);
@@ -46,7 +46,7 @@ struct Inner {
     canvas: RefCell<NodeRef>,
     time: Cell<ClusterTime>,
     flights: RefCell<Vec<Flight>>,
-    /// When the request of each open exchange took off. Its response takes off after the request has arrived.
+    /// The animation start time of each in-flight request. Its response starts after the request has arrived.
     requests: RefCell<BTreeMap<u64, f64>>,
     /// The end of each follower's log, by the name of its element.
     follower_ends: RefCell<BTreeMap<Rc<str>, i64>>,
@@ -145,19 +145,19 @@ impl Motion {
             self.new_replications(delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions));
         let time = ClusterTime::new(clock);
         let has_restarted = time.cluster_millis < self.0.time.replace(time).cluster_millis;
-        if has_restarted || delta.has_jumped || clock.percent > MAX_PERCENT || browser::prefers_reduced_motion() {
+        if has_restarted || delta.has_jumped || clock.percent > MAX_SPEED_PERCENT || browser::prefers_reduced_motion() {
             self.0.flights.borrow_mut().clear();
             self.0.requests.borrow_mut().clear();
         } else if !(exchanges.is_empty() && replications.is_empty())
             && let Some(anchors) = self.update_layout()
         {
             let now = time.now();
-            exchanges.iter().for_each(|exchange| self.launch(exchange, &anchors, now));
+            exchanges.iter().for_each(|exchange| self.start_flights(exchange, &anchors, now));
             replications.into_iter().for_each(|(leader, follower)| {
                 let flight = Flight { is_replication: true, ..Flight::new(leader, follower, now, Kind::Fetch) };
                 self.add_flight(flight, &anchors);
             });
-            self.0.requests.borrow_mut().retain(|_, start| now - *start < FORGET_MILLIS);
+            self.0.requests.borrow_mut().retain(|_, start| now - *start < REQUEST_EXPIRY_MILLIS);
             self.redraw();
         }
     }
@@ -170,12 +170,12 @@ impl Motion {
         }
     }
 
-    /// Finds the elements of the stage, and redirects all flights to where their ends are now.
+    /// Measures the elements of the stage, and updates the paths of all flights.
     fn update_layout(&self) -> Option<Anchors> {
         let stage = self.0.stage.borrow().cast::<Element>()?;
         self.update_visible(&stage);
         let anchors = anchors(&stage);
-        self.0.flights.borrow_mut().retain_mut(|flight| flight.redirect(&anchors));
+        self.0.flights.borrow_mut().retain_mut(|flight| flight.update_path(&anchors));
         Some(anchors)
     }
 
@@ -191,7 +191,7 @@ impl Motion {
         let visible = Rect { left: 0.0, right: origin.width(), top, bottom };
         self.0.visible.set(visible);
         if let Some(canvas) = self.0.canvas.borrow().cast::<HtmlCanvasElement>() {
-            fit(&canvas, visible);
+            fit_canvas(&canvas, visible);
         }
     }
 
@@ -216,12 +216,12 @@ impl Motion {
         replications
     }
 
-    fn launch(&self, exchange: &Exchange, anchors: &Anchors, now: f64) {
+    fn start_flights(&self, exchange: &Exchange, anchors: &Anchors, now: f64) {
         let mut requests = self.0.requests.borrow_mut();
         let kind = Kind::of(exchange.api_key);
         let client: Rc<str> = format!("client:{}", exchange.client).into();
         let broker: Rc<str> = format!("broker:{}", exchange.broker).into();
-        let records = |carries: bool| if carries { exchange.record_bytes } else { 0 };
+        let records = |has_records: bool| if has_records { exchange.record_bytes } else { 0 };
         let sent = *requests.entry(exchange.id).or_insert_with(|| {
             let request = Flight::new(client.clone(), broker.clone(), now, kind);
             self.add_flight(Flight { record_bytes: records(kind == Kind::Produce), ..request }, anchors);
@@ -237,7 +237,8 @@ impl Motion {
 
     fn add_flight(&self, mut flight: Flight, anchors: &Anchors) {
         let mut flights = self.0.flights.borrow_mut();
-        if flights.len() < MAX_FLIGHTS && flight.redirect(anchors) && flight.path.is_in(self.0.visible.get()) {
+        if flights.len() < MAX_FLIGHTS && flight.update_path(anchors) && flight.path.is_visible_in(self.0.visible.get())
+        {
             flights.push(flight);
         }
     }
@@ -320,7 +321,7 @@ fn scale() -> f64 {
 }
 
 /// Moves the canvas over the visible part of the stage. Must not read any layout: that would slow down each frame.
-fn fit(canvas: &HtmlCanvasElement, visible: Rect) {
+fn fit_canvas(canvas: &HtmlCanvasElement, visible: Rect) {
     let (width, height) = (visible.right - visible.left, visible.bottom - visible.top);
     let pixels = ((width * scale()) as u32, (height * scale()) as u32);
     if (canvas.width(), canvas.height()) != pixels {

@@ -8,16 +8,16 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::fields::Fields;
-use super::{Sheet, missing};
+use super::{Sheet, placeholder};
 use crate::ui::context::use_ui;
 
 pub fn batch(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Details>) -> Html {
     html! {
-        <Sheet title={format!("Batch at offset {}", text::grouped(offset))} subtitle={text::partition(topic, partition)}>
+        <Sheet title={format!("Batch at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
             <DeleteButton topic={topic.clone()} {partition} {offset} />
             { match details {
                 Some(Details::Batch(batch)) => content(batch),
-                other => missing(other),
+                other => placeholder(other),
             } }
         </Sheet>
     }
@@ -47,13 +47,13 @@ fn content(batch: &BatchDetails) -> Html {
     html! {
         <>
             <section>
-                <h3>{ format!("Records ({})", text::grouped(i64::from(batch.total_records))) }</h3>
-                if let Some(why) = &batch.unreadable {
-                    <p class="quiet">{ why.clone() }</p>
+                <h3>{ format!("Records ({})", text::format_number(i64::from(batch.total_records))) }</h3>
+                if let Some(reason) = &batch.decode_error {
+                    <p class="muted">{ reason.clone() }</p>
                 }
                 <ul class="records">{ for batch.records.iter().map(record) }</ul>
                 if hidden > 0 {
-                    <p class="small quiet">{ format!("and {} more", text::grouped(hidden as i64)) }</p>
+                    <p class="small muted">{ format!("and {} more", text::format_number(hidden as i64)) }</p>
                 }
             </section>
             <Fields title="Header" fields={batch.fields.clone()} bytes={batch.bytes.clone()} total_bytes={batch.total_bytes} />
@@ -65,7 +65,7 @@ fn record(record: &RecordDetails) -> Html {
     html! {
         <li class="record" key={record.offset}>
             <header>
-                <b>{ text::grouped(record.offset) }</b>
+                <b>{ text::format_number(record.offset) }</b>
                 <time class="small">{ text::timestamp(record.timestamp) }</time>
             </header>
             <dl>

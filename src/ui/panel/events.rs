@@ -10,8 +10,8 @@ use yew::prelude::*;
 const MAX_EVENTS: usize = 40;
 
 /// The latest events of one subject, newest first.
-pub fn of(app: &App, subject: &Subject) -> Vec<Rc<EventEntry>> {
-    app.events_about(subject).take(MAX_EVENTS).cloned().collect()
+pub fn latest(app: &App, subject: &Subject) -> Vec<Rc<EventEntry>> {
+    app.events_for(subject).take(MAX_EVENTS).cloned().collect()
 }
 
 pub fn list(events: &[Rc<EventEntry>]) -> Html {
@@ -24,7 +24,7 @@ pub fn list(events: &[Rc<EventEntry>]) -> Html {
             <ol class="event-list" tabindex="0" aria-label="Events">
                 { for events.iter().map(|event| html! {
                     <li key={event.id}>
-                        <time class="mono small quiet">{ text::clock(event.at_micros) }</time>
+                        <time class="mono small muted">{ text::clock(event.at_micros) }</time>
                         <p>{ event_text(event) }</p>
                     </li>
                 }) }

@@ -13,7 +13,7 @@ pub struct FieldsProps {
     pub total_bytes: u64,
 }
 
-/// Pointing at a field highlights its bytes.
+/// Hovering over a field highlights its bytes.
 #[component]
 pub fn Fields(props: &FieldsProps) -> Html {
     let highlighted = use_state(|| None::<(u32, u32)>);
@@ -24,7 +24,7 @@ pub fn Fields(props: &FieldsProps) -> Html {
     let shown_bytes = props.bytes.len() as u64;
     html! {
         <section>
-            <h3>{ props.title.clone() }{ " " }<span class="quiet small">{ text::size(props.total_bytes) }</span></h3>
+            <h3>{ props.title.clone() }{ " " }<span class="muted small">{ text::size(props.total_bytes) }</span></h3>
             <table class="fields" onmouseleave={highlight(None)}>
                 <tbody>
                     { for props.fields.iter().enumerate().map(|(index, field)| html! {
@@ -43,7 +43,7 @@ pub fn Fields(props: &FieldsProps) -> Html {
             </table>
             { hex_dump(&props.bytes, *highlighted) }
             if shown_bytes < props.total_bytes {
-                <p class="small quiet">{ format!("First {} of {}", text::size(shown_bytes), text::size(props.total_bytes)) }</p>
+                <p class="small muted">{ format!("First {} of {}", text::size(shown_bytes), text::size(props.total_bytes)) }</p>
             }
         </section>
     }
@@ -53,14 +53,15 @@ const BYTES_PER_LINE: usize = 8;
 
 /// `highlighted` is a start and a length.
 fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
-    let is_highlighted =
-        |at: usize| highlighted.is_some_and(|(start, len)| (start as usize..(start + len) as usize).contains(&at));
+    let is_highlighted = |position: usize| {
+        highlighted.is_some_and(|(start, len)| (start as usize..(start + len) as usize).contains(&position))
+    };
     html! {
         <pre class="hex" tabindex="0" aria-label="Bytes">
             { for bytes.chunks(BYTES_PER_LINE).enumerate().map(|(row, line)| {
                 let start = row * BYTES_PER_LINE;
                 let padding = " ".repeat(3 * (BYTES_PER_LINE - line.len()));
-                let characters: String = line.iter().map(|&byte| if byte.is_ascii_graphic() || byte == b' ' { byte as char } else { '·' }).collect();
+                let ascii: String = line.iter().map(|&byte| if byte.is_ascii_graphic() || byte == b' ' { byte as char } else { '·' }).collect();
                 html! {
                     <>
                         <span class="offset">{ format!("{start:04x}  ") }</span>
@@ -69,7 +70,7 @@ fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
                             if is_highlighted(start + index) { html! { <><mark>{ text }</mark>{ " " }</> } } else { html! { { format!("{text} ") } } }
                         }) }
                         { padding }
-                        <span class="offset">{ " " }</span>{ characters }{ "\n" }
+                        <span class="offset">{ " " }</span>{ ascii }{ "\n" }
                     </>
                 }
             }) }

@@ -14,7 +14,7 @@ use crate::ui::stage::rebalance;
 
 pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
-    let events = events::of(app, &Subject::Group(id.clone()));
+    let events = events::latest(app, &Subject::Group(id.clone()));
     let mut rows = vec![
         ("State", group.state.to_string()),
         ("Generation", group.generation.to_string()),
@@ -41,7 +41,7 @@ fn members(group: &Group) -> Html {
         <section>
             <h3>{ "Members" }</h3>
             if group.members.is_empty() {
-                <p class="quiet">{ "None" }</p>
+                <p class="muted">{ "None" }</p>
             } else {
                 <table class="table members">
                     <thead><tr><th>{ "Member" }</th><th>{ "State" }</th><th>{ "Partitions" }</th></tr></thead>
@@ -97,7 +97,7 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
         <section>
             <h3>{ "Committed offsets" }</h3>
             if group.committed.is_empty() {
-                <p class="quiet">{ "None yet" }</p>
+                <p class="muted">{ "None yet" }</p>
             } else {
                 <table class="table">
                     <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "End" }</th><th>{ "Lag" }</th></tr></thead>
@@ -110,9 +110,9 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
                             html! {
                                 <tr key={partition_name.clone()}>
                                     <td><code>{ partition_name }</code></td>
-                                    <td>{ text::grouped(committed.offset) }</td>
-                                    <td>{ end.map_or("–".into(), text::grouped) }</td>
-                                    <td>{ lag.map_or("–".into(), text::grouped) }</td>
+                                    <td>{ text::format_number(committed.offset) }</td>
+                                    <td>{ end.map_or("–".into(), text::format_number) }</td>
+                                    <td>{ lag.map_or("–".into(), text::format_number) }</td>
                                 </tr>
                             }
                         }) }

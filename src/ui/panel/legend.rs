@@ -27,7 +27,7 @@ pub fn Legend() -> Html {
                     <li><span class="batch txn-open">{ "44" }</span><span>{ "In an open transaction: " }<code>{ "read_committed" }</code>{ " consumers wait" }</span></li>
                     <li><span class="batch txn-aborted">{ "45" }</span><span>{ "Aborted: " }<code>{ "read_committed" }</code>{ " consumers skip it" }</span></li>
                     <li><span class="batch commit-marker">{ "C" }</span><span>{ "End of a committed transaction; A if it was aborted" }</span></li>
-                    <li><i class="replicated"></i><span>{ "A follower's copy of a batch" }</span></li>
+                    <li><i class="replicated"></i><span>{ "A batch that a follower has replicated" }</span></li>
                     <li><i class="mark mark-0"></i><span>{ "Next record that a consumer reads, in the colour of the consumer" }</span></li>
                 </ul>
             </section>
@@ -38,7 +38,7 @@ pub fn Legend() -> Html {
                         <li><i class={format!("swatch kind-{}", kind.slug())}></i><span><b>{ kind.label() }</b>{ ": " }{ *purpose }</span></li>
                     }) }
                 </ul>
-                <p class="small quiet">{ "A bar carries records: from or to a client, or from a leader to a follower. A dot is a request, a ring is a response." }</p>
+                <p class="small muted">{ "A bar carries records: from or to a client, or from a leader to a follower. A dot is a request, a ring is a response." }</p>
             </section>
         </>
     }

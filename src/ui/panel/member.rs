@@ -18,9 +18,10 @@ pub fn member(app: &App, group: &str, name: &str) -> Html {
 }
 
 /// Sets the next offset of all assigned partitions to 0.
-fn read_again(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> {
+fn seek_to_start(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> {
     let (ui, actor) = (ui.clone(), actor.to_owned());
-    let partitions: Vec<_> = member.assignment.iter().map(|at| (at.topic.to_string(), at.partition)).collect();
+    let partitions: Vec<_> =
+        member.assignment.iter().map(|assigned| (assigned.topic.to_string(), assigned.partition)).collect();
     Callback::from(move |_| {
         for (topic, partition) in partitions.clone() {
             ui.command(Action::Client(actor.clone(), ClientAction::Seek { topic, partition, offset: 0 }));
@@ -39,17 +40,17 @@ fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
     let commits = match (spec.commit, spec.auto_commit) {
         (Some(CommitTime::Before), _) => "before the work".to_owned(),
         (Some(CommitTime::After), _) => "after the work".to_owned(),
-        (None, Some(every)) => format!("every {} s", every.as_secs_f64()),
+        (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
         (None, None) => "never".to_owned(),
     };
     let mut rows = vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())];
     if let Some(text) = &spec.fails_on {
-        let reaction = match spec.on_error {
+        let policy = match spec.on_error {
             OnError::Retry => "then tries again",
             OnError::Skip => "then skips the record",
             OnError::DeadLetter => "then sends the record to a dead letter topic",
         };
-        rows.push(("Fails on", format!("\u{201c}{text}\u{201d}, {reaction}")));
+        rows.push(("Fails on", format!("\u{201c}{text}\u{201d}, {policy}")));
     }
     rows
 }
@@ -70,14 +71,14 @@ fn MemberPanel(props: &MemberProps) -> Html {
         let transactions = &processing.transactions;
         rows.push(("Reads from", processing.from.to_string()));
         rows.push(("Writes to", processing.to.to_string()));
-        rows.push(("Records processed", text::grouped(processing.processed as i64)));
+        rows.push(("Records processed", text::format_number(processing.processed as i64)));
         rows.push(("Transactional id", transactions.id.to_string()));
         rows.push(("Open transaction", if processing.is_open { "yes" } else { "no" }.to_owned()));
-        rows.push(("Records in last transaction", text::grouped(transactions.records as i64)));
-        rows.push(("Transactions committed", text::grouped(transactions.committed as i64)));
-        rows.push(("Transactions aborted", text::grouped(transactions.aborted as i64)));
+        rows.push(("Records in last transaction", text::format_number(transactions.records as i64)));
+        rows.push(("Transactions committed", text::format_number(transactions.committed as i64)));
+        rows.push(("Transactions aborted", text::format_number(transactions.aborted as i64)));
     } else {
-        rows.push(("Records read", text::grouped(member.read as i64)));
+        rows.push(("Records read", text::format_number(member.read as i64)));
     }
     if let Some(ClientSpec::Consumer(spec)) = props.client.as_deref() {
         rows.extend(settings(spec));
@@ -105,14 +106,14 @@ fn MemberPanel(props: &MemberProps) -> Html {
                     <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Vanish))}
                         title="The process dies. Its group has to notice that">{ "Crash" }</button>
                     if has_controls && !member.assignment.is_empty() {
-                        <button class="button" onclick={read_again(&ui, actor, member)}>{ "Read from offset 0" }</button>
+                        <button class="button" onclick={seek_to_start(&ui, actor, member)}>{ "Read from offset 0" }</button>
                     }
                 </div>
             }
             <section>
                 <h3>{ "Assigned partitions" }</h3>
                 if member.assignment.is_empty() {
-                    <p class="quiet">{ "None" }</p>
+                    <p class="muted">{ "None" }</p>
                 } else {
                     <table class="table">
                         <thead><tr><th>{ "Partition" }</th><th>{ "Next offset" }</th><th>{ "Lag" }</th></tr></thead>
@@ -120,8 +121,8 @@ fn MemberPanel(props: &MemberProps) -> Html {
                             { for member.assignment.iter().map(|assigned| html! {
                                 <tr key={text::partition(&assigned.topic, assigned.partition)}>
                                     <td>{ partition_button(&ui, &assigned.topic, assigned.partition) }</td>
-                                    <td>{ assigned.position.map_or("–".into(), text::grouped) }</td>
-                                    <td>{ assigned.lag.map_or("–".into(), text::grouped) }</td>
+                                    <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
+                                    <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
                                 </tr>
                             }) }
                         </tbody>

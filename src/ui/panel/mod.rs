@@ -53,7 +53,7 @@ pub fn Panel(props: &PanelProps) -> Html {
                 <header>
                     <div>
                         <h2>{ "Legend" }</h2>
-                        <p class="small quiet">{ "Click anything on the page for details" }</p>
+                        <p class="small muted">{ "Click anything on the page for details" }</p>
                     </div>
                 </header>
                 <Legend />
@@ -73,7 +73,7 @@ pub fn Panel(props: &PanelProps) -> Html {
         Some(Selection::Member { group, name }) => member::member(app, group, name),
         Some(Selection::Transaction { id }) => transaction::transaction(app, id),
     };
-    // A new key for each selection resets what was scrolled or opened.
+    // A new key for each selection resets the scroll position and the component state.
     let key = format!("{:?}", app.selection);
     html! {
         <aside {key} ref={node} class={classes!("panel-region", match (&app.selection, &app.lesson) {
@@ -90,23 +90,23 @@ pub fn Panel(props: &PanelProps) -> Html {
 #[hook]
 fn use_focus(panel: &NodeRef, selection: &Option<Selection>) {
     let opener = use_mut_ref(|| None::<HtmlElement>);
-    // The focus when the selection changed. Drawing the page may remove the focused element, and the page may be drawn again
-    // before the effect.
-    let before = use_mut_ref(|| (None::<Selection>, None, false));
-    if before.borrow().0 != *selection {
+    // The focus when the selection changed. A render may remove the focused element, and there may be several renders
+    // before the effect runs.
+    let last_focus = use_mut_ref(|| (None::<Selection>, None, false));
+    if last_focus.borrow().0 != *selection {
         let focused = browser::focused();
         let is_inside = match (&focused, panel.cast::<Element>()) {
             (Some((element, _)), Some(panel)) => panel.contains(Some(element)),
             _ => false,
         };
-        *before.borrow_mut() = (selection.clone(), focused, is_inside);
+        *last_focus.borrow_mut() = (selection.clone(), focused, is_inside);
     }
     let panel = panel.clone();
     use_effect_with(selection.clone(), move |selection| {
         let Some(panel) = panel.cast::<Element>() else { return };
-        let (_, focused, is_inside) = before.borrow().clone();
+        let (_, focused, is_inside) = last_focus.borrow().clone();
         match (selection, focused) {
-            (Some(_), Some((element, is_shown))) if is_shown || is_inside => {
+            (Some(_), Some((element, is_focus_visible))) if is_focus_visible || is_inside => {
                 if !is_inside {
                     *opener.borrow_mut() = Some(element);
                 }
@@ -140,14 +140,14 @@ struct SheetProps {
 #[component]
 fn Sheet(props: &SheetProps) -> Html {
     let ui = use_ui();
-    let close = Callback::from(move |_| ui.message(Msg::Select(None)));
+    let close = Callback::from(move |_| ui.send(Msg::Select(None)));
     html! {
         <div class="panel">
             <header>
                 <div>
                     <h2 tabindex="-1">{ props.title.clone() }</h2>
                     if !props.subtitle.is_empty() {
-                        <p class="small quiet">{ props.subtitle.clone() }</p>
+                        <p class="small muted">{ props.subtitle.clone() }</p>
                     }
                 </div>
                 <button class="button plain icon" onclick={close} aria-label="Close" title="Close (Esc)">{ icon("M6 6l12 12M18 6L6 18") }</button>
@@ -175,9 +175,9 @@ pub fn partition_button(ui: &Ui, topic: &Rc<str>, index: i32) -> Html {
 }
 
 /// A placeholder for details that the worker has not sent yet, or can no longer find.
-fn missing(details: Option<&Details>) -> Html {
+fn placeholder(details: Option<&Details>) -> Html {
     match details {
-        Some(Details::Unavailable { why }) => html! { <p class="quiet">{ why.clone() }</p> },
-        _ => html! { <p class="quiet">{ "Loading" }</p> },
+        Some(Details::Unavailable { reason }) => html! { <p class="muted">{ reason.clone() }</p> },
+        _ => html! { <p class="muted">{ "Loading" }</p> },
     }
 }

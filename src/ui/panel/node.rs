@@ -31,9 +31,9 @@ pub fn node(app: &App, id: i32) -> Html {
     if node.is_broker {
         rows.extend([
             ("Leads", text::count(leads, "partition")),
-            ("Replicas", text::grouped(replicas.count() as i64)),
-            ("Client connections", text::grouped(i64::from(node.connections))),
-            ("Client requests", text::grouped(node.requests as i64)),
+            ("Replicas", text::format_number(replicas.count() as i64)),
+            ("Client connections", text::format_number(i64::from(node.connections))),
+            ("Client requests", text::format_number(node.requests as i64)),
         ]);
     }
     if node.is_controller {
@@ -41,7 +41,7 @@ pub fn node(app: &App, id: i32) -> Html {
         rows.extend([("Controller", role.to_owned()), ("Epoch", node.epoch.to_string())]);
     }
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
-    let events = events::of(app, &Subject::Node(id, node.name().into()));
+    let events = events::latest(app, &Subject::Node(id, node.name().into()));
     let faults = FaultProps::new(node, &app.screen, false);
     html! { <NodePanel node={node.clone()} {rows} {events} {faults} /> }
 }

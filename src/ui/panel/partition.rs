@@ -10,20 +10,20 @@ use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::{Sheet, events, facts, missing};
+use super::{Sheet, events, facts, placeholder};
 use crate::ui::context::{use_query, use_ui};
 
 pub fn partition(app: &App, topic: &Rc<str>, index: i32) -> Html {
     let Some(partition) = app.screen.partition(topic, index) else { return Html::default() };
     let details = app.details.as_ref().filter(|details| match &***details {
         // Details of the partition that was selected before may arrive late.
-        Details::Partition(found) => found.directory.ends_with(&format!("/{topic}-{index}")),
+        Details::Partition(log_details) => log_details.directory.ends_with(&format!("/{topic}-{index}")),
         _ => true,
     });
     html! {
         <PartitionPanel topic={topic.clone()} partition={partition.clone()} details={details.cloned()}
             internal={app.screen.topic(topic).is_some_and(|topic| topic.internal)}
-            events={events::of(app, &Subject::Partition(topic.clone(), index))} />
+            events={events::latest(app, &Subject::Partition(topic.clone(), index))} />
     }
 }
 
@@ -43,23 +43,23 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
     let index = partition.index;
     use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
     let rows = [
-        ("Log start offset", text::grouped(partition.log_start)),
-        ("Last stable offset", text::grouped(partition.last_stable)),
-        ("High watermark", text::grouped(partition.high_watermark)),
-        ("Stored up to", text::grouped(partition.durable_end)),
-        ("Log end offset", text::grouped(partition.log_end)),
+        ("Log start offset", text::format_number(partition.log_start)),
+        ("Last stable offset", text::format_number(partition.last_stable)),
+        ("High watermark", text::format_number(partition.high_watermark)),
+        ("Stored up to", text::format_number(partition.durable_end)),
+        ("Log end offset", text::format_number(partition.log_end)),
         ("Leader epoch", partition.leader_epoch.to_string()),
         ("Size", text::size(partition.bytes)),
     ];
     let delete = Dialog::DeleteRecords { topic: topic.clone(), partition: index, offset: partition.high_watermark };
-    let found = match props.details.as_deref() {
-        Some(Details::Partition(found)) => Some(found),
+    let log_details = match props.details.as_deref() {
+        Some(Details::Partition(log_details)) => Some(log_details),
         _ => None,
     };
     html! {
         <Sheet title={text::partition(topic, index)} subtitle="Partition">
-            if let Some(found) = found {
-                { log(partition, found) }
+            if let Some(log_details) = log_details {
+                { log(partition, log_details) }
             }
             if !props.internal {
                 <div class="actions">
@@ -70,12 +70,12 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
             if let Some(cleaning) = &partition.cleaning {
                 { compaction(cleaning) }
             }
-            if let Some(found) = found {
-                { producers(&found.producers) }
+            if let Some(log_details) = log_details {
+                { producers(&log_details.producers) }
                 { events::list(&props.events) }
-                <section><h3>{ "Segments and files" }</h3>{ segments(found) }</section>
+                <section><h3>{ "Segments and files" }</h3>{ segments(log_details) }</section>
             } else {
-                { missing(props.details.as_deref()) }
+                { placeholder(props.details.as_deref()) }
             }
         </Sheet>
     }
@@ -84,8 +84,8 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
 const WIDTH: f64 = 320.0;
 
 /// The whole log as a bar of segments. Their widths show their sizes.
-fn log(partition: &Partition, found: &PartitionDetails) -> Html {
-    let bar = segment_bar::lay_out(&found.segments, found.cleaning.as_ref(), WIDTH);
+fn log(partition: &Partition, log_details: &PartitionDetails) -> Html {
+    let bar = segment_bar::lay_out(&log_details.segments, log_details.cleaning.as_ref(), WIDTH);
     let marks = [
         ("start", "log start offset", partition.log_start),
         ("stable", "last stable offset", partition.last_stable),
@@ -94,8 +94,12 @@ fn log(partition: &Partition, found: &PartitionDetails) -> Html {
     // Usually the last stable offset is the high watermark.
     let marks: Vec<_> =
         marks.iter().filter(|(slug, _, offset)| *slug != "stable" || *offset < partition.high_watermark).collect();
-    let label =
-        format!("Log of {} segments, offsets {} to {}", found.segments.len(), partition.log_start, partition.log_end);
+    let label = format!(
+        "Log of {} segments, offsets {} to {}",
+        log_details.segments.len(),
+        partition.log_start,
+        partition.log_end
+    );
     html! {
         <figure class="segment-bar">
             <svg viewBox={format!("-5 0 {} 44", WIDTH + 10.0)} role="img" aria-label={label}>
@@ -134,8 +138,8 @@ fn compaction(cleaning: &Cleaning) -> Html {
         ("Log cleaner", if cleaning.is_running { "running" } else { "waiting" }.to_owned()),
         ("Clean", text::size(cleaning.clean_bytes)),
         ("Dirty", format!("{}, {} %", text::size(cleaning.dirty_bytes), cleaning.dirty_percent())),
-        ("First dirty offset", text::grouped(cleaning.first_dirty)),
-        ("Can be cleaned up to", text::grouped(cleaning.first_uncleanable)),
+        ("First dirty offset", text::format_number(cleaning.first_dirty)),
+        ("Can be cleaned up to", text::format_number(cleaning.first_uncleanable)),
     ];
     html! { <section><h3>{ "Compaction" }</h3>{ facts(&rows) }</section> }
 }
@@ -154,9 +158,9 @@ fn producers(producers: &[ProducerState]) -> Html {
                         <tr key={producer.id}>
                             <td>{ producer.id }</td>
                             <td>{ producer.epoch }</td>
-                            <td>{ number(i64::from(producer.last_sequence)) }</td>
-                            <td>{ number(producer.last_offset) }</td>
-                            <td>{ producer.transaction_start.map_or("none".into(), text::grouped) }</td>
+                            <td>{ format_optional(i64::from(producer.last_sequence)) }</td>
+                            <td>{ format_optional(producer.last_offset) }</td>
+                            <td>{ producer.transaction_start.map_or("none".into(), text::format_number) }</td>
                         </tr>
                     }) }
                 </tbody>
@@ -165,16 +169,16 @@ fn producers(producers: &[ProducerState]) -> Html {
     }
 }
 
-/// -1 stands for none.
-fn number(number: i64) -> String {
-    if number < 0 { "\u{2013}".into() } else { text::grouped(number) }
+/// Formats a number, with a dash for Kafka's -1 (none).
+fn format_optional(number: i64) -> String {
+    if number < 0 { "\u{2013}".into() } else { text::format_number(number) }
 }
 
-fn segments(found: &PartitionDetails) -> Html {
+fn segments(log_details: &PartitionDetails) -> Html {
     html! {
         <>
-            <p class="small quiet"><code>{ found.directory.clone() }</code></p>
-            <ul class="records">{ for found.segments.iter().rev().map(segment) }</ul>
+            <p class="small muted"><code>{ log_details.directory.clone() }</code></p>
+            <ul class="records">{ for log_details.segments.iter().rev().map(segment) }</ul>
         </>
     }
 }
@@ -183,11 +187,11 @@ fn segment(segment: &SegmentDetails) -> Html {
     html! {
         <li class="record" key={segment.base_offset}>
             <header>
-                <b>{ format!("{} to {}", text::grouped(segment.base_offset), text::grouped(segment.end_offset)) }</b>
+                <b>{ format!("{} to {}", text::format_number(segment.base_offset), text::format_number(segment.end_offset)) }</b>
                 <span>{ text::size(segment.bytes) }{ if segment.active { ", active" } else { "" } }</span>
             </header>
             if let Some(newest) = segment.newest_millis {
-                <p class="small quiet">{ "Newest record " }<time>{ text::timestamp(newest) }</time></p>
+                <p class="small muted">{ "Newest record " }<time>{ text::timestamp(newest) }</time></p>
             }
             <>{ for segment.files.iter().map(|file| html! { <p class="small"><code>{ file.clone() }</code></p> }) }</>
         </li>

@@ -27,13 +27,13 @@ struct ProducerProps {
 
 fn lose_response(client: &str) -> Action {
     let from = LinkEnd::Client(client.to_owned());
-    Action::Link(LinkAction::DropConnections { from, to: None, answers: 1 })
+    Action::Link(LinkAction::DropConnections { from, to: None, responses: 1 })
 }
 
 fn settings(spec: &ProducerSpec) -> [(&'static str, String); 4] {
     let keys = match spec.keys {
         0 => "none".to_owned(),
-        keys => text::grouped(keys.into()),
+        keys => text::format_number(keys.into()),
     };
     let batches = match spec.linger.as_millis() {
         0 => format!("up to {}, sent at once", text::size(spec.batch_bytes.into())),
@@ -55,10 +55,10 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     let in_flight = producer.sent.saturating_sub(producer.acked + producer.failed);
     let mut rows = vec![
         ("Topic", producer.topic.to_string()),
-        ("Records sent", text::grouped(producer.sent as i64)),
-        ("Acknowledged", text::grouped(producer.acked as i64)),
-        ("In flight", text::grouped(in_flight as i64)),
-        ("Failed", text::grouped(producer.failed as i64)),
+        ("Records sent", text::format_number(producer.sent as i64)),
+        ("Acknowledged", text::format_number(producer.acked as i64)),
+        ("In flight", text::format_number(in_flight as i64)),
+        ("Failed", text::format_number(producer.failed as i64)),
         ("Last error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {
@@ -69,9 +69,9 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     rows.extend(spec.into_iter().flat_map(settings));
     if let Some(transactions) = &producer.transactions {
         rows.push(("Transactional id", transactions.id.to_string()));
-        rows.push(("Records in last transaction", text::grouped(transactions.records as i64)));
-        rows.push(("Transactions committed", text::grouped(transactions.committed as i64)));
-        rows.push(("Transactions aborted", text::grouped(transactions.aborted as i64)));
+        rows.push(("Records in last transaction", text::format_number(transactions.records as i64)));
+        rows.push(("Transactions committed", text::format_number(transactions.committed as i64)));
+        rows.push(("Transactions aborted", text::format_number(transactions.aborted as i64)));
     }
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
@@ -83,7 +83,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 }
                 if spec.is_some() || producer.belongs_to_program() {
                     <button class="button" onclick={ui.on_command(lose_response(&producer.name))}
-                        title="The broker carries out the next request, but the connection breaks before the producer hears of it">
+                        title="The broker handles the next request, but the connection breaks before the response arrives">
                         { "Lose the next response" }
                     </button>
                 }

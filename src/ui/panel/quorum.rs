@@ -46,7 +46,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
             <tr key={node.id}>
                 <td><button class="button plain slim" onclick={ui.on_select(Selection::Node { id: node.id })}>{ node.name() }</button></td>
                 <td>{ state }</td>
-                <td>{ text::grouped(node.metadata_end) }</td>
+                <td>{ text::format_number(node.metadata_end) }</td>
                 <td>
                     if node.state == NodeState::Down {
                         <button class="button slim" onclick={act(NodeAction::Start)} aria-label={format!("Start controller {}", node.id)}>{ "Start" }</button>

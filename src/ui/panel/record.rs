@@ -10,33 +10,33 @@ use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::{Sheet, facts, missing};
+use super::{Sheet, facts, placeholder};
 use crate::ui::context::use_ui;
 
 pub fn record(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Details>, format: Format) -> Html {
     html! {
-        <Sheet title={format!("Record at offset {}", text::grouped(offset))} subtitle={text::partition(topic, partition)}>
+        <Sheet title={format!("Record at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
             { match details {
                 Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
-                    <Opened topic={topic.clone()} record={record.clone()} {format} />
+                    <RecordView topic={topic.clone()} record={record.clone()} {format} />
                 },
-                other => missing(other),
+                other => placeholder(other),
             } }
         </Sheet>
     }
 }
 
 #[derive(PartialEq, Properties)]
-struct OpenedProps {
+struct RecordViewProps {
     topic: Rc<str>,
     record: Record,
     format: Format,
 }
 
 #[component]
-fn Opened(props: &OpenedProps) -> Html {
+fn RecordView(props: &RecordViewProps) -> Html {
     let ui = use_ui();
-    let OpenedProps { topic, record, format } = props;
+    let RecordViewProps { topic, record, format } = props;
     let batch = Selection::Batch { topic: topic.clone(), partition: record.partition, offset: record.offset };
     let mut rows = vec![("Timestamp", text::timestamp(record.timestamp))];
     rows.extend(transaction(record.state).map(|state| ("Transaction", state.into())));
@@ -82,13 +82,13 @@ fn transaction(state: BatchState) -> Option<&'static str> {
 
 fn content(content: Option<&Content>, format: Format, null: &'static str) -> Html {
     match content {
-        None => html! { <p class="quiet">{ null }</p> },
-        Some(content) if content.len == 0 => html! { <p class="quiet">{ "empty" }</p> },
+        None => html! { <p class="muted">{ null }</p> },
+        Some(content) if content.len == 0 => html! { <p class="muted">{ "empty" }</p> },
         Some(content) => html! {
             <>
                 <pre class="content" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>
-                if content.is_cut() {
-                    <p class="small quiet">
+                if content.is_truncated() {
+                    <p class="small muted">
                         { format!("The first {} of {}", text::size(content.bytes.len() as u64), text::size(content.len as u64)) }
                     </p>
                 }
@@ -112,7 +112,7 @@ pub fn FormatChoice(props: &FormatProps) -> Html {
                 let ui = ui.clone();
                 html! {
                     <button key={format.label()} class="button slim" aria-pressed={(format == props.format).to_string()}
-                        onclick={Callback::from(move |_| ui.message(Msg::Format(format)))}>{ format.label() }</button>
+                        onclick={Callback::from(move |_| ui.send(Msg::Format(format)))}>{ format.label() }</button>
                 }
             }) }
         </div>

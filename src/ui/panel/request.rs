@@ -10,14 +10,14 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::fields::Fields;
-use super::{Sheet, facts, missing};
+use super::{Sheet, facts, placeholder};
 use crate::ui::context::use_query;
 
 pub fn request(app: &App) -> Html {
     match &app.exchange {
         Some(exchange) => html! { <RequestPanel exchange={exchange.clone()} details={app.details.clone()} /> },
         None => {
-            html! { <Sheet title="Request"><p class="quiet">{ "This request is no longer in the list." }</p></Sheet> }
+            html! { <Sheet title="Request"><p class="muted">{ "This request is no longer in the list." }</p></Sheet> }
         }
     }
 }
@@ -31,7 +31,7 @@ struct RequestProps {
 #[component]
 fn RequestPanel(props: &RequestProps) -> Html {
     let exchange = &props.exchange;
-    // Ask again when the response arrives.
+    // Repeat the query when the response arrives.
     use_query(Query::Exchange { id: exchange.id }, exchange.response.is_some());
     let kind = Kind::of(exchange.api_key);
     let mut rows = vec![
@@ -51,13 +51,13 @@ fn RequestPanel(props: &RequestProps) -> Html {
             <p class={format!("group kind-{}", kind.slug())}><i class="swatch"></i>{ kind.label() }</p>
             { facts(&rows) }
             { match props.details.as_deref() {
-                Some(Details::Exchange(found)) => html! {
+                Some(Details::Exchange(frames)) => html! {
                     <>
-                        { frame("Request", &found.request) }
-                        { for found.response.iter().map(|response| frame("Response", response)) }
+                        { frame("Request", &frames.request) }
+                        { for frames.response.iter().map(|response| frame("Response", response)) }
                     </>
                 },
-                other => missing(other),
+                other => placeholder(other),
             } }
         </Sheet>
     }

@@ -25,7 +25,7 @@ pub fn state_diagram(diagram: &StateDiagram, state: &str, events: &[Rc<EventEntr
             <>{ for diagram.transitions.iter().filter_map(|(from, to)| {
                 let line = diagram.line(from, to)?;
                 let is_last = is_last(from, to);
-                // A new key for each change starts the animation again.
+                // A new key for each change restarts the animation.
                 let key = if is_last { last.map_or(0, |(id, _)| id) } else { 0 };
                 Some(html! {
                     <path key={format!("{from} {to} {key}")} class={classes!("transition", is_last.then_some("last"))}

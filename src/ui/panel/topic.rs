@@ -14,8 +14,8 @@ use crate::ui::context::{use_query, use_ui};
 
 pub fn topic(app: &App, name: &Rc<str>) -> Html {
     let Some(topic) = app.screen.topic(name) else { return Html::default() };
-    let configs = app.configs.as_ref().filter(|(of, _)| of == name).map(|(_, configs)| configs.clone());
-    let events = events::of(app, &Subject::Topic(name.clone()));
+    let configs = app.configs.as_ref().filter(|(owner, _)| owner == name).map(|(_, configs)| configs.clone());
+    let events = events::latest(app, &Subject::Topic(name.clone()));
     html! { <TopicPanel topic={topic.clone()} {configs} {events} /> }
 }
 
@@ -61,8 +61,8 @@ fn TopicPanel(props: &TopicProps) -> Html {
                         { for topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0).map(|partition| html! {
                             <tr key={partition.index}>
                                 <td>{ partition_button(&ui, &topic.name, partition.index) }</td>
-                                <td>{ text::grouped(partition.log_start) }</td>
-                                <td>{ text::grouped(partition.log_end) }</td>
+                                <td>{ text::format_number(partition.log_start) }</td>
+                                <td>{ text::format_number(partition.log_end) }</td>
                                 <td>{ text::size(partition.bytes) }</td>
                             </tr>
                         }) }
@@ -93,7 +93,7 @@ pub fn Configs(props: &ConfigsProps) -> Html {
         props.topic.configs.iter().map(|(name, value)| Config {
             name: name.clone(),
             value: value.clone(),
-            own: true,
+            is_override: true,
             ..Config::default()
         })
     };
@@ -109,15 +109,15 @@ pub fn Configs(props: &ConfigsProps) -> Html {
 }
 
 fn configs(configs: &[Config], show_defaults: bool) -> Html {
-    let shown: Vec<_> = configs.iter().filter(|config| show_defaults || config.own).collect();
+    let shown: Vec<_> = configs.iter().filter(|config| show_defaults || config.is_override).collect();
     if shown.is_empty() {
-        return html! { <p class="quiet">{ "No overrides. The broker\u{2019}s defaults apply." }</p> };
+        return html! { <p class="muted">{ "No overrides. The broker\u{2019}s defaults apply." }</p> };
     }
     html! {
         <dl class="facts config-values">
             { for shown.iter().map(|config| html! {
                 <key={&*config.name}>
-                    <dt class={classes!(config.own.then_some("override"))} title={config.documentation.to_string()}><code>{ config.name.clone() }</code></dt>
+                    <dt class={classes!(config.is_override.then_some("override"))} title={config.documentation.to_string()}><code>{ config.name.clone() }</code></dt>
                     <dd class="mono">{ if config.value.is_empty() { "\u{2013}".into() } else { config.value.clone() } }</dd>
                 </>
             }) }

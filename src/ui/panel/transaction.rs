@@ -10,10 +10,10 @@ use yew::prelude::*;
 use super::{Sheet, events, facts, state_diagram};
 
 pub fn transaction(app: &App, id: &Rc<str>) -> Html {
-    let Some(transaction) = app.screen.transactions.iter().find(|known| known.id == *id) else {
+    let Some(transaction) = app.screen.transactions.iter().find(|transaction| transaction.id == *id) else {
         return Html::default();
     };
-    let events = events::of(app, &Subject::Transaction(id.clone()));
+    let events = events::latest(app, &Subject::Transaction(id.clone()));
     let mut rows = vec![
         ("State", transaction.state.to_string()),
         ("Producer id", transaction.producer_id.to_string()),
@@ -33,7 +33,7 @@ pub fn transaction(app: &App, id: &Rc<str>) -> Html {
             <section>
                 <h3>{ "Partitions in the transaction" }</h3>
                 if transaction.partitions.is_empty() {
-                    <p class="quiet">{ "None" }</p>
+                    <p class="muted">{ "None" }</p>
                 } else {
                     <ul class="partitions">
                         { for transaction.partitions.iter().map(|(topic, index)| {

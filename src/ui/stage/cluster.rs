@@ -28,14 +28,14 @@ const DENSE_NAME_WIDTH: f64 = 142.0;
 const TOPIC_GAP: f64 = 10.0;
 const PARTITION_GAP: f64 = 16.0;
 /// Below this stage width, a broker's partitions are stacked vertically, each between its name and its status.
-const STACKED: f64 = 440.0;
-const STACKED_TEXT: f64 = 196.0;
+const STACK_BELOW_WIDTH: f64 = 440.0;
+const STACKED_TEXT_WIDTH: f64 = 196.0;
 
 #[derive(PartialEq, Properties)]
 pub struct ClusterProps {
     pub screen: Screen,
     pub selection: Option<Selection>,
-    pub internal_shown: bool,
+    pub show_internal: bool,
     pub running: bool,
 }
 
@@ -56,22 +56,22 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let (width, _) = use_size(&matrix);
     let screen = &props.screen;
     let (internal, topics): (Vec<_>, Vec<_>) = screen.topics.iter().cloned().partition(|topic| topic.internal);
-    let is_stacked = width < STACKED;
+    let is_stacked = width < STACK_BELOW_WIDTH;
     let brokers = screen.brokers().count();
     let has_many_brokers = brokers > 4;
     let name_width = if has_many_brokers { DENSE_NAME_WIDTH } else { NAME_WIDTH };
-    let shown = lay_out(&topics, props, width, name_width, is_stacked);
+    let layouts = lay_out(&topics, props, width, name_width, is_stacked);
     let is_busy = use_is_busy(screen);
     let running = screen.brokers().filter(|node| node.state == NodeState::Running).count();
-    let style = shown.iter().fold(format!("grid-template-columns:{name_width}px"), |style, shown| {
-        format!("{style} {TOPIC_GAP}px repeat({},{}px)", shown.columns.count, shown.columns.width)
+    let style = layouts.iter().fold(format!("grid-template-columns:{name_width}px"), |style, layout| {
+        format!("{style} {TOPIC_GAP}px repeat({},{}px)", layout.columns.count, layout.columns.width)
     });
     html! {
         <section class="cluster" aria-label="Brokers">
             <header>
                 <h2>{ "Brokers" }</h2>
                 if props.running {
-                    <span class="small quiet">{ format!("{running} of {brokers} running") }</span>
+                    <span class="small muted">{ format!("{running} of {brokers} running") }</span>
                 }
                 <div class="group push">
                     <button class="button slim" onclick={ui.on_command(Command::AddBroker)} aria-label="Add broker">{ "Add" }</button>
@@ -83,23 +83,23 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                 style={(!is_stacked).then_some(style)}>
                 <div class="heads">
                     { controllers(&ui, screen) }
-                    { for shown.iter().map(|shown| html! {
-                        <TopicHead key={&*shown.topic.name} topic={shown.topic.clone()} detail={shown.columns.detail} line={shown.line}
-                            columns={shown.columns.count} selected={selected_partition(&props.selection, &shown.topic.name)} />
+                    { for layouts.iter().map(|layout| html! {
+                        <TopicHead key={&*layout.topic.name} topic={layout.topic.clone()} detail={layout.columns.detail} line={layout.line}
+                            columns={layout.columns.count} selected={selected_partition(&props.selection, &layout.topic.name)} />
                     }) }
                 </div>
-                { for screen.brokers().map(|node| broker(&ui, props, node, &shown, is_busy)) }
+                { for screen.brokers().map(|node| broker(&ui, props, node, &layouts, is_busy)) }
                 if !is_stacked {
-                    <div class="watermarks" aria-hidden="true">{ for shown.iter().flat_map(high_watermarks) }</div>
+                    <div class="watermarks" aria-hidden="true">{ for layouts.iter().flat_map(high_watermarks) }</div>
                 }
             </div>
             if !props.running {
-                <p class="nothing" role="status">{ not_running(screen) }</p>
+                <p class="empty-state" role="status">{ not_running_message(screen) }</p>
             } else if topics.is_empty() {
-                <p class="nothing">{ "No topics yet. Create one to see its partitions here." }</p>
+                <p class="empty-state">{ "No topics yet. Create one to see its partitions here." }</p>
             }
             if !internal.is_empty() {
-                <InternalTopics topics={internal} shown={props.internal_shown} />
+                <InternalTopics topics={internal} shown={props.show_internal} />
             }
         </section>
     }
@@ -108,7 +108,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
 /// With more new records than this in a second, batches do not slide.
 const MAX_SLIDING_RECORDS: f64 = 12.0;
 
-/// Whether so many records arrive that nobody could follow their animations.
+/// Whether records arrive too fast to animate.
 #[hook]
 fn use_is_busy(screen: &Screen) -> bool {
     // The time and the record count at the last check, and the result of that check.
@@ -124,7 +124,7 @@ fn use_is_busy(screen: &Screen) -> bool {
     last.2
 }
 
-fn not_running(screen: &Screen) -> &'static str {
+fn not_running_message(screen: &Screen) -> &'static str {
     if screen.brokers().count() > 0 && screen.brokers().all(|node| node.state == NodeState::Down) {
         "No broker is running. Start one."
     } else {
@@ -132,7 +132,7 @@ fn not_running(screen: &Screen) -> &'static str {
     }
 }
 
-/// Shares the width among the topics, and lays out the batches of each partition once for all of its replicas.
+/// Divides the width among the topics, and lays out the batches of each partition once for all of its replicas.
 fn lay_out<'a>(
     topics: &'a [Rc<Topic>],
     props: &ClusterProps,
@@ -142,15 +142,15 @@ fn lay_out<'a>(
 ) -> Vec<TopicLayout<'a>> {
     let partitions: Vec<usize> = topics.iter().map(|topic| topic.partitions.len()).collect();
     let selected = props.selection.as_ref().and_then(Selection::topic);
-    let open = topics.iter().position(|topic| Some(&topic.name) == selected);
+    let selected_index = topics.iter().position(|topic| Some(&topic.name) == selected);
     let columns = if is_stacked {
-        columns::stack(&partitions, open, (width - STACKED_TEXT).max(40.0))
+        columns::stack(&partitions, selected_index, (width - STACKED_TEXT_WIDTH).max(40.0))
     } else {
-        let room = width - name_width - TOPIC_GAP * topics.len() as f64;
-        columns::lay_out(&partitions, open, room)
+        let available = width - name_width - TOPIC_GAP * topics.len() as f64;
+        columns::lay_out(&partitions, selected_index, available)
     };
     let mut line = 2;
-    let shown = topics.iter().zip(columns).map(|(topic, columns)| {
+    let layouts = topics.iter().zip(columns).map(|(topic, columns)| {
         let first = line + 1;
         line = first + columns.count;
         let gap = if is_stacked { 0.0 } else { PARTITION_GAP };
@@ -162,7 +162,7 @@ fn lay_out<'a>(
             if columns.detail >= Detail::Batches { topic.partitions.iter().map(tape).collect() } else { Vec::new() };
         TopicLayout { topic, columns, line: first, tapes, consumers: consumers(&topic.name, &props.screen.groups) }
     });
-    shown.collect()
+    layouts.collect()
 }
 
 fn selected_partition(selection: &Option<Selection>, name: &str) -> Option<i32> {
@@ -210,7 +210,7 @@ fn TopicHead(props: &TopicHeadProps) -> Html {
                     <button class="button plain slim" onclick={ui.on_select(Selection::Topic { name: topic.name.clone() })}>{ topic.name.clone() }</button>
                 </h3>
                 if let Some(replication) = replication {
-                    <span class="small quiet">{ replication }</span>
+                    <span class="small muted">{ replication }</span>
                 }
                 if let Some(policy) = cleanup_policy(topic) {
                     <span class="tag">{ policy }</span>
@@ -250,7 +250,7 @@ fn cleanup_policy(topic: &Topic) -> Option<Rc<str>> {
 }
 
 /// A broker with its replicas.
-fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[TopicLayout<'_>], is_busy: bool) -> Html {
+fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
     let now = props.screen.clock.now_micros;
     let act = |action: NodeAction| ui.on_command(Action::Node(NodeId(node.id), action));
     let (dot, state) = match node.state {
@@ -262,7 +262,7 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[TopicLayout<'
         NodeState::Stopping => ("busy", "stopping".to_owned()),
         NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
     };
-    let status_text = text::joined([&state, &node.faults.text()]);
+    let status_text = text::join_non_empty([&state, &node.faults.text()]);
     let is_down = node.state == NodeState::Down;
     let is_selected = props.selection == Some(Selection::Node { id: node.id });
     let name = node.name();
@@ -287,13 +287,13 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, shown: &[TopicLayout<'
                     </div>
                 }
             </div>
-            if !shown.is_empty() && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
-                <p class="offer">
+            if !layouts.is_empty() && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
+                <p class="spread-hint">
                     { "No partitions yet." }
                     <button class="button slim" onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>{ "Spread partitions over all brokers" }</button>
                 </p>
             } else {
-                { for shown.iter().map(|shown| replicas(props, node, shown, is_busy)) }
+                { for layouts.iter().map(|layout| replicas(props, node, layout, is_busy)) }
             }
         </article>
     }
@@ -305,27 +305,27 @@ fn has_replicas(screen: &Screen, broker: i32) -> bool {
 }
 
 /// The replicas of a topic on a broker.
-fn replicas(props: &ClusterProps, node: &Rc<Node>, shown: &TopicLayout<'_>, is_busy: bool) -> Html {
-    let (topic, detail) = (shown.topic, shown.columns.detail);
+fn replicas(props: &ClusterProps, node: &Rc<Node>, layout: &TopicLayout<'_>, is_busy: bool) -> Html {
+    let (topic, detail) = (layout.topic, layout.columns.detail);
     if detail == Detail::Counts {
-        return counts(node, shown);
+        return counts(node, layout);
     }
     let cell = |(column, partition): (usize, &Rc<Partition>)| {
         let selected_batch = match &props.selection {
-            Some(Selection::Batch { topic: of, partition: index, offset })
-                if *of == topic.name && *index == partition.index =>
+            Some(Selection::Batch { topic: batch_topic, partition: index, offset })
+                if *batch_topic == topic.name && *index == partition.index =>
             {
                 Some(*offset)
             }
             _ => None,
         };
         let is_leader = partition.leader == node.id;
-        let consumers = shown.consumers.iter().filter(|consumer| is_leader && consumer.partition == partition.index);
+        let consumers = layout.consumers.iter().filter(|consumer| is_leader && consumer.partition == partition.index);
         let replica = partition.replicas.iter().find(|replica| replica.broker == node.id);
         let state = replica.map(|replica| describe(partition, replica, node, props.screen.clock.now_micros));
         html! {
-            <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={shown.line + column} {detail} topic={topic.name.clone()}
-                partition={partition.clone()} tape={shown.tapes.get(column).cloned()} broker={node.id} {state}
+            <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={layout.line + column} {detail} topic={topic.name.clone()}
+                partition={partition.clone()} tape={layout.tapes.get(column).cloned()} broker={node.id} {state}
                 consumers={consumers.cloned().collect::<Vec<_>>()} selected={selected_batch} {is_busy} />
         }
     };
@@ -333,15 +333,16 @@ fn replicas(props: &ClusterProps, node: &Rc<Node>, shown: &TopicLayout<'_>, is_b
 }
 
 /// How many partitions of a collapsed topic a broker leads and follows.
-fn counts(node: &Node, shown: &TopicLayout<'_>) -> Html {
-    let partitions = shown.topic.partitions.iter();
+fn counts(node: &Node, layout: &TopicLayout<'_>) -> Html {
+    let partitions = layout.topic.partitions.iter();
     let leads = partitions.clone().filter(|partition| partition.leader == node.id).count();
-    let has = partitions.filter(|partition| partition.replicas.iter().any(|replica| replica.broker == node.id)).count();
+    let hosted =
+        partitions.filter(|partition| partition.replicas.iter().any(|replica| replica.broker == node.id)).count();
     html! {
-        <div key={&*shown.topic.name} class="replica counts" style={format!("grid-column:{}", shown.line)}>
-            <code class="name">{ shown.topic.name.clone() }</code>
+        <div key={&*layout.topic.name} class="replica counts" style={format!("grid-column:{}", layout.line)}>
+            <code class="name">{ layout.topic.name.clone() }</code>
             <p>{ format!("leads {leads}") }</p>
-            <p>{ format!("copies {}", has - leads) }</p>
+            <p>{ format!("copies {}", hosted - leads) }</p>
         </div>
     }
 }
@@ -351,16 +352,16 @@ const WATERMARK_LABEL_WIDTH: f64 = 120.0;
 const SHORT_WIDTH: f64 = 170.0;
 
 /// The high watermarks below the last broker.
-fn high_watermarks<'a>(shown: &'a TopicLayout<'_>) -> impl Iterator<Item = Html> + 'a {
-    let partitions = shown.topic.partitions.iter().zip(&shown.tapes).enumerate();
-    partitions.filter(|_| shown.columns.detail == Detail::Full).map(|(column, (partition, tape))| {
+fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = Html> + 'a {
+    let partitions = layout.topic.partitions.iter().zip(&layout.tapes).enumerate();
+    partitions.filter(|_| layout.columns.detail == Detail::Full).map(|(column, (partition, tape))| {
         let right = tape.width - tape.x_of(partition.high_watermark);
         // At the left end there is no room for the label before the line.
-        let is_left = shown.columns.width - right < WATERMARK_LABEL_WIDTH;
+        let is_left = layout.columns.width - right < WATERMARK_LABEL_WIDTH;
         html! {
-            <p key={format!("{}-{}", shown.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
-                style={format!("grid-column:{};--line:{right:.1}px", shown.line + column)}>
-                <span>{ if shown.columns.width < SHORT_WIDTH { "" } else { "committed " } }<b>{ text::grouped(partition.high_watermark) }</b></span>
+            <p key={format!("{}-{}", layout.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
+                style={format!("grid-column:{};--line:{right:.1}px", layout.line + column)}>
+                <span>{ if layout.columns.width < SHORT_WIDTH { "" } else { "committed " } }<b>{ text::format_number(partition.high_watermark) }</b></span>
             </p>
         }
     })
@@ -392,7 +393,7 @@ fn InternalTopics(props: &InternalProps) -> Html {
     let ui = use_ui();
     let toggle = {
         let (ui, shown) = (ui.clone(), props.shown);
-        Callback::from(move |_| ui.message(Msg::ShowInternal(!shown)))
+        Callback::from(move |_| ui.send(Msg::ShowInternal(!shown)))
     };
     html! {
         <section class="internal" aria-label="Internal topics">
@@ -415,14 +416,14 @@ fn internal_topic(ui: &Ui, topic: &Rc<Topic>) -> Html {
                 <h3>
                     <button class="button plain slim" onclick={ui.on_select(Selection::Topic { name: topic.name.clone() })}>{ topic.name.clone() }</button>
                 </h3>
-                <span class="small quiet">{ format!("{}, {} with records", text::count(topic.partitions.len(), "partition"), used.len()) }</span>
+                <span class="small muted">{ format!("{}, {} with records", text::count(topic.partitions.len(), "partition"), used.len()) }</span>
             </header>
             <ul>
                 { for used.iter().map(|partition| html! {
                     <li key={partition.index}>
                         { partition_button(ui, &topic.name, partition.index) }
-                        <span>{ format!("end {}", text::grouped(partition.log_end)) }</span>
-                        <span class="quiet">{ text::size(partition.bytes) }</span>
+                        <span>{ format!("end {}", text::format_number(partition.log_end)) }</span>
+                        <span class="muted">{ text::size(partition.bytes) }</span>
                     </li>
                 }) }
             </ul>

@@ -35,7 +35,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <button class="button plain slim" onclick={ui.on_select(Selection::Group { id: group.id.clone() })}>
                     <b>{ group.id.clone() }</b>
                 </button>
-                <span class="group small quiet"><i class={classes!("dot", dot)}></i>{ state }</span>
+                <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
             if let Some((rebalance, now)) = &props.rebalance {
                 { rebalance::strip(rebalance, group, *now) }
@@ -47,7 +47,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                     })} />
             }) }</>
             if group.members.is_empty() {
-                <p class="small quiet">{ "No members. The committed offsets are kept." }</p>
+                <p class="small muted">{ "No members. The committed offsets are kept." }</p>
             }
         </section>
     }
@@ -75,19 +75,19 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <i class={classes!("mark", member_color(props.index))}></i>
                 <span>{ member.client_id.clone() }</span>
                 if member.leader {
-                    <span class="small quiet" title="Assigns the partitions to the members">{ "leader" }</span>
+                    <span class="small muted" title="Assigns the partitions to the members">{ "leader" }</span>
                 }
                 if member.actor.is_some() && !member.running {
                     <span class="small paused-mark" title="Stays in the group but fetches nothing">{ "paused" }</span>
                 }
             </p>
             if let Some(processing) = &member.processing {
-                <p class="small quiet"><code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code></p>
+                <p class="small muted"><code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code></p>
                 <p class="figures">
-                    <span><b>{ text::grouped(processing.transactions.committed as i64) }</b>{ " committed" }</span>
-                    <span><b>{ text::grouped(processing.transactions.aborted as i64) }</b>{ " aborted" }</span>
+                    <span><b>{ text::format_number(processing.transactions.committed as i64) }</b>{ " committed" }</span>
+                    <span><b>{ text::format_number(processing.transactions.aborted as i64) }</b>{ " aborted" }</span>
                     if processing.is_open {
-                        <span class="open-transaction">{ format!("{} open", text::grouped(processing.transactions.records as i64)) }</span>
+                        <span class="open-transaction">{ format!("{} open", text::format_number(processing.transactions.records as i64)) }</span>
                     }
                 </p>
             }
@@ -95,7 +95,7 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <p class="small error">{ error.clone() }</p>
             }
             if member.assignment.is_empty() {
-                <p class="small quiet">{ if &*member.state == "Stable" { "no partitions".to_owned() } else { member.state.to_lowercase() } }</p>
+                <p class="small muted">{ if &*member.state == "Stable" { "no partitions".to_owned() } else { member.state.to_lowercase() } }</p>
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
             }
@@ -106,18 +106,18 @@ fn MemberCard(props: &MemberProps) -> Html {
 fn assigned(assigned: &Assigned) -> Html {
     let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
         (Ownership::Owned, Some(0)) => (None, None, "caught up".to_owned()),
-        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("{} behind", text::grouped(lag))),
+        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("{} behind", text::format_number(lag))),
         (Ownership::Owned, None) => (None, None, String::new()),
-        (Ownership::Revoking, _) => (Some("leaving"), None, "to give up".into()),
-        (Ownership::Revoked { to: None }, _) => (Some("given-up"), None, "given up".into()),
-        (Ownership::Revoked { to: Some(consumer) }, _) => (Some("given-up"), None, format!("to {consumer}")),
+        (Ownership::Revoking, _) => (Some("revoking"), None, "to give up".into()),
+        (Ownership::Revoked { to: None }, _) => (Some("revoked"), None, "given up".into()),
+        (Ownership::Revoked { to: Some(consumer) }, _) => (Some("revoked"), None, format!("to {consumer}")),
         (Ownership::Pending, _) => (Some("pending"), None, "pending".into()),
     };
     let partition = text::partition(&assigned.topic, assigned.partition);
     html! {
         <li key={partition.clone()} {class}>
             <code>{ partition }</code>
-            <span>{ assigned.position.map_or("–".into(), text::grouped) }</span>
+            <span>{ assigned.position.map_or("–".into(), text::format_number) }</span>
             <span class={classes!("lag", lag_class)}>{ status_text }</span>
         </li>
     }

@@ -21,7 +21,7 @@ use super::motion::Motion;
 pub struct StageProps {
     pub screen: Screen,
     pub selection: Option<Selection>,
-    pub internal_shown: bool,
+    pub show_internal: bool,
     pub motion: Motion,
     pub running: bool,
 }
@@ -48,7 +48,7 @@ pub fn Stage(props: &StageProps) -> Html {
                             selected={props.selection == Some(Selection::Producer { name: producer.name.clone() })} />
                     }) }</>
                     if props.running && screen.producers.is_empty() {
-                        <p class="nothing">{ "No producers. Add one, or send a record yourself." }</p>
+                        <p class="empty-state">{ "No producers. Add one, or send a record yourself." }</p>
                     }
                 </div>
                 if !screen.transactions.is_empty() {
@@ -61,7 +61,7 @@ pub fn Stage(props: &StageProps) -> Html {
                     </div>
                 }
             </div>
-            <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()} internal_shown={props.internal_shown}
+            <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()} show_internal={props.show_internal}
                 running={props.running} />
             <div class="column clients">
                 <header>
@@ -74,7 +74,7 @@ pub fn Stage(props: &StageProps) -> Html {
                             rebalance={rebalance::recent(screen, &group.id)} />
                     }) }</>
                     if props.running && screen.groups.is_empty() {
-                        <p class="nothing">{ "No consumers. Add one to read a topic." }</p>
+                        <p class="empty-state">{ "No consumers. Add one to read a topic." }</p>
                     }
                 </div>
                 <button class="button plain slim" onclick={ui.on_open(Dialog::NewProcessor)}

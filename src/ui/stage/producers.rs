@@ -21,7 +21,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
     let dot = match (&producer.last_error, producer.running) {
-        (Some(_), _) => "bad",
+        (Some(_), _) => "dot-error",
         (None, true) => "on",
         (None, false) => "off",
     };
@@ -31,13 +31,13 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ producer.name.clone() }</span></p>
             if !producer.topic.is_empty() {
-                <p class="small quiet">{ "to " }<code>{ producer.topic.clone() }</code></p>
+                <p class="small muted">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
-            <p class="figures"><span><b>{ text::grouped(producer.acked as i64) }</b>{ " acknowledged" }</span></p>
+            <p class="figures"><span><b>{ text::format_number(producer.acked as i64) }</b>{ " acknowledged" }</span></p>
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
-                    <span><b>{ text::grouped(transactions.committed as i64) }</b>{ " committed" }</span>
-                    <span><b>{ text::grouped(transactions.aborted as i64) }</b>{ " aborted" }</span>
+                    <span><b>{ text::format_number(transactions.committed as i64) }</b>{ " committed" }</span>
+                    <span><b>{ text::format_number(transactions.aborted as i64) }</b>{ " aborted" }</span>
                 </p>
             }
             if let Some(error) = &producer.last_error {
@@ -64,7 +64,7 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
         "PrepareAbort" => ("busy", "aborting"),
         "PrepareEpochFence" => ("busy", "fencing the producer"),
         "CompleteCommit" => ("off", "committed"),
-        "CompleteAbort" => ("bad", "aborted"),
+        "CompleteAbort" => ("dot-error", "aborted"),
         _ => ("off", "no transaction yet"),
     };
     html! {
@@ -72,7 +72,7 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
             <button class="card-button" aria-label={format!("Transactional id {}", transaction.id)}
                 onclick={ui.on_select(Selection::Transaction { id: transaction.id.clone() })}></button>
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ transaction.id.clone() }</span></p>
-            <p class="small quiet">{ state }</p>
+            <p class="small muted">{ state }</p>
         </article>
     }
 }
@@ -90,7 +90,7 @@ pub fn RateControl(props: &RateProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
     if producer.belongs_to_program() {
-        return html! { <p class="small quiet">{ "runs in the Code tab" }</p> };
+        return html! { <p class="small muted">{ "runs in the Code tab" }</p> };
     }
     let set = |rate: Option<u32>| {
         let rate_milli = rate.unwrap_or(producer.rate_milli);

@@ -17,15 +17,15 @@ const MAX_LANES: usize = 24;
 pub fn recent(screen: &Screen, group: &str) -> Option<(Rc<Rebalance>, u64)> {
     let now = screen.clock.now_micros;
     let last = last(screen, |rebalance| *rebalance.group == *group)?;
-    match last.ended_micros {
+    match last.end_micros {
         None => Some((last.clone(), now)),
         // A constant time avoids rendering the finished rebalance again.
         Some(end) => (end + SHOWN_MICROS > now).then(|| (last.clone(), end)),
     }
 }
 
-fn last(screen: &Screen, is_wanted: impl Fn(&Rebalance) -> bool) -> Option<&Rc<Rebalance>> {
-    screen.rebalances.iter().filter(|rebalance| is_wanted(rebalance)).max_by_key(|rebalance| rebalance.id)
+fn last(screen: &Screen, predicate: impl Fn(&Rebalance) -> bool) -> Option<&Rc<Rebalance>> {
+    screen.rebalances.iter().filter(|rebalance| predicate(rebalance)).max_by_key(|rebalance| rebalance.id)
 }
 
 /// The small version on the stage.
@@ -41,20 +41,20 @@ pub fn strip(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
 /// The large version in the panel of a group: its last rebalance, and for comparison the last one of the other kind
 /// that any group had.
 pub fn comparison(screen: &Screen, group: &Group) -> Html {
-    let Some(own) = last(screen, |rebalance| *rebalance.group == *group.id) else { return Html::default() };
-    let other = last(screen, |rebalance| rebalance.is_cooperative() != own.is_cooperative());
+    let Some(latest) = last(screen, |rebalance| *rebalance.group == *group.id) else { return Html::default() };
+    let other = last(screen, |rebalance| rebalance.is_cooperative() != latest.is_cooperative());
     let group_of = |rebalance: &Rebalance| screen.groups.iter().find(|group| group.id == rebalance.group);
     let (missing, assignor) =
-        if own.is_cooperative() { ("an eager", "range") } else { ("a cooperative", "cooperative-sticky") };
+        if latest.is_cooperative() { ("an eager", "range") } else { ("a cooperative", "cooperative-sticky") };
     html! {
         <section class="rebalances">
-            <h3>{ if own.ended_micros.is_none() { "Rebalance in progress" } else { "Last rebalance" } }</h3>
-            { figure(own, group, screen.clock.now_micros) }
+            <h3>{ if latest.end_micros.is_none() { "Rebalance in progress" } else { "Last rebalance" } }</h3>
+            { figure(latest, group, screen.clock.now_micros) }
             if let Some((other, group)) = other.and_then(|other| Some((other, group_of(other)?))) {
                 <h3>{ format!("For comparison: {}", group.id) }</h3>
                 { figure(other, group, screen.clock.now_micros) }
             } else {
-                <p class="small quiet">
+                <p class="small muted">
                     { format!("To compare it with {missing} rebalance, add two consumers with the assignor {assignor} to another group.") }
                 </p>
             }
@@ -69,14 +69,14 @@ fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
             { lanes(rebalance, group, now) }
             <figcaption class="small">
                 <b>{ explanation(rebalance) }</b>
-                { format!(". {} in {}, {}.", interruption(rebalance, now), text::duration(now - rebalance.began_micros), text::count(rebalance.generations.len(), "generation")) }
+                { format!(". {} in {}, {}.", interruption(rebalance, now), text::duration(now - rebalance.start_micros), text::count(rebalance.generations.len(), "generation")) }
             </figcaption>
         </figure>
     }
 }
 
-/// The time that is drawn. Starts a little before the first interruption or generation: until then members only wait
-/// for their next heartbeat.
+/// The time range that is drawn. Starts a little before the first interruption or generation: until then members only
+/// wait for their next heartbeat.
 struct Window {
     from: f64,
     length: f64,
@@ -87,7 +87,7 @@ impl Window {
         let end = rebalance.end(now);
         let gaps = rebalance.lanes.iter().filter_map(|lane| Some(rebalance.gaps(lane, now).first()?.0));
         let generations = rebalance.generations.iter().map(|(at, _)| *at);
-        let first = gaps.chain(generations).min().unwrap_or(rebalance.began_micros);
+        let first = gaps.chain(generations).min().unwrap_or(rebalance.start_micros);
         let length = (end - first.min(end)).max(1_000) as f64;
         Self { from: first as f64 - length * 0.2, length: length * 1.4 }
     }
@@ -105,8 +105,8 @@ impl Window {
 
 fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let window = Window::new(rebalance, now);
-    // Members go on reading after the end of a rebalance.
-    let open_end = if rebalance.ended_micros.is_some() { u64::MAX } else { now };
+    // Members keep consuming after a rebalance has ended.
+    let open_end = if rebalance.end_micros.is_some() { u64::MAX } else { now };
     let lane = |lane: &Lane| {
         let partition = text::partition(&lane.topic, lane.partition);
         html! {
@@ -129,7 +129,7 @@ fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
         <ul class="lanes" aria-hidden="true">
             <>{ for rebalance.lanes.iter().take(MAX_LANES).map(lane) }</>
-            <li class="small quiet">
+            <li class="small muted">
                 <span>{ if hidden > 0 { format!("and {hidden} more") } else { String::new() } }</span>
                 <span class="generations">
                     { for rebalance.generations.iter().map(|(at, number)| html! {
@@ -144,7 +144,7 @@ fn lanes(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
 /// The colour of a member's card. Members that have left the group are grey.
 fn consumer_color(group: &Group, consumer: &str) -> String {
     let index = group.members.iter().position(|member| member.actor.as_deref() == Some(consumer));
-    index.map_or("mark-gone".into(), member_color)
+    index.map_or("mark-removed".into(), member_color)
 }
 
 fn kind(rebalance: &Rebalance) -> &'static str {
@@ -163,7 +163,7 @@ fn label(rebalance: &Rebalance, now: u64) -> String {
     format!("{} rebalance of {}: {}", kind(rebalance), rebalance.group, interruption(rebalance, now))
 }
 
-/// How many partitions nobody read for a while, and for how long at most.
+/// Describes how many partitions had no consumer, and the longest such gap.
 fn interruption(rebalance: &Rebalance, now: u64) -> String {
     match rebalance.interruptions(now) {
         (0, _) => "no partition stopped".into(),

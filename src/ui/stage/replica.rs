@@ -66,7 +66,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     let label = format!("{name} on broker {}: {status_text}", props.broker);
     let open = {
         let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
-        move || ui.message(Msg::Select(Some(selection.clone())))
+        move || ui.send(Msg::Select(Some(selection.clone())))
     };
     let onkeydown = {
         let open = open.clone();
@@ -90,17 +90,18 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
         };
     };
     let is_leader = matches!(status, ReplicaStatus::Leader | ReplicaStatus::Lossy | ReplicaStatus::Silent);
-    let is_exception = !matches!(status, ReplicaStatus::Leader | ReplicaStatus::Follower);
+    let is_abnormal = !matches!(status, ReplicaStatus::Leader | ReplicaStatus::Follower);
     let end = replica.and_then(|replica| replica.log_end).unwrap_or_default();
     let diverges_at = replica.and_then(|replica| replica.diverges_at);
-    let is_far = !is_leader && tape.oldest_offset().is_some_and(|oldest| end <= oldest) && end < partition.log_end;
+    let is_far_behind =
+        !is_leader && tape.oldest_offset().is_some_and(|oldest| end <= oldest) && end < partition.log_end;
     html! {
         <div {class} {style} data-anchor={anchor} role="group" aria-label={label} tabindex="-1" {onkeydown} {onclick}>
             <p class="caption">
                 <code class="name">{ name.clone() }</code>
-                <span>{ if is_exception || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
+                <span>{ if is_abnormal || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
                 if props.detail == Detail::Full {
-                    <code class="end">{ text::grouped(end) }</code>
+                    <code class="end">{ text::format_number(end) }</code>
                 }
             </p>
             if is_leader {
@@ -114,7 +115,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
             } else {
                 <div class="tape" aria-hidden="true">
                     <FollowerBatches tape={tape.clone()} {end} {diverges_at} is_busy={props.is_busy} />
-                    if is_far {
+                    if is_far_behind {
                         <span class="far">{ "\u{2039}" }</span>
                     }
                 </div>
@@ -144,14 +145,14 @@ fn FollowerBatches(props: &FollowerBatchesProps) -> Html {
     let tape = &props.tape;
     use_slide(tape, &track, props.is_busy);
     let is_lost = |block: &Block| props.diverges_at.is_some_and(|at| block.batch.last_offset >= at);
-    // The batches of the follower can have other sizes than those of the leader, where the logs differ.
-    let has = |block: &Block| {
+    // Where the logs diverge, the follower's batch boundaries can differ from the leader's.
+    let is_replicated = |block: &Block| {
         let offset = if is_lost(block) { block.batch.base_offset } else { block.batch.last_offset };
         offset < props.end
     };
     html! {
         <div class="track" ref={track} style={track_style(tape)}>
-            { for tape.blocks.iter().filter(|block| has(block)).map(|block| html! {
+            { for tape.blocks.iter().filter(|block| is_replicated(block)).map(|block| html! {
                 <i key={block.batch.base_offset} class={classes!("replicated", is_lost(block).then_some("lost"))} style={block_style(block)}></i>
             }) }
         </div>
@@ -182,16 +183,16 @@ fn Batches(props: &BatchesProps) -> Html {
     let ui = use_ui();
     let track = use_node_ref();
     let (partition, tape) = (&props.partition, &props.tape);
-    let last_old = use_slide(tape, &track, props.is_busy);
+    let last_seen_offset = use_slide(tape, &track, props.is_busy);
     let newest = newest_offset(tape);
     let is_lost = |block: &Block| partition.lost.is_some_and(|(_, end)| block.batch.base_offset < end);
     let is_shown = |offset: i64| tape.oldest_offset().is_some_and(|oldest| offset >= oldest);
     html! {
         <div class="track" ref={track} style={track_style(tape)}>
-            <>{ for tape.blocks.iter().filter(|block| !block.beyond).map(|block| {
-                batch(&ui, props, block, newest == Some(block.batch.base_offset), block.batch.base_offset > last_old)
+            <>{ for tape.blocks.iter().filter(|block| !block.diverged).map(|block| {
+                batch(&ui, props, block, newest == Some(block.batch.base_offset), block.batch.base_offset > last_seen_offset)
             }) }</>
-            <>{ for tape.blocks.iter().filter(|block| block.beyond && is_lost(block)).map(|block| html! {
+            <>{ for tape.blocks.iter().filter(|block| block.diverged && is_lost(block)).map(|block| html! {
                 <i key={format!("lost {}", block.batch.base_offset)} class="lost" style={block_style(block)}
                     title={format!("{}: committed, then lost in an unclean election", offsets(&block.batch))}></i>
             }) }</>
@@ -208,7 +209,7 @@ fn Batches(props: &BatchesProps) -> Html {
     }
 }
 
-fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_fresh: bool) -> Html {
+fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_new: bool) -> Html {
     let batch = &block.batch;
     let is_selected = props.selected == Some(batch.base_offset);
     let selection =
@@ -225,7 +226,7 @@ fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_fresh
     let label = format!("{}, {records}, {}{transaction}", offsets(batch), text::size(u64::from(batch.bytes)));
     html! {
         <button key={batch.base_offset} tabindex={if is_newest { "0" } else { "-1" }}
-            class={classes!("batch", is_fresh.then_some("fresh"), class, (!block.visible).then_some("uncommitted"), is_selected.then_some("selected"))}
+            class={classes!("batch", is_new.then_some("fresh"), class, (!block.is_readable).then_some("uncommitted"), is_selected.then_some("selected"))}
             style={block_style(block)}
             title={label.clone()} aria-label={label} onclick={ui.on_select(selection)}>
             { match batch.state {
@@ -259,10 +260,10 @@ fn block_label(block: &Block) -> String {
 
 /// The base offset of the leader's newest batch.
 fn newest_offset(tape: &Tape) -> Option<i64> {
-    tape.blocks.iter().rev().find(|block| !block.beyond).map(|block| block.batch.base_offset)
+    tape.blocks.iter().rev().find(|block| !block.diverged).map(|block| block.batch.base_offset)
 }
 
-/// More new batches than this at once do not slide in: nobody could follow them, and the animations would pile up.
+/// More new batches than this at once do not slide in, because the animations would pile up.
 const MAX_SLIDING_BATCHES: usize = 3;
 
 /// Slides the batches to the left when new ones arrive. Returns the last offset that is not highlighted as new.
@@ -275,10 +276,10 @@ fn use_slide(tape: &Tape, track: &NodeRef, is_busy: bool) -> i64 {
         let before = offsets.borrow().1;
         *offsets.borrow_mut() = (before, newest);
     }
-    let known = offsets.borrow().0;
-    let arrived = tape.blocks.iter().rev().take_while(|block| Some(block.batch.base_offset) > known).count();
-    let slides = known.is_some() && arrived <= MAX_SLIDING_BATCHES;
-    let distance = tape.blocks.last().filter(|_| slides && !is_busy).map_or(0.0, |block| block.width);
+    let previous = offsets.borrow().0;
+    let arrived = tape.blocks.iter().rev().take_while(|block| Some(block.batch.base_offset) > previous).count();
+    let should_slide = previous.is_some() && arrived <= MAX_SLIDING_BATCHES;
+    let distance = tape.blocks.last().filter(|_| should_slide && !is_busy).map_or(0.0, |block| block.width);
     let track = track.clone();
     let before = use_mut_ref(|| newest);
     use_effect_with(newest, move |&newest| {
@@ -289,7 +290,7 @@ fn use_slide(tape: &Tape, track: &NodeRef, is_busy: bool) -> i64 {
             browser::slide(&track, &format!("translateX({distance:.0}px)"), 320.0);
         }
     });
-    if slides { known.unwrap_or(-1) } else { i64::MAX }
+    if should_slide { previous.unwrap_or(-1) } else { i64::MAX }
 }
 
 /// The arrow keys move between the batches of a partition, Home and End to the first and the last.

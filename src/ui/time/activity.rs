@@ -14,7 +14,7 @@ use crate::ui::measure::use_size;
 pub struct ActivityChartProps {
     pub history: Rc<History>,
     /// The duration that the whole bar covers.
-    pub full_micros: u64,
+    pub duration_micros: u64,
     /// The point in time that is shown. `None` at the live end.
     pub shown_micros: Option<u64>,
 }
@@ -25,7 +25,8 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
     let node = use_node_ref();
     let (width, _) = use_size(&node);
     let history = &props.history;
-    let percent = |micros: u64| micros.saturating_sub(history.begin_micros) as f64 * 100.0 / props.full_micros as f64;
+    let percent =
+        |micros: u64| micros.saturating_sub(history.begin_micros) as f64 * 100.0 / props.duration_micros as f64;
     let labels = place_labels(&history.marks, |mark| percent(mark.at_micros) * width / 100.0, width);
     html! {
         <div class="activity" ref={node}>
@@ -59,10 +60,10 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
 
 /// The SVG path of a step chart of the throughput.
 fn throughput(throughput: &[u32]) -> String {
-    let highest = throughput.iter().copied().max().unwrap_or(0).max(1);
+    let max = throughput.iter().copied().max().unwrap_or(0).max(1);
     let mut path = "M0 10".to_owned();
     for (second, records) in throughput.iter().enumerate() {
-        let height = 10.0 - f64::from(*records) * 10.0 / f64::from(highest);
+        let height = 10.0 - f64::from(*records) * 10.0 / f64::from(max);
         path += &format!("V{height:.1}H{}", second + 1);
     }
     path + "V10z"
@@ -70,14 +71,14 @@ fn throughput(throughput: &[u32]) -> String {
 
 /// Puts each label to the right of its mark, or else to the left. Hides it if neither side has room.
 fn place_labels(marks: &[Rc<Mark>], position: impl Fn(&Mark) -> f64, width: f64) -> Vec<&'static str> {
-    const CHARACTER: f64 = 6.2;
+    const CHAR_WIDTH: f64 = 6.2;
     const GAP: f64 = 8.0;
     let mut free_from = 0.0;
     let positions: Vec<f64> = marks.iter().map(|mark| position(mark)).collect();
     let mut labels = Vec::new();
     for (index, mark) in marks.iter().enumerate() {
         let (at, next) = (positions[index], positions.get(index + 1).copied().unwrap_or(width));
-        let length = mark.text.chars().count() as f64 * CHARACTER + GAP;
+        let length = mark.text.chars().count() as f64 * CHAR_WIDTH + GAP;
         let label = if at >= free_from && at + length <= next {
             free_from = at + length;
             "right"

@@ -42,7 +42,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     let ui = use_ui();
     let Clock { paused, percent, .. } = props.clock;
     let history = &props.history;
-    let choose = |choice: fn(u32) -> Command| {
+    let on_select = |choice: fn(u32) -> Command| {
         let ui = ui.clone();
         Callback::from(move |event: Event| {
             if let Ok(value) = event.target_unchecked_into::<HtmlSelectElement>().value().parse() {
@@ -50,8 +50,8 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             }
         })
     };
-    let set_speed = choose(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
-    let show_branch = choose(Command::ShowBranch);
+    let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
+    let show_branch = on_select(Command::ShowBranch);
     let (label, path, action) = if paused {
         ("Play", "M7 5l11 7-11 7z", ClockAction::Resume)
     } else {
@@ -68,7 +68,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                 <button class="button icon" disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
                     title="Run to the next event (.)">{ icon("M6 5l8 7-8 7zM18 5v14") }</button>
                 <button class="button icon" onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
-                    title="Run until something holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
+                    title="Run until a condition holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
             </div>
             <p class="clock">
                 <time title="Time since the cluster started">{ text::clock_in_tenths(props.clock.now_micros) }</time>
@@ -80,7 +80,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             </p>
             <Scrubber clock={props.clock} history={history.clone()} />
             if history.branches.len() > 1 {
-                <select aria-label="Run" onchange={show_branch} title="A change in the past begins another run">
+                <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
                     { for history.branches.iter().map(|branch| html! {
                         <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
                     }) }
@@ -92,7 +92,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                 }) }
             </select>
             <button class="button slim fork" disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
-                title="Begin another run at this moment. This one is kept." aria-label="Fork from here">
+                title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
                 { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
             </button>
         </section>
@@ -103,20 +103,20 @@ pub fn TimeBar(props: &TimeProps) -> Html {
 #[derive(Clone, Copy, PartialEq)]
 struct SeekRequest {
     micros: u64,
-    is_dragged: bool,
+    is_dragging: bool,
 }
 
 #[component]
 fn Scrubber(props: &TimeProps) -> Html {
     let ui = use_ui();
     let node = use_node_ref();
-    let chosen = use_state_eq(|| None::<SeekRequest>);
+    let pending_seek = use_state_eq(|| None::<SeekRequest>);
     let now_micros = props.clock.now_micros;
     use_effect_with(now_micros, {
-        let chosen = chosen.clone();
+        let pending_seek = pending_seek.clone();
         move |_| {
-            if chosen.is_some_and(|chosen| !chosen.is_dragged) {
-                chosen.set(None);
+            if pending_seek.is_some_and(|seek| !seek.is_dragging) {
+                pending_seek.set(None);
             }
         }
     });
@@ -124,12 +124,12 @@ fn Scrubber(props: &TimeProps) -> Html {
     let begin = history.begin_micros;
     let end = if history.is_live { history.end_micros.max(now_micros) } else { history.end_micros };
     // The parent branch may be longer than this one.
-    let full = history.parent_branch().map_or(end, |(parent, _)| parent.end_micros.max(end)).max(begin + 1);
-    let fraction = |micros: u64| (micros.clamp(begin, full) - begin) as f64 / (full - begin) as f64;
+    let bar_end = history.parent_branch().map_or(end, |(parent, _)| parent.end_micros.max(end)).max(begin + 1);
+    let fraction = |micros: u64| (micros.clamp(begin, bar_end) - begin) as f64 / (bar_end - begin) as f64;
     let go_to = {
-        let (ui, chosen) = (ui.clone(), chosen.clone());
-        move |micros: u64, is_dragged: bool| {
-            chosen.set(Some(SeekRequest { micros, is_dragged }));
+        let (ui, pending_seek) = (ui.clone(), pending_seek.clone());
+        move |micros: u64, is_dragging: bool| {
+            pending_seek.set(Some(SeekRequest { micros, is_dragging }));
             ui.command(if micros >= end { Command::GoToEnd } else { Command::GoTo { micros } });
         }
     };
@@ -138,15 +138,15 @@ fn Scrubber(props: &TimeProps) -> Html {
         move |event: &PointerEvent| {
             let Some(track) = node.cast::<Element>() else { return };
             let area = track.get_bounding_client_rect();
-            let part = ((f64::from(event.client_x()) - area.left()) / area.width()).clamp(0.0, 1.0);
-            go_to((begin + (part * (full - begin) as f64) as u64).min(end), true);
+            let ratio = ((f64::from(event.client_x()) - area.left()) / area.width()).clamp(0.0, 1.0);
+            go_to((begin + (ratio * (bar_end - begin) as f64) as u64).min(end), true);
         }
     };
     let on_down = {
         let (node, go_to_pointer) = (node.clone(), go_to_pointer.clone());
         Callback::from(move |event: PointerEvent| {
             if event.button() == 0 {
-                // Keep `hold_during_clicks` from seeing the press: the page must update during a drag.
+                // Keep `defer_during_clicks` from seeing the press: the page must update during a drag.
                 event.stop_propagation();
                 if let Some(track) = node.cast::<Element>() {
                     let _ = track.set_pointer_capture(event.pointer_id());
@@ -155,19 +155,19 @@ fn Scrubber(props: &TimeProps) -> Html {
             }
         })
     };
-    let is_dragged = chosen.is_some_and(|chosen| chosen.is_dragged);
+    let is_dragging = pending_seek.is_some_and(|seek| seek.is_dragging);
     let on_move = Callback::from(move |event: PointerEvent| {
-        if is_dragged {
+        if is_dragging {
             go_to_pointer(&event);
         }
     });
     let on_up = {
-        let chosen = chosen.clone();
+        let pending_seek = pending_seek.clone();
         Callback::from(move |_: PointerEvent| {
-            chosen.set(chosen.map(|chosen| SeekRequest { is_dragged: false, ..chosen }));
+            pending_seek.set(pending_seek.map(|seek| SeekRequest { is_dragging: false, ..seek }));
         })
     };
-    let shown = chosen.map_or(now_micros, |chosen| chosen.micros).min(end);
+    let shown = pending_seek.map_or(now_micros, |seek| seek.micros).min(end);
     let on_key = Callback::from(move |event: KeyboardEvent| {
         let step = |seconds: i64| shown.saturating_add_signed(seconds * 1_000_000).clamp(begin, end);
         let micros = match event.key().as_str() {
@@ -186,9 +186,9 @@ fn Scrubber(props: &TimeProps) -> Html {
     let percent = fraction(shown) * 100.0;
     html! {
         <div class="scrubber" ref={node} onpointerdown={on_down} onpointermove={on_move} onpointerup={on_up.clone()} onpointercancel={on_up}>
-            <ActivityChart history={history.clone()} full_micros={full - begin} shown_micros={(!history.is_live).then_some(now_micros)} />
+            <ActivityChart history={history.clone()} duration_micros={bar_end - begin} shown_micros={(!history.is_live).then_some(now_micros)} />
             <div class="rail" style={format!("right:{:.2}%", 100.0 - fraction(end) * 100.0)}></div>
-            <div class="rail gone" style={format!("width:{percent:.2}%")}></div>
+            <div class="rail elapsed" style={format!("width:{percent:.2}%")}></div>
             <i class="knob" role="slider" tabindex="0" aria-label="Time" style={format!("left:{percent:.2}%")} onkeydown={on_key}
                 aria-valuemin={(begin / 1_000_000).to_string()} aria-valuemax={(end / 1_000_000).to_string()}
                 aria-valuenow={(shown / 1_000_000).to_string()} aria-valuetext={text::clock_in_seconds(shown)}></i>

@@ -41,12 +41,12 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let scroll = use_node_ref();
     let (_, height) = use_size(&scroll);
     let position = use_state_eq(|| 0);
-    // The first visible row, and the height of a row. Only the rows around it are drawn.
+    // The first visible row, and the height of a row. Only the rows around it are rendered.
     let first_row = use_state_eq(|| 0_usize);
     let row_height = use_state_eq(|| 28.0);
     let focused = use_state_eq(|| None);
     // Home and End replace the focused row.
-    let refocuses = use_mut_ref(|| false);
+    let needs_refocus = use_mut_ref(|| false);
     if let Some((id, page)) = &props.records {
         loader.borrow_mut().receive(*id, page);
     }
@@ -55,8 +55,8 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             (loader.clone(), scroll.clone(), view.clone(), topic.clone(), *jumps);
         let (position, first_row, row_height) = (position.setter(), first_row.clone(), row_height.clone());
         let removed = use_mut_ref(|| 0);
-        let refocuses = refocuses.clone();
-        let drawn_first = *first_row;
+        let needs_refocus = needs_refocus.clone();
+        let rendered_first_row = *first_row;
         // After each render: keep the visible rows still if rows were added above them, and load more rows if needed.
         use_effect(move || {
             let Some(element) = scroll.cast::<HtmlElement>() else { return };
@@ -66,8 +66,8 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                 row_height.set(height);
             }
             let mut loader = loader.borrow_mut();
-            let now_removed = loader.list.removed;
-            let added = removed.replace(now_removed) - now_removed;
+            let total_removed = loader.list.removed;
+            let added = removed.replace(total_removed) - total_removed;
             match loader.scroll.take() {
                 Some(Scroll::Top) => element.set_scroll_top(0),
                 Some(Scroll::Bottom) => element.set_scroll_top(element.scroll_height()),
@@ -79,16 +79,16 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             let (top, visible) = (f64::from(element.scroll_top()), f64::from(element.client_height().max(1)));
             let first = (top / *row_height) as usize;
             first_row.set(first);
-            let rest = (f64::from(element.scroll_height()) - visible).max(0.0);
-            let margin = ScrollMargin { above: top / visible, below: (rest - top) / visible };
+            let max_scroll = (f64::from(element.scroll_height()) - visible).max(0.0);
+            let margin = ScrollMargin { above: top / visible, below: (max_scroll - top) / visible };
             loader.load_missing(&view, jumps, &topic, margin, |query| ui.link.query(Query::Records(query)));
             if loader.shows(&view, jumps) {
-                position.set(loader.list.position(if rest > 0.0 { top / rest } else { 1.0 }));
+                position.set(loader.list.position(if max_scroll > 0.0 { top / max_scroll } else { 1.0 }));
                 let row = || element.query_selector("tbody [tabindex='0']").ok()??.dyn_into::<HtmlElement>().ok();
                 // Wait until the rows at this scroll position are rendered. Focusing an old row would scroll back.
-                if first == drawn_first
+                if first == rendered_first_row
                     && let Some(row) = row()
-                    && refocuses.take()
+                    && needs_refocus.take()
                 {
                     let _ = row.focus();
                 }
@@ -99,7 +99,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         let view = view.clone();
         Callback::from(move |next: View| {
             next.write_to_url();
-            view.set(View { number: view.number + 1, ..next });
+            view.set(View { revision: view.revision + 1, ..next });
         })
     };
     let onscroll = {
@@ -117,10 +117,10 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let onkeydown = {
         let (show, view) = (show.clone(), view.clone());
         Callback::from(move |event: KeyboardEvent| {
-            refocuses.replace(matches!(event.key().as_str(), "Home" | "End"));
+            needs_refocus.replace(matches!(event.key().as_str(), "Home" | "End"));
             match event.key().as_str() {
-                "ArrowDown" => focus_beside(&event, Element::next_element_sibling),
-                "ArrowUp" => focus_beside(&event, Element::previous_element_sibling),
+                "ArrowDown" => focus_sibling_row(&event, Element::next_element_sibling),
+                "ArrowUp" => focus_sibling_row(&event, Element::previous_element_sibling),
                 "Home" => show.emit(View { from: SeekTarget::Start, follow: false, ..(*view).clone() }),
                 "End" => show.emit(View { from: SeekTarget::End, ..(*view).clone() }),
                 _ => return,
@@ -146,18 +146,19 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         Some(Selection::Record { partition, offset, .. }) => Some((*partition, *offset)),
         _ => None,
     };
-    let is_single = topic.partitions.len() < 2 || view.partition.is_some();
+    let is_single_partition = topic.partitions.len() < 2 || view.partition.is_some();
     let has_headers = list.records.iter().any(|record| !record.headers.is_empty());
-    let drawn = {
+    let rendered = {
         let visible = (height / *row_height).ceil() as usize;
         let begin = first_row.saturating_sub(OVERSCAN_ROWS).min(list.records.len());
         begin..(*first_row + visible + OVERSCAN_ROWS).clamp(begin, list.records.len())
     };
     let id_of = |record: &Rc<Record>| (record.partition, record.offset);
     let tab_stop =
-        (*focused).filter(|record_id| list.records.range(drawn.clone()).any(|record| id_of(record) == *record_id));
-    let tab_stop = tab_stop.or_else(|| list.records.range(drawn.clone()).nth(*first_row - drawn.start).map(id_of));
-    let space = |rows: usize| {
+        (*focused).filter(|record_id| list.records.range(rendered.clone()).any(|record| id_of(record) == *record_id));
+    let tab_stop =
+        tab_stop.or_else(|| list.records.range(rendered.clone()).nth(*first_row - rendered.start).map(id_of));
+    let spacer = |rows: usize| {
         html! {
             if rows > 0 {
                 <tr class="space" aria-hidden="true" style={format!("height:{}px", rows as f64 * *row_height)}></tr>
@@ -167,10 +168,10 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let shown: Vec<_> = topic
         .partitions
         .iter()
-        .filter(|known| view.partition.is_none_or(|wanted| wanted == known.index))
+        .filter(|candidate| view.partition.is_none_or(|index| index == candidate.index))
         .cloned()
         .collect();
-    let len = topics::offsets(&shown);
+    let len = topics::offset_count(&shown);
     let searched = list.to.iter().map(|(partition, to)| to - list.from.get(partition).unwrap_or(to)).sum::<i64>();
     let is_searching = !(loader.is_complete() && list.has_first() && list.has_last());
     html! {
@@ -178,7 +179,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
             <Tools topic={topic.clone()} view={(*view).clone()} {show} format={props.format} />
             <div class="record-list">
                 <div class="rows" ref={scroll} {onscroll} {onkeydown}>
-                    <table class={classes!("log", is_single.then_some("single"), (!has_headers).then_some("no-headers"))}>
+                    <table class={classes!("log", is_single_partition.then_some("single"), (!has_headers).then_some("no-headers"))}>
                         <thead>
                             <tr>
                                 <th class="number partition">{ "Partition" }</th>
@@ -190,15 +191,15 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                             </tr>
                         </thead>
                         <tbody>
-                            { space(drawn.start) }
-                            <>{ for list.records.range(drawn.clone()).map(|record| {
+                            { spacer(rendered.start) }
+                            <>{ for list.records.range(rendered.clone()).map(|record| {
                                 let record_id = id_of(record);
                                 html! {
                                     <RecordRow key={format!("{}-{}", record.partition, record.offset)} topic={topic.name.clone()} record={record.clone()}
                                         format={props.format} selected={opened == Some(record_id)} is_tab_stop={tab_stop == Some(record_id)} onfocus={onfocus.clone()} />
                                 }
                             }) }</>
-                            { space(list.records.len() - drawn.end) }
+                            { spacer(list.records.len() - rendered.end) }
                         </tbody>
                     </table>
                     if list.records.is_empty() {
@@ -206,7 +207,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                             { if view.filter.text.is_empty() {
                                 if is_searching { "Loading".into() } else { "No records".into() }
                             } else if is_searching {
-                                format!("Searching: {} of {}", text::grouped(searched), text::count(len, "record"))
+                                format!("Searching: {} of {}", text::format_number(searched), text::count(len, "record"))
                             } else {
                                 "No record matches the filter".into()
                             } }
@@ -215,20 +216,20 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                 </div>
                 <input type="range" class="position" aria-label="Position in the log" min="0" max={len.to_string()}
                     value={position.to_string()} disabled={len == 0} oninput={onposition}
-                    aria-valuetext={format!("{} of {}", text::grouped(*position), text::count(len, "record"))} />
+                    aria-valuetext={format!("{} of {}", text::format_number(*position), text::count(len, "record"))} />
             </div>
-            if let Some(problem) = &list.problem {
-                <p class="form-error" role="alert">{ problem.clone() }</p>
+            if let Some(error) = &list.error {
+                <p class="form-error" role="alert">{ error.clone() }</p>
             }
         </section>
     }
 }
 
 /// Moves the focus from a row to the one above or below.
-fn focus_beside(event: &KeyboardEvent, beside: fn(&Element) -> Option<Element>) {
+fn focus_sibling_row(event: &KeyboardEvent, sibling: fn(&Element) -> Option<Element>) {
     let row = event.target().and_then(|target| target.dyn_into::<Element>().ok());
     let row = row.and_then(|element| element.closest("tbody tr").ok().flatten());
-    let button = row.and_then(|row| beside(&row)?.query_selector("button").ok().flatten());
+    let button = row.and_then(|row| sibling(&row)?.query_selector("button").ok().flatten());
     if let Some(button) = button.and_then(|button| button.dyn_into::<HtmlElement>().ok()) {
         let _ = button.focus();
     }

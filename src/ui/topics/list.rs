@@ -15,32 +15,32 @@ use crate::ui::site::{Route, use_current_route};
 #[derive(PartialEq, Properties)]
 pub struct ListProps {
     pub screen: Screen,
-    pub internal_shown: bool,
-    /// The configs of a new topic.
+    pub show_internal: bool,
+    /// The default topic configs.
     pub defaults: Option<Rc<Vec<Config>>>,
 }
 
 #[component]
 pub fn TopicList(props: &ListProps) -> Html {
     let ui = use_ui();
-    let ListProps { screen, internal_shown, defaults } = props;
+    let ListProps { screen, show_internal, defaults } = props;
     use_query(Query::Configs { topic: None }, screen.is_ready());
     let toggle = {
-        let (ui, shown) = (ui.clone(), *internal_shown);
-        Callback::from(move |_| ui.message(Msg::ShowInternal(!shown)))
+        let (ui, shown) = (ui.clone(), *show_internal);
+        Callback::from(move |_| ui.send(Msg::ShowInternal(!shown)))
     };
     let route = use_current_route();
-    let shown: Vec<_> = screen.topics.iter().filter(|topic| *internal_shown || !topic.internal).collect();
+    let shown: Vec<_> = screen.topics.iter().filter(|topic| *show_internal || !topic.internal).collect();
     html! {
         <div class="topics">
             <Breadcrumbs />
             <header>
                 <h2>{ "Topics" }</h2>
-                <label class="group small"><input type="checkbox" checked={*internal_shown} onchange={toggle} />{ "Internal topics" }</label>
+                <label class="group small"><input type="checkbox" checked={*show_internal} onchange={toggle} />{ "Internal topics" }</label>
                 <button class="button push" onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
             </header>
             if shown.is_empty() {
-                <p class="quiet">{ if screen.is_ready() { "No topics yet" } else { "The brokers are starting" } }</p>
+                <p class="muted">{ if screen.is_ready() { "No topics yet" } else { "The brokers are starting" } }</p>
             } else {
                 <table class="table topic-list">
                     <thead>
@@ -75,7 +75,7 @@ pub fn Breadcrumbs() -> Html {
                     <Link<Route> to={cluster}>{ "Cluster" }</Link<Route>>
                 }
                 if is_temporary && is_topic {
-                    <span class="quiet" aria-hidden="true">{ "/" }</span>
+                    <span class="muted" aria-hidden="true">{ "/" }</span>
                 }
                 if is_topic {
                     <Link<Route> to={topics}>{ "Topics" }</Link<Route>>
@@ -93,7 +93,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
                 <Link<Route> to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Route>>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
-            <td class="number" data-label="Records">{ text::grouped(topics::offsets(&topic.partitions)) }</td>
+            <td class="number" data-label="Records">{ text::format_number(topics::offset_count(&topic.partitions)) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
             <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>
@@ -111,7 +111,7 @@ pub struct ConsumerGroupsProps {
 pub fn ConsumerGroups(props: &ConsumerGroupsProps) -> Html {
     let ui = use_ui();
     if props.groups.is_empty() {
-        return html! { <span class="quiet">{ "no group" }</span> };
+        return html! { <span class="muted">{ "no group" }</span> };
     }
     html! {
         { for props.groups.iter().map(|id| html! {

@@ -3,13 +3,15 @@
 use std::rc::Rc;
 
 use shore_view::model::{BatchState, Partition, Topic};
-use shore_view::records::{Direction, Offsets, Part, RecordFilter, RecordList, RecordPage, RecordQuery, SeekTarget};
+use shore_view::records::{
+    Direction, Offsets, RecordFilter, RecordList, RecordPage, RecordPart, RecordQuery, SeekTarget,
+};
 
 use super::tools::PARTS;
 use crate::ui::url_query::{HistoryEntry, current_params, update_params};
 
 /// The number of records in one response.
-const PAGE: usize = 100;
+const PAGE_SIZE: usize = 100;
 
 /// The partition, filter and start position that the visitor has chosen.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,14 +23,14 @@ pub struct View {
     /// Shows new records as soon as they arrive.
     pub follow: bool,
     /// Increases when the records must be read again.
-    pub number: u32,
+    pub revision: u32,
 }
 
 impl View {
     /// Reads the view from the current URL.
     pub fn from_url() -> Self {
         let mut params = current_params();
-        let part = params.remove("in").and_then(|wanted| PARTS.into_iter().find(|(_, name)| *name == wanted));
+        let part = params.remove("in").and_then(|param| PARTS.into_iter().find(|(_, name)| *name == param));
         let part = part.map(|(part, _)| part).unwrap_or_default();
         Self {
             partition: params.remove("partition").and_then(|partition| partition.parse().ok()),
@@ -39,7 +41,7 @@ impl View {
     }
 
     pub fn write_to_url(&self) {
-        let part = PARTS.into_iter().find(|(part, _)| *part != Part::Any && *part == self.filter.part);
+        let part = PARTS.into_iter().find(|(part, _)| *part != RecordPart::Any && *part == self.filter.part);
         let changes = [
             ("partition", self.partition.map(|partition| partition.to_string())),
             ("find", Some(self.filter.text.to_string()).filter(|text| !text.is_empty())),
@@ -61,7 +63,7 @@ impl View {
     }
 }
 
-/// Where the list has to be scrolled after it was drawn.
+/// Where the list has to be scrolled after the next render.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scroll {
     Top,
@@ -97,7 +99,7 @@ enum Load {
     View(View, u32),
     Newer,
     Older,
-    /// The same records again, because some are gone, or the outcome of their transactions is known.
+    /// Reloads the same range, because records were deleted or their transactions have ended.
     Reload,
 }
 
@@ -116,7 +118,8 @@ struct LogState {
 impl LogState {
     fn new(topic: &Topic, partition: Option<i32>) -> Self {
         let all = |offset: fn(&Partition) -> i64| {
-            let shown = topic.partitions.iter().filter(|known| partition.is_none_or(|wanted| wanted == known.index));
+            let shown =
+                topic.partitions.iter().filter(|candidate| partition.is_none_or(|index| index == candidate.index));
             shown.map(|partition| (partition.index, offset(partition))).collect()
         };
         Self {
@@ -153,7 +156,7 @@ impl RecordLoader {
 
     /// Whether the list shows this view.
     pub fn shows(&self, view: &View, jumps: u32) -> bool {
-        self.shown.as_ref().is_some_and(|(shown, at)| shown == view && *at == jumps)
+        self.shown.as_ref().is_some_and(|(shown, shown_jumps)| shown == view && *shown_jumps == jumps)
     }
 
     /// Requests the missing records. At most one query is pending at a time.
@@ -170,23 +173,23 @@ impl RecordLoader {
         }
         let log_state = LogState::new(topic, view.partition);
         let has_new = self.log_state.as_ref().is_none_or(|before| before.ends != log_state.ends);
-        let is_outdated = self.log_state.as_ref().is_none_or(|before| {
+        let is_stale = self.log_state.as_ref().is_none_or(|before| {
             let has_open = || self.list.records.iter().any(|record| record.state == BatchState::Open);
-            let has_lost = before.starts != log_state.starts
+            let may_have_lost_records = before.starts != log_state.starts
                 || before.clean != log_state.clean
                 || before.epochs != log_state.epochs;
-            has_lost || (before.stable != log_state.stable && has_open())
+            may_have_lost_records || (before.stable != log_state.stable && has_open())
         });
         let list = &self.list;
         let (pending, from, direction, limit) = if !self.shows(view, jumps) || (view.follow && has_new) {
             let direction = if view.from == SeekTarget::End { Direction::Older } else { Direction::Newer };
-            (Load::View(view.clone(), jumps), view.from.clone(), direction, PAGE)
-        } else if is_outdated && !list.records.is_empty() {
+            (Load::View(view.clone(), jumps), view.from.clone(), direction, PAGE_SIZE)
+        } else if is_stale && !list.records.is_empty() {
             (Load::Reload, SeekTarget::Offsets(list.from.clone()), Direction::Newer, list.records.len())
         } else if margin.below < MIN_MARGIN && (has_new || !list.has_last()) {
-            (Load::Newer, SeekTarget::Offsets(list.to.clone()), Direction::Newer, PAGE)
+            (Load::Newer, SeekTarget::Offsets(list.to.clone()), Direction::Newer, PAGE_SIZE)
         } else if margin.above < MIN_MARGIN && !list.has_first() {
-            (Load::Older, SeekTarget::Offsets(list.from.clone()), Direction::Older, PAGE)
+            (Load::Older, SeekTarget::Offsets(list.from.clone()), Direction::Older, PAGE_SIZE)
         } else {
             return;
         };

@@ -19,11 +19,11 @@ pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
     let screen = app.screen.clone();
     match name {
         None => html! {
-            <TopicList {screen} internal_shown={app.internal_shown} defaults={app.defaults.clone()} />
+            <TopicList {screen} show_internal={app.show_internal} defaults={app.defaults.clone()} />
         },
         Some(name) => html! {
-            <TopicPage key={&**name} name={name.clone()} {screen} internal_shown={app.internal_shown}
-                configs={app.configs.clone().filter(|(of, _)| **of == **name).map(|(_, configs)| configs)}
+            <TopicPage key={&**name} name={name.clone()} {screen} show_internal={app.show_internal}
+                configs={app.configs.clone().filter(|(owner, _)| **owner == **name).map(|(_, configs)| configs)}
                 defaults={app.defaults.clone()} records={app.records.clone()} format={app.format} jumps={app.jumps}
                 selection={app.selection.clone()} />
         },
@@ -32,11 +32,11 @@ pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
 
 /// Asks the worker for the partitions of internal topics, which it does not send at first.
 #[hook]
-fn use_internal(is_needed: bool, is_shown: bool) {
+fn use_internal_partitions(is_needed: bool, is_shown: bool) {
     let ui = use_ui();
     use_effect_with(is_needed && !is_shown, move |&is_missing| {
         if is_missing {
-            ui.message(Msg::ShowInternal(true));
+            ui.send(Msg::ShowInternal(true));
         }
     });
 }

@@ -45,19 +45,19 @@ pub fn RecordRow(props: &RowProps) -> Html {
         marker.map(|_| "marker")
     );
     let time = text::timestamp(record.timestamp);
-    let (date, of_day) = time.trim_end_matches(" UTC").split_once(' ').unwrap_or_default();
+    let (date, time_of_day) = time.trim_end_matches(" UTC").split_once(' ').unwrap_or_default();
     html! {
         <tr {class} onclick={select}>
             <td class="number partition">{ record.partition }</td>
             <td class="number offset">
                 <button tabindex={if *is_tab_stop { "0" } else { "-1" }} onfocus={props.onfocus.reform(move |_| record_id)}
-                    aria-label={format!("Record {} of partition {}", text::grouped(record.offset), record.partition)}>
-                    { text::grouped(record.offset) }
+                    aria-label={format!("Record {} of partition {}", text::format_number(record.offset), record.partition)}>
+                    { text::format_number(record.offset) }
                 </button>
             </td>
-            <td class="mono quiet time-of-day"><span class="wide">{ date }{ " " }</span>{ of_day }</td>
+            <td class="mono muted time-of-day"><span class="wide">{ date }{ " " }</span>{ time_of_day }</td>
             if let Some(marker) = marker {
-                <td class="quiet" colspan="3">{ marker }</td>
+                <td class="muted" colspan="3">{ marker }</td>
             } else {
                 <td class="mono key">{ content(record.key.as_ref(), *format, "null") }</td>
                 <td class="mono value">

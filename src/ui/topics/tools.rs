@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_view::model::Topic;
 use shore_view::records::format::Format;
-use shore_view::records::{Part, RecordFilter, SeekTarget};
+use shore_view::records::{RecordFilter, RecordPart, SeekTarget};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlInputElement, HtmlSelectElement};
@@ -17,14 +17,18 @@ use crate::ui::panel::FormatChoice;
 pub struct ToolsProps {
     pub topic: Rc<Topic>,
     pub view: View,
-    /// Shows other records.
+    /// Switches to another view.
     pub show: Callback<View>,
     pub format: Format,
 }
 
 /// The parts of a record that the filter can search, and their names.
-pub const PARTS: [(Part, &str); 4] =
-    [(Part::Any, "Anywhere"), (Part::Key, "Key"), (Part::Value, "Value"), (Part::Header, "Header")];
+pub const PARTS: [(RecordPart, &str); 4] = [
+    (RecordPart::Any, "Anywhere"),
+    (RecordPart::Key, "Key"),
+    (RecordPart::Value, "Value"),
+    (RecordPart::Header, "Header"),
+];
 
 #[component]
 pub fn Tools(props: &ToolsProps) -> Html {
@@ -38,16 +42,16 @@ pub fn Tools(props: &ToolsProps) -> Html {
             show.emit(next);
         })
     };
-    let selected = |event: Event| event.target_unchecked_into::<HtmlSelectElement>().value();
-    let typed = |event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value();
-    let go = |target: SeekTarget| {
+    let select_value = |event: Event| event.target_unchecked_into::<HtmlSelectElement>().value();
+    let input_value = |event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value();
+    let seek_to = |target: SeekTarget| {
         let (show, view, error) = (show.clone(), view.clone(), error.clone());
         Callback::from(move |_: MouseEvent| {
             error.set(None);
             show.emit(View { from: target.clone(), follow: false, ..view.clone() });
         })
     };
-    let jump = {
+    let on_seek_submit = {
         let (show, view, topic, error) = (show.clone(), view.clone(), topic.clone(), error.clone());
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
@@ -58,7 +62,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
                     error.set(None);
                     show.emit(View { from, follow: false, ..view.clone() });
                 }
-                Err(why) => error.set(Some(why)),
+                Err(reason) => error.set(Some(reason)),
             }
         })
     };
@@ -69,7 +73,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
     html! {
         <div class="tools">
             if topic.partitions.len() > 1 {
-                <select aria-label="Partition" onchange={change(|view, value| view.partition = value.parse().ok()).reform(selected)}>
+                <select aria-label="Partition" onchange={change(|view, value| view.partition = value.parse().ok()).reform(select_value)}>
                     <option value="" selected={view.partition.is_none()}>{ "All partitions" }</option>
                     { for topic.partitions.iter().map(|partition| html! {
                         <option key={partition.index} value={partition.index.to_string()} selected={view.partition == Some(partition.index)}>
@@ -79,9 +83,9 @@ pub fn Tools(props: &ToolsProps) -> Html {
                 </select>
             }
             <div class="group">
-                <button class="button slim" onclick={go(SeekTarget::Start)}>{ "Start" }</button>
-                <button class="button slim" onclick={go(SeekTarget::End)}>{ "End" }</button>
-                <form onsubmit={jump}>
+                <button class="button slim" onclick={seek_to(SeekTarget::Start)}>{ "Start" }</button>
+                <button class="button slim" onclick={seek_to(SeekTarget::End)}>{ "End" }</button>
+                <form onsubmit={on_seek_submit}>
                     <input type="text" name="position" aria-label="Go to offset or time" placeholder="Offset or time" autocomplete="off"
                         title="An offset, or a time in UTC such as 2026-01-01 12:30. Press Enter" />
                 </form>
@@ -90,13 +94,13 @@ pub fn Tools(props: &ToolsProps) -> Html {
             <div class="group filter">
                 <select aria-label="Search in" onchange={change(|view, value| {
                     view.filter.part = PARTS.iter().find(|(_, name)| *name == value).map(|(part, _)| *part).unwrap_or_default();
-                }).reform(selected)}>
+                }).reform(select_value)}>
                     { for PARTS.iter().map(|(part, name)| html! {
                         <option key={*name} value={*name} selected={view.filter.part == *part}>{ *name }</option>
                     }) }
                 </select>
                 <input type="search" aria-label="Filter records" placeholder="Filter" value={view.filter.text.to_string()}
-                    oninput={change(|view, value| view.filter = RecordFilter { text: value.into(), ..view.filter.clone() }).reform(typed)} />
+                    oninput={change(|view, value| view.filter = RecordFilter { text: value.into(), ..view.filter.clone() }).reform(input_value)} />
             </div>
             <FormatChoice format={*format} />
             if let Some(error) = &*error {
@@ -110,19 +114,19 @@ pub fn Tools(props: &ToolsProps) -> Html {
 fn parse_seek_target(text: &str, topic: &Topic, partition: Option<i32>) -> Result<SeekTarget, String> {
     let text = text.trim();
     if let Ok(offset) = text.replace(',', "").parse::<i64>() {
-        let shown = topic.partitions.iter().filter(|known| partition.is_none_or(|wanted| wanted == known.index));
+        let shown = topic.partitions.iter().filter(|candidate| partition.is_none_or(|index| index == candidate.index));
         let start = shown.clone().map(|partition| partition.log_start).min().unwrap_or_default();
         let end = shown.map(|partition| partition.high_watermark).max().unwrap_or_default();
         if !(start..end).contains(&offset) {
-            let offset = text::grouped(offset);
+            let offset = text::format_number(offset);
             return Err(match (end - start, partition) {
                 (0, _) => format!("There is no offset {offset}: the log is empty"),
                 (_, Some(partition)) => {
-                    let (start, last) = (text::grouped(start), text::grouped(end - 1));
+                    let (start, last) = (text::format_number(start), text::format_number(end - 1));
                     format!("There is no offset {offset}: partition {partition} has {start} to {last}")
                 }
                 (_, None) => {
-                    let (start, last) = (text::grouped(start), text::grouped(end - 1));
+                    let (start, last) = (text::format_number(start), text::format_number(end - 1));
                     format!("There is no offset {offset}: the partitions have {start} to {last}")
                 }
             });

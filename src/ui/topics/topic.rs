@@ -12,7 +12,7 @@ use yew::prelude::*;
 
 use super::browser::RecordBrowser;
 use super::list::{Breadcrumbs, ConsumerGroups};
-use super::use_internal;
+use super::use_internal_partitions;
 use crate::ui::context::{use_query, use_ui};
 use crate::ui::panel::{Configs, partition_button};
 
@@ -20,10 +20,10 @@ use crate::ui::panel::{Configs, partition_button};
 pub struct TopicProps {
     pub name: AttrValue,
     pub screen: Screen,
-    pub internal_shown: bool,
+    pub show_internal: bool,
     /// The configs of this topic.
     pub configs: Option<Rc<Vec<Config>>>,
-    /// The configs of a new topic.
+    /// The default topic configs.
     pub defaults: Option<Rc<Vec<Config>>>,
     pub records: Option<(u32, Rc<RecordPage>)>,
     pub format: Format,
@@ -35,14 +35,14 @@ pub struct TopicProps {
 pub fn TopicPage(props: &TopicProps) -> Html {
     let TopicProps { name, screen, .. } = props;
     let topic = screen.topic(name);
-    use_internal(topic.is_some_and(|topic| topic.internal), props.internal_shown);
+    use_internal_partitions(topic.is_some_and(|topic| topic.internal), props.show_internal);
     let Some(topic) = topic else {
-        let why = if screen.is_ready() { "This topic does not exist" } else { "The brokers are starting" };
+        let reason = if screen.is_ready() { "This topic does not exist" } else { "The brokers are starting" };
         return html! {
             <div class="topics">
                 <Breadcrumbs />
                 <header><h2>{ name.clone() }</h2></header>
-                <p class="quiet">{ why }</p>
+                <p class="muted">{ reason }</p>
             </div>
         };
     };
@@ -53,7 +53,7 @@ pub fn TopicPage(props: &TopicProps) -> Html {
                 is_ready={screen.is_ready()} />
             <RecordBrowser key={&*topic.id} topic={topic.clone()} records={props.records.clone()} format={props.format}
                 jumps={props.jumps} selection={props.selection.clone()} />
-            <About topic={topic.clone()} configs={props.configs.clone()} is_ready={screen.is_ready()} />
+            <TopicSidebar topic={topic.clone()} configs={props.configs.clone()} is_ready={screen.is_ready()} />
         </div>
     }
 }
@@ -78,7 +78,7 @@ fn Head(props: &HeadProps) -> Html {
         <header>
             <h2>{ name() }</h2>
             <p class="small">
-                <span>{ text::count(topics::offsets(&topic.partitions), "record") }</span>
+                <span>{ text::count(topics::offset_count(&topic.partitions), "record") }</span>
                 <span>{ text::size(bytes) }</span>
                 if let Some(retention) = retention {
                     <span>{ if retention.starts_with("compacted") { retention } else { format!("kept {retention}") } }</span>
@@ -96,16 +96,16 @@ fn Head(props: &HeadProps) -> Html {
 }
 
 #[derive(PartialEq, Properties)]
-struct AboutProps {
+struct SidebarProps {
     topic: Rc<Topic>,
     configs: Option<Rc<Vec<Config>>>,
-    /// Whether a broker is running, which queries for configs need.
+    /// Whether a broker is running. Config queries need one.
     is_ready: bool,
 }
 
 /// The partitions and configs, beside the records.
 #[component]
-fn About(props: &AboutProps) -> Html {
+fn TopicSidebar(props: &SidebarProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
     use_query(Query::Configs { topic: Some(topic.name.clone()) }, (topic.configs.clone(), props.is_ready));
@@ -126,7 +126,7 @@ fn About(props: &AboutProps) -> Html {
                             <tr key={partition.index}>
                                 <td>{ partition_button(&ui, &topic.name, partition.index) }</td>
                                 <td>{ leader(partition) }</td>
-                                <td>{ format!("{} to {}", text::grouped(partition.log_start), text::grouped(partition.high_watermark)) }</td>
+                                <td>{ format!("{} to {}", text::format_number(partition.log_start), text::format_number(partition.high_watermark)) }</td>
                                 <td>{ text::size(partition.bytes) }</td>
                             </tr>
                         }) }

@@ -16,15 +16,15 @@ const MAX_INVISIBLE_STEPS: usize = 500;
 
 impl Inner {
     pub(super) fn execute(&mut self, id: u32, command: Command) {
-        let done = match command {
+        let result = match command {
             Command::Act(text) => self.act(&text),
             Command::Step => self.step().map(|()| None),
             Command::StepBack => self.seek(Timeline::step_back),
             Command::GoTo { micros } => self.seek(|timeline| timeline.go_to(Instant::from_micros(micros))),
             Command::GoToEnd => {
-                let done = self.seek(|timeline| timeline.go_to(timeline.end().at));
+                let result = self.seek(|timeline| timeline.go_to(timeline.end().at));
                 self.is_paused = !std::mem::take(&mut self.resumes_at_end);
-                done
+                result
             }
             Command::ShowBranch(number) => self.seek(|timeline| timeline.switch_branch(number)),
             Command::RunUntil(goals) => Progress::until(&goals, self.timeline.world()).map(|until| {
@@ -34,11 +34,11 @@ impl Inner {
                 None
             }),
             Command::ResetStep => {
-                let begin = self.timeline.watcher().step_began;
-                let done = self.seek(|timeline| timeline.go_to(begin));
+                let begin = self.timeline.watcher().step_started_at;
+                let result = self.seek(|timeline| timeline.go_to(begin));
                 self.timeline.fork();
                 self.is_paused = false;
-                done
+                result
             }
             Command::Fork => {
                 self.timeline.fork();
@@ -49,11 +49,11 @@ impl Inner {
             }
             Command::AddBroker => self.add_broker(),
             Command::SaveToSandbox | Command::Export | Command::Reset => {
-                Err("the worker does this without the cluster".into())
+                Err("this command is handled by the worker, not by the cluster".into())
             }
         };
         self.handle_branch_change();
-        match done {
+        match result {
             Ok(Some(action)) => {
                 self.pending_commands.insert(action, id);
             }
@@ -103,9 +103,9 @@ impl Inner {
     }
 
     /// Seeks to another point in time, and pauses there.
-    fn seek(&mut self, go: impl FnOnce(&mut Timeline<PageWatcher>)) -> Result<Option<ActionId>, String> {
+    fn seek(&mut self, move_timeline: impl FnOnce(&mut Timeline<PageWatcher>)) -> Result<Option<ActionId>, String> {
         self.resumes_at_end |= self.timeline.is_live() && !self.is_paused;
-        go(&mut self.timeline);
+        move_timeline(&mut self.timeline);
         self.is_paused = true;
         self.until = None;
         self.screen.jump();

@@ -17,7 +17,7 @@ use std::rc::Rc;
 
 use cap::Cap;
 use gloo::timers::future::TimeoutFuture;
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 use shore_lesson::Progress;
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
@@ -60,7 +60,7 @@ struct Inner {
     pace: Pace,
     speed: Speed,
     is_paused: bool,
-    /// Time passes as fast as it can until these goals are reached.
+    /// The cluster runs at full speed until these goals are reached.
     until: Option<Progress>,
     /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
@@ -91,8 +91,8 @@ struct Inner {
     recovered: RecoveredLogs,
     /// The lesson progress that was last sent to the page.
     progress: Option<shore_view::message::Progress>,
-    /// The number of the newest timer. Older ones do nothing.
-    timer: u64,
+    /// The generation of the newest timer. Timers of older generations do nothing.
+    timer_generation: u64,
     is_stopped: bool,
 }
 
@@ -100,28 +100,28 @@ impl Cluster {
     /// Runs the cluster of a store.
     pub async fn start(mut opened: Opened) -> Result<Self, String> {
         let mut started = start::start(&opened, false)?;
-        let mut full = None;
-        // A full store can still be shown and saved.
+        let mut write_error = None;
+        // If the store is full, start with full disks, so that the cluster can still be viewed and exported.
         let store = opened.mirror.store().clone();
         if let Some(mut changes) = opened.mirror.changes(&started.world) {
             match changes.write(&store).await {
                 Ok(()) => opened.mirror.mark_written(changes),
                 Err(error) => {
                     started = start::start(&opened, true)?;
-                    full = Some(error);
+                    write_error = Some(error);
                 }
             }
         }
         let cluster = Self::new(opened, started);
-        full.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
+        write_error.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
         Ok(cluster)
     }
 
     /// Runs the cluster of a lesson. Nothing is stored.
-    pub async fn play(name: &str) -> Result<Self, String> {
+    pub async fn start_lesson(name: &str) -> Result<Self, String> {
         let lesson = lesson::find(name)?;
         let started = start::start_lesson(&lesson)?;
-        let cluster = Self::new(start::in_memory("").await, started);
+        let cluster = Self::new(start::open_in_memory("").await, started);
         cluster.0.borrow_mut().messages.push(FromWorker::Lesson(lesson::text(&lesson)));
         Ok(cluster)
     }
@@ -139,7 +139,7 @@ impl Cluster {
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
         let mut activity = Activity::default();
         activity.record(&[], &observer);
-        let watcher = PageWatcher { observer, progress, step_began: world.now() };
+        let watcher = PageWatcher { observer, progress, step_started_at: world.now() };
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
@@ -165,7 +165,7 @@ impl Cluster {
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
             progress: None,
-            timer: 0,
+            timer_generation: 0,
             is_stopped: false,
         })))
     }
@@ -191,7 +191,7 @@ impl Cluster {
         for (id, command) in std::mem::take(&mut inner.commands) {
             inner.execute(id, command);
         }
-        inner.end_programs();
+        inner.remove_ended_programs();
         inner.retry_full_store();
         let Some(mut changes) = inner.mirror.changes(inner.timeline.last_world()) else {
             return self.finish_iteration(inner);
@@ -234,18 +234,18 @@ impl Cluster {
     }
 
     fn schedule_iteration(&self, mut inner: RefMut<'_, Inner>, sleep: Duration) {
-        inner.timer += 1;
-        let (cluster, timer) = (self.clone(), inner.timer);
+        inner.timer_generation += 1;
+        let (cluster, timer_generation) = (self.clone(), inner.timer_generation);
         port::after(sleep, move || {
-            if cluster.0.borrow().timer == timer {
+            if cluster.0.borrow().timer_generation == timer_generation {
                 cluster.run_iteration();
             }
         });
     }
 
     /// The page is ready to draw.
-    pub fn frame(&self) {
-        self.0.borrow_mut().screen.is_wanted = true;
+    pub fn request_frame(&self) {
+        self.0.borrow_mut().screen.is_requested = true;
         self.update_screen();
     }
 
@@ -270,11 +270,11 @@ impl Cluster {
     }
 
     pub fn show_internal(&self, shown: bool) {
-        self.0.borrow_mut().screen.internal_shown = shown;
+        self.0.borrow_mut().screen.show_internal = shown;
     }
 
     /// The browser reports how much space this site uses.
-    pub fn set_space(&self, used: u64, quota: u64, persisted: bool) {
+    pub fn set_storage_estimate(&self, used: u64, quota: u64, persisted: bool) {
         let storage = &mut self.0.borrow_mut().screen.storage;
         if storage.memory_only.is_none() {
             storage.used = used;
@@ -324,22 +324,22 @@ impl Inner {
             None => self.timeline.world().now() + self.speed.scale(step.passed),
         };
         let limit = self.programs.time_limit().max(self.timeline.world().now());
-        self.programs.hold_clock = limit < until;
+        self.programs.is_limiting_clock = limit < until;
         let until = until.min(limit);
         while !self.is_paused {
-            let part = until.min(self.timeline.world().now() + CLOCK_CHECK_INTERVAL);
+            let slice_end = until.min(self.timeline.world().now() + CLOCK_CHECK_INTERVAL);
             let is_live = self.timeline.is_live();
-            let events = self.timeline.advance(part);
+            let events = self.timeline.advance(slice_end);
             self.handle_events(&events, is_live);
             if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
         }
-        if step.lost > Duration::ZERO && self.timeline.is_live() {
+        if step.skipped > Duration::ZERO && self.timeline.is_live() {
             // Advance the wall clock by the time that the cluster skipped, so that record timestamps match the real
             // time.
-            let wall = self.timeline.world().wall().as_millis() + step.lost.as_millis() as i64;
-            let _ = self.timeline.input(Input::SetWall(Wall::from_millis(wall)));
+            let wall = self.timeline.world().wall().as_millis() + step.skipped.as_millis() as i64;
+            let _ = self.timeline.input(Input::SetWall(WallTime::from_millis(wall)));
         }
     }
 
@@ -355,20 +355,20 @@ impl Inner {
             // Only the programs know when their timers are due.
             return Some(self.pace.sleep(MIN_ITERATION_INTERVAL, true));
         }
-        const LONGEST: Duration = Duration::from_secs(1_000);
+        const MAX_SLEEP: Duration = Duration::from_secs(1_000);
         let now = self.timeline.world().now();
-        let wait = self.timeline.world().next_due().map_or(LONGEST, |(due, _)| due.since(now).min(LONGEST));
+        let wait = self.timeline.world().next_due().map_or(MAX_SLEEP, |(due, _)| due.since(now).min(MAX_SLEEP));
         Some(self.pace.sleep(self.speed.unscale(wait).max(MIN_ITERATION_INTERVAL), true))
     }
 
-    /// Processes the world's events. `is_new` is false during a replay.
-    fn handle_events(&mut self, events: &[Event], is_new: bool) {
+    /// Processes the world's events. `is_live` is false during a replay.
+    fn handle_events(&mut self, events: &[Event], is_live: bool) {
         if let Some(until) = &mut self.until {
-            events.iter().for_each(|event| until.note(event));
+            events.iter().for_each(|event| until.observe(event));
             until.check(self.timeline.world());
             self.stop_if_reached();
         }
-        if !is_new {
+        if !is_live {
             return;
         }
         if let Some(activity) = self.activities.get_mut(&self.timeline.branch_number()) {
@@ -393,7 +393,7 @@ impl Inner {
     }
 
     fn respond(&mut self, id: u32, result: Result<String, String>) {
-        self.messages.push(FromWorker::Done { id, result: result.map(Into::into).map_err(Into::into) });
+        self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into).map_err(Into::into) });
     }
 
     /// Sends the lesson progress to the page if it has changed.

@@ -31,7 +31,7 @@ pub struct Programs {
     /// A program has started since the last iteration.
     has_new: bool,
     /// The programs limited how far the last iteration advanced the clock.
-    pub hold_clock: bool,
+    pub is_limiting_clock: bool,
 }
 
 struct Program {
@@ -48,7 +48,7 @@ struct Program {
     persisted_arrivals: usize,
     sent_bytes: usize,
     /// The reason why the program ends in this iteration.
-    end: Option<String>,
+    end_reason: Option<String>,
 }
 
 enum TickState {
@@ -80,7 +80,7 @@ impl Cluster {
             arrivals: Vec::new(),
             persisted_arrivals: 0,
             sent_bytes: 0,
-            end: None,
+            end_reason: None,
         });
         self.schedule_iteration(inner, Duration::ZERO);
     }
@@ -90,9 +90,9 @@ impl Cluster {
         let Some(program) = inner.programs.find(id) else { return };
         match (&program.tick_state, message.dyn_into()) {
             (TickState::Waiting { .. }, Ok(bytes)) => program.tick_state = TickState::Responded(bytes),
-            _ => program.end = Some("the program has ended".into()),
+            _ => program.end_reason = Some("the program has ended".into()),
         }
-        if inner.is_paused || inner.programs.hold_clock {
+        if inner.is_paused || inner.programs.is_limiting_clock {
             self.schedule_iteration(inner, Duration::ZERO);
         }
     }
@@ -114,17 +114,17 @@ impl Inner {
                 true => Ok(None),
                 false => self.timeline.input(Input::Reports(program.id, reports.into())),
             });
-            if let Err(why) = result {
-                program.end = Some(why);
+            if let Err(reason) = result {
+                program.end_reason = Some(reason);
             }
         }
     }
 
-    /// Forgets the programs that have ended, and removes their clients from the world.
-    pub(super) fn end_programs(&mut self) {
+    /// Closes the ports of the programs that have ended, and removes their clients from the world.
+    pub(super) fn remove_ended_programs(&mut self) {
         self.programs.running.retain(|program| {
-            let Some(why) = &program.end else { return true };
-            let _ = program.port.post_message(&why.into());
+            let Some(reason) = &program.end_reason else { return true };
+            let _ = program.port.post_message(&reason.into());
             program.port.set_onmessage(None);
             program.port.close();
             false
@@ -179,7 +179,7 @@ impl Programs {
             }
             EventKind::ProgramCrashed { program } => {
                 if let Some(program) = self.find(*program) {
-                    program.end = Some("a client of the program has crashed".into());
+                    program.end_reason = Some("a client of the program has crashed".into());
                 }
             }
             _ => {}
@@ -195,8 +195,9 @@ impl Programs {
     /// Ends the programs of other branches. Returns whether there were any.
     pub fn end_programs_of_other_branches(&mut self, branch: u32) -> bool {
         let mut has_ended = false;
-        for program in self.running.iter_mut().filter(|program| program.branch.is_some_and(|own| own != branch)) {
-            program.end = Some(format!("the cluster went on in run {branch}, and a program cannot be rewound"));
+        for program in self.running.iter_mut().filter(|program| program.branch.is_some_and(|number| number != branch)) {
+            program.end_reason =
+                Some(format!("the cluster continued in run {branch}, and a program cannot be rewound"));
             has_ended = true;
         }
         has_ended

@@ -1,4 +1,4 @@
-//! What happens when the store has no space.
+//! Handles a full store.
 
 use shore_log::storage::StoreError;
 use shore_sim::timeline::Input;
@@ -8,13 +8,13 @@ use shore_web::browser::now_micros;
 
 use super::Inner;
 
-/// How often a full store is tried again.
-const SPACE_INTERVAL_MICROS: u64 = 2_000_000;
+/// The interval between retries while the store is full.
+const RETRY_INTERVAL_MICROS: u64 = 2_000_000;
 
 impl Inner {
     /// Periodically lets the disks accept writes again. If the store is still full, those writes are rolled back.
     pub(super) fn retry_full_store(&mut self) {
-        let is_due = |since| now_micros() - since > SPACE_INTERVAL_MICROS;
+        let is_due = |since| now_micros() - since > RETRY_INTERVAL_MICROS;
         if self.full_since_micros.is_some_and(is_due) && self.timeline.is_live() {
             self.full_since_micros = None;
             self.set_disks_full(false);
@@ -41,14 +41,14 @@ impl Inner {
             activity.truncate(now, &self.timeline.watcher().observer);
         }
         self.set_disks_full(true);
-        let why = format!("the store is full: {error}");
+        let reason = format!("the store is full: {error}");
         for message in &mut self.messages {
-            if let FromWorker::Done { result: result @ Ok(_), .. } = message {
-                *result = Err(why.as_str().into());
+            if let FromWorker::CommandResult { result: result @ Ok(_), .. } = message {
+                *result = Err(reason.as_str().into());
             }
         }
         for (_, id) in std::mem::take(&mut self.pending_commands) {
-            self.respond(id, Err(why.clone()));
+            self.respond(id, Err(reason.clone()));
         }
     }
 

@@ -13,7 +13,7 @@ pub struct PageWatcher {
     /// Set if this is the cluster of a lesson.
     pub progress: Option<Progress>,
     /// When the learner reached the current step.
-    pub step_began: Instant,
+    pub step_started_at: Instant,
 }
 
 impl Watcher for PageWatcher {
@@ -21,10 +21,10 @@ impl Watcher for PageWatcher {
         self.observer.prepare(world, input);
     }
 
-    fn note(&mut self, world: &World, events: &[Event]) {
-        self.observer.note(world, events);
+    fn observe(&mut self, world: &World, events: &[Event]) {
+        self.observer.observe(world, events);
         if let Some(progress) = &mut self.progress {
-            events.iter().for_each(|event| progress.note(event));
+            events.iter().for_each(|event| progress.observe(event));
         }
     }
 
@@ -34,7 +34,7 @@ impl Watcher for PageWatcher {
             let step = progress.step();
             progress.check(world);
             if progress.step() != step {
-                self.step_began = world.now();
+                self.step_started_at = world.now();
             }
         }
     }

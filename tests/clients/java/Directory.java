@@ -49,7 +49,7 @@ public class Directory {
             try (var broker = new Application(workDir, "kafka", kafka.Kafka.class, kafka)) {
                 phase("theirs again", 3);
             }
-            System.out.println(plain.size() + atomic.size() + " records of four turns, " + files + " files dumped");
+            System.out.println(plain.size() + atomic.size() + " records of four phases, " + files + " files dumped");
         } finally {
             try (Stream<Path> all = Files.walk(workDir)) {
                 all.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);

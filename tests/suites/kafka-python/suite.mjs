@@ -13,11 +13,8 @@ export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.
 export const atOnce = 3
 /** Tests that also run on three brokers. The others expect broker 0, all replicas on one broker, or the records of
  * several brokers in one response. */
-export const three = {
-  all: /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/,
-  quick:
-    /^admin::.*(elect|describe_topic|metadata_quorum|partition_reassign|partition_offsets)|^consumer::test_group|^producer::.*transactional/,
-}
+export const three =
+  /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/
 
 /** Some tests use session timeouts of three seconds. */
 export const settings = { default: { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 } }
@@ -38,7 +35,7 @@ export function tests(dir) {
     .map(id => {
       const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '')
       // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
-      return { name, id, alone: name.includes('transactional'), subset: !/^(sasl|ssl)::/.test(name) && !notes[name] }
+      return { name, id, alone: name.includes('transactional') }
     })
 }
 

@@ -37,7 +37,7 @@ export function install(dir) {
 }
 
 export function tests() {
-  return names.map(name => ({ name, setting: name, subset: true, onThree: isCluster(name) }))
+  return names.map(name => ({ name, setting: name, onThree: isCluster(name) }))
 }
 
 export function command(test, bootstrap, dir, broker) {

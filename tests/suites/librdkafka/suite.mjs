@@ -16,10 +16,8 @@ const CLUSTER = { 'num.partitions': 4, 'group.initial.rebalance.delay.ms': 3000 
 export const settings = { default: CLUSTER, noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false } }
 
 /** Tests that also run on three brokers: quick ones about brokers, groups, offsets and transactions. */
-export const three = {
-  all: /^00(0[578]|1[125]|29|3[014]|4[24]|5[469]|69|81_admin: (?!.*Acls|.*Scram|.*ops$|unclean|ListConsumerGroup|DescribeConsumerGroups|DeleteGroups)|86|90|99)|^01(02(?!.*member_consumer)|03|12|18|30)/,
-  quick: /^0012|^0056|^0081_admin: (DeleteRecords|DescribeCluster|DescribeTopics)|^0090|^0103_transactions: (consumer_producer|txn_abort)/,
-}
+export const three =
+  /^00(0[578]|1[125]|29|3[014]|4[24]|5[469]|69|81_admin: (?!.*Acls|.*Scram|.*ops$|unclean|ListConsumerGroup|DescribeConsumerGroups|DeleteGroups)|86|90|99)|^01(02(?!.*member_consumer)|03|12|18|30)/
 
 /** Functions that call several tests. Each called test is a test here. */
 const CALLERS = { '0081': 'do_test_apis', '0102': 'main_0102_static_group_rebalance', '0103': 'main_0103_transactions', '0113': 'main_0113_cooperative_rebalance' }
@@ -40,7 +38,7 @@ export function tests(dir) {
     const key = `${name.split('_')[0]} ${setting}`
     if (!found.has(key)) found.set(key, { name: setting === 'default' ? name : `${name} (noautocreate)`, number: name.split('_')[0], setting })
   }
-  return [...found.values()].flatMap(test => splitIntoSubtests(test, dir)).map(test => ({ ...test, subset: SUBSET.includes(test.name) }))
+  return [...found.values()].flatMap(test => splitIntoSubtests(test, dir))
 }
 
 /** Returns the subtests of a test that calls others, or the test itself. */
@@ -81,22 +79,6 @@ export function verdict(test, { code, signal, out }) {
 
 /** Time limits in seconds for tests that repeat themselves with many options. */
 const LIMITS = { u_multiple_subscription_changes: 600 }
-
-/** Quick tests that cover most features. */
-const SUBSET = [
-  '0003_msgmaxsize', '0005_order', '0007_autotopic', '0008_reqacks', '0012_produce_consume', '0013_null_msgs',
-  '0014_reconsume_191', '0017_compression', '0019_list_groups', '0022_consume_batch', '0029_assign_offset',
-  '0031_get_offsets', '0034_offset_reset', '0035_api_version', '0036_partial_fetch', '0039_event_dr',
-  '0041_fetch_max_bytes', '0042_many_topics', '0044_partition_cnt', '0048_partitioner', '0054_offset_time',
-  '0056_balanced_group_mt', '0057_invalid_topic', '0063_clusterid', '0064_interceptors', '0067_empty_topic',
-  '0070_null_empty', '0073_headers', '0081_admin: AlterConfigs', '0081_admin: CreatePartitions',
-  '0081_admin: DeleteRecords', '0081_admin: DeleteTopics', '0081_admin: DescribeCluster',
-  '0081_admin: DescribeConfigs', '0081_admin: DescribeConfigs_groups', '0081_admin: DescribeTopics',
-  '0081_admin: IncrementalAlterConfigs', '0090_idempotence', '0099_commit_metadata',
-  '0103_transactions: consumer_producer_txn', '0103_transactions: fenced_txn', '0103_transactions: misuse_txn',
-  '0103_transactions: txn_abort_control_message_leader_epoch', '0103_transactions: wmark_isolation_level',
-  '0113_cooperative_rebalance: k_add_partition',
-]
 
 const SEGMENTS = 'creates a topic with segments below 1 MiB, which Apache Kafka 4 rejects'
 const ACLS = 'needs an authorizer'

@@ -44,30 +44,30 @@ pub(crate) struct ParkedProduce {
     topics: Vec<TopicProduceResponse>,
     /// The partitions that the request waits for.
     slots: Vec<Slot>,
-    /// The number of slots that are not settled.
+    /// The number of incomplete slots.
     waiting: usize,
     pub deadline: Instant,
 }
 
-/// A partition, with the indexes of its topic and itself in the response.
+/// A partition that the request waits for, with its topic index and partition index in the response.
 #[derive(Clone, Copy, Debug)]
 struct Slot {
     topic: usize,
     partition: usize,
     id: PartitionId,
-    is_settled: bool,
+    is_complete: bool,
 }
 
 impl ParkedProduce {
     /// The partitions that the request may still wait for.
     pub fn partitions(&self) -> impl Iterator<Item = PartitionId> {
-        self.slots.iter().filter(|slot| !slot.is_settled).map(|slot| slot.id)
+        self.slots.iter().filter(|slot| !slot.is_complete).map(|slot| slot.id)
     }
 }
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: ProduceRequest = ctx.decode(body)?;
-    if let Some((error, message)) = refuse_request(&request) {
+    if let Some((error, message)) = request_error(&request) {
         return Ok(refuse_all(&ctx, &request, error, message.as_deref()));
     }
     Ok(match transactional_batches(broker, &ctx, &request) {
@@ -163,7 +163,7 @@ fn append(
     let id = PartitionId { topic, partition: data.index };
     let records = data.records.as_deref().ok_or(Refusal::of(ErrorCode::InvalidRecord))?;
     let (wall, observed) = (broker.wall, broker.observed);
-    let partition = broker.leading_mut(id).map_err(Refusal::of)?;
+    let partition = broker.leader_partition_mut(id).map_err(Refusal::of)?;
     check_batch(ctx, records)?;
     let guard = match verified.get(&id) {
         Some(Ok(guard)) => *guard,
@@ -180,7 +180,7 @@ fn append(
     if topic_name::is_internal(&partition.topic) && ctx.client_id() != ADMIN_CLIENT {
         return Err(Refusal::of(ErrorCode::InvalidTopicException));
     }
-    if ctx.api_version < BATCHES_VERSION && message_set::is_torn(records) {
+    if ctx.api_version < RECORD_BATCH_VERSION && message_set::is_torn(records) {
         let log_start_offset = partition.log.start_offset();
         return Ok(AppendResult { id, base_offset: -1, end: 0, log_append_time: -1, log_start_offset });
     }
@@ -215,15 +215,15 @@ fn append(
 
 /// Returns the error that fails the whole request, if any. As in Kafka, the check ends at the first partition with a
 /// transactional batch.
-fn refuse_request(request: &ProduceRequest) -> Option<(ErrorCode, Option<String>)> {
+fn request_error(request: &ProduceRequest) -> Option<(ErrorCode, Option<String>)> {
     let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
     for records in partitions.filter_map(|partition| partition.records.as_deref()) {
         let Some(length) = records.get(8..12).map(|bytes| i32::from_be_bytes(bytes.try_into().expect("four"))) else {
             continue;
         };
-        if length < SMALLEST_RECORD {
-            let why = format!("Record size {length} is less than the minimum record overhead ({SMALLEST_RECORD})");
-            return Some((ErrorCode::CorruptMessage, Some(why)));
+        if length < MIN_RECORD_BYTES {
+            let message = format!("Record size {length} is less than the minimum record overhead ({MIN_RECORD_BYTES})");
+            return Some((ErrorCode::CorruptMessage, Some(message)));
         }
         let magic = records.get(MAGIC_POSITION).map(|&byte| byte as i8);
         if let Some(magic) = magic.filter(|magic| !(0..=2).contains(magic)) {
@@ -241,7 +241,7 @@ fn refuse_request(request: &ProduceRequest) -> Option<(ErrorCode, Option<String>
 pub(super) fn check_batch(ctx: &RequestContext, records: &[u8]) -> Result<(), Refusal> {
     let mut batches = batches(records);
     match batches.next() {
-        _ if ctx.api_version < BATCHES_VERSION => {}
+        _ if ctx.api_version < RECORD_BATCH_VERSION => {}
         None | Some(Err(BatchError::Torn { .. } | BatchError::Magic { .. })) => {
             return Err(Refusal::of(ErrorCode::InvalidRecord));
         }
@@ -256,13 +256,13 @@ pub(super) fn check_batch(ctx: &RequestContext, records: &[u8]) -> Result<(), Re
 }
 
 /// The size of a message of format 0 without key and value.
-const SMALLEST_RECORD: i32 = 14;
-/// The position of the format number, the same in messages and batches.
+const MIN_RECORD_BYTES: i32 = 14;
+/// The position of the magic byte, the same in legacy messages and record batches.
 const MAGIC_POSITION: usize = 16;
-/// The first version that names the leader if a partition has another one.
-const LEADERS_VERSION: i16 = 10;
+/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
+const CURRENT_LEADER_VERSION: i16 = 10;
 /// The first version for record batches. Clients may send a batch in an older version too.
-const BATCHES_VERSION: i16 = 3;
+const RECORD_BATCH_VERSION: i16 = 3;
 
 /// Why a batch was not appended.
 pub(super) struct Refusal {
@@ -313,7 +313,7 @@ fn partition_response(
             (response, Some((appended.id, appended.end)))
         }
         Err(error) => {
-            refuse(&mut response, error.code);
+            set_error(&mut response, error.code);
             if version >= 5 {
                 response.log_start_offset = error.log_start_offset;
             }
@@ -360,7 +360,7 @@ fn add_current_leaders(image: &MetadataImage, ctx: &RequestContext, response: &m
     }
 }
 
-fn refuse(response: &mut PartitionProduceResponse, error: ErrorCode) {
+fn set_error(response: &mut PartitionProduceResponse, error: ErrorCode) {
     response.error_code = error.code();
     response.base_offset = -1;
     response.log_append_time_ms = -1;
@@ -389,16 +389,16 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
         }
         response.responses.push(topic);
     }
-    Served::Response(ctx.respond(&response))
+    Served::Response(ctx.encode_response(&response))
 }
 
 impl ParkedProduce {
-    /// Waits until the records before `end` are stored or committed.
+    /// Makes the request wait until the records before `end` are stored or committed.
     fn wait(&mut self, broker: &mut Broker, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
         let waiter = Waiter::Produce { request: self.ctx.id, slot: self.slots.len() };
         let log = broker.replicas.get_mut_in_memory(id);
         if log.is_some_and(|log| log.wait(end, awaits, waiter)) {
-            self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_settled: false });
+            self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_complete: false });
             self.waiting += 1;
         }
     }
@@ -406,22 +406,22 @@ impl ParkedProduce {
     fn into_response(self, broker: &Broker) -> shore_wire::frame::Frame {
         let mut response = ProduceResponse::default();
         response.responses = self.topics;
-        if self.ctx.api_version >= LEADERS_VERSION {
+        if self.ctx.api_version >= CURRENT_LEADER_VERSION {
             add_current_leaders(&broker.image, &self.ctx, &mut response);
         }
-        self.ctx.respond(&response)
+        self.ctx.encode_response(&response)
     }
 }
 
 impl Broker {
     /// Handles a batch that is now durable, or that could not be stored.
-    pub(crate) fn settle_produce(&mut self, request: RequestId, slot: usize, error: ErrorCode) {
+    pub(crate) fn complete_produce_slot(&mut self, request: RequestId, slot: usize, error: ErrorCode) {
         let Some(Parked::Produce(parked)) = self.parked.get_mut(&request) else { return };
         let Slot { topic, partition, .. } = parked.slots[slot];
-        parked.slots[slot].is_settled = true;
+        parked.slots[slot].is_complete = true;
         parked.waiting -= 1;
         if error != ErrorCode::None {
-            refuse(&mut parked.topics[topic].partition_responses[partition], error);
+            set_error(&mut parked.topics[topic].partition_responses[partition], error);
         }
         if parked.waiting == 0 {
             self.send_produce_response(request);
@@ -431,14 +431,14 @@ impl Broker {
     /// Times out a request at its deadline. Its batches stay in the log and may still become durable.
     pub(crate) fn time_out_produce(&mut self, request: RequestId) {
         let Some(Parked::Produce(parked)) = self.parked.get_mut(&request) else { return };
-        let mut unsettled = Vec::new();
-        for slot in parked.slots.iter_mut().filter(|slot| !slot.is_settled) {
-            slot.is_settled = true;
-            unsettled.push(slot.id);
+        let mut incomplete = Vec::new();
+        for slot in parked.slots.iter_mut().filter(|slot| !slot.is_complete) {
+            slot.is_complete = true;
+            incomplete.push(slot.id);
             let response = &mut parked.topics[slot.topic].partition_responses[slot.partition];
-            refuse(response, ErrorCode::RequestTimedOut);
+            set_error(response, ErrorCode::RequestTimedOut);
         }
-        for id in unsettled {
+        for id in incomplete {
             if let Some(partition) = self.replicas.get_mut_in_memory(id) {
                 partition.drop_request(request);
             }

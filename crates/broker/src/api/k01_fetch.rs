@@ -64,7 +64,7 @@ impl ParkedFetch {
 
 /// The result of reading all partitions. An urgent result is sent even with fewer than `min_bytes`.
 enum ReadOutcome {
-    /// `ids` has the partition of each result, if there is one.
+    /// `ids` has the partition id of each result, or `None` if this broker has no such replica.
     Done {
         ids: Vec<Option<PartitionId>>,
         results: Vec<FetchedPartition>,
@@ -115,7 +115,7 @@ fn refuse_all(ctx: &RequestContext, request: &FetchRequest, error: ErrorCode) ->
                 partitions: partitions
                     .map(|requested| FetchedPartition {
                         aborted_transactions: Some(Vec::new()),
-                        ..refused(requested.partition, error)
+                        ..error_result(requested.partition, error)
                     })
                     .collect(),
                 ..FetchedTopic::default()
@@ -144,7 +144,7 @@ impl Broker {
                 let is_done = parked.is_due
                     || is_urgent
                     || bytes >= parked.min_bytes
-                    || results.iter().all(|result| missing_rank(result) > 0);
+                    || results.iter().all(|result| unknown_topic_rank(result) > 0);
                 if is_done {
                     self.cancel_timer(parked.deadline, Timer::Request(request));
                     self.send_fetch_response(&parked, results);
@@ -184,24 +184,24 @@ impl Broker {
         }
     }
 
-    /// Reads the partitions of a waiting fetch again, because one of them has new records.
-    pub(crate) fn read_again(&mut self, request: RequestId) {
+    /// Rereads the partitions of a parked fetch, because one of them has new records.
+    pub(crate) fn retry_fetch(&mut self, request: RequestId) {
         if let Some(Parked::Fetch(parked)) = self.parked.get(&request)
             && !parked.is_loading
             && let Some(Parked::Fetch(parked)) = self.parked.remove(&request)
         {
-            self.stop_waiting(&parked);
+            self.unregister_fetch(&parked);
             self.try_fetch(parked);
         }
     }
 
     /// Counts new readable bytes of a partition for a fetch that waits. If the last stable offset has moved, the fetch
     /// reads again, because not all new bytes may be committed.
-    pub(crate) fn advance_fetch(&mut self, request: RequestId, bytes: u64, is_stable_moved: bool) {
+    pub(crate) fn advance_fetch(&mut self, request: RequestId, bytes: u64, has_lso_advanced: bool) {
         let Some(Parked::Fetch(parked)) = self.parked.get_mut(&request) else { return };
         if parked.read_committed {
-            if is_stable_moved {
-                self.read_again(request);
+            if has_lso_advanced {
+                self.retry_fetch(request);
             }
             return;
         }
@@ -215,7 +215,7 @@ impl Broker {
     pub(crate) fn finish_fetch(&mut self, request: RequestId) {
         let Some(Parked::Fetch(parked)) = self.parked.get_mut(&request) else { return };
         parked.is_due = true;
-        self.read_again(request);
+        self.retry_fetch(request);
     }
 
     /// Continues a fetch after its load.
@@ -239,7 +239,7 @@ impl Broker {
     }
 
     /// Unregisters a fetch, so that new records no longer wake it.
-    pub(crate) fn stop_waiting(&mut self, parked: &ParkedFetch) {
+    pub(crate) fn unregister_fetch(&mut self, parked: &ParkedFetch) {
         if parked.replica.0 >= 0 {
             self.follower_fetches.remove(&parked.ctx.id);
             return;
@@ -258,15 +258,15 @@ impl Broker {
         requests.filter(|request| self.parked.get(request).is_some_and(is_waiting)).collect()
     }
 
-    fn fetched_id(&self, requested: &RequestedPartition) -> Result<PartitionId, ErrorCode> {
+    fn resolve_partition_id(&self, requested: &RequestedPartition) -> Result<PartitionId, ErrorCode> {
         let name = requested.topic.name.as_ref().ok_or(ErrorCode::UnknownTopicId)?;
         let topic = self.image.topic_id(name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         Ok(PartitionId { topic, partition: requested.partition })
     }
 
-    fn fetched_partition(&self, requested: &RequestedPartition) -> Result<&Partition, ErrorCode> {
+    fn resolve_partition(&self, requested: &RequestedPartition) -> Result<&Partition, ErrorCode> {
         // `read_partition` checks the epoch.
-        let partition = self.replica(self.fetched_id(requested)?, -1)?;
+        let partition = self.replica(self.resolve_partition_id(requested)?, -1)?;
         // The name may belong to another topic now.
         let is_requested = [Uuid::ZERO, partition.id.topic].contains(&requested.topic.id);
         if is_requested { Ok(partition) } else { Err(ErrorCode::InconsistentTopicId) }
@@ -281,11 +281,11 @@ impl Broker {
         let mut is_urgent = false;
         let mut remaining_bytes = parked.max_bytes;
         for requested in requested {
-            let whole = bytes == 0 && parked.ctx.api_version >= WHOLE_BATCH_VERSION;
-            let partition = self.fetched_partition(requested);
+            let is_first = bytes == 0 && parked.ctx.api_version >= OVERSIZED_BATCH_VERSION;
+            let partition = self.resolve_partition(requested);
             ids.push(partition.ok().map(|partition| partition.id));
             let result = match partition {
-                Ok(partition) => match read_partition(partition, requested, parked, remaining_bytes, whole) {
+                Ok(partition) => match read_partition(partition, requested, parked, remaining_bytes, is_first) {
                     Ok((result, counted_bytes)) => {
                         remaining_bytes = if counted_bytes > 0 {
                             remaining_bytes.saturating_sub_unsigned(counted_bytes).max(0)
@@ -293,30 +293,32 @@ impl Broker {
                             remaining_bytes
                         };
                         let end = if parked.read_committed { result.last_stable_offset } else { result.high_watermark };
-                        // A read ends with its segment, so waiting would bring no more records.
+                        // A read stops at the end of its segment, so waiting would bring no more records.
                         is_urgent |= partition.log.rolls_between(requested.fetch_offset, end);
                         result
                     }
                     // Without this limit, a request could load more than fits into its response.
                     Err(ranges) => {
-                        let to_load: u64 = ranges.iter().map(|range| range.len).sum();
-                        bytes += to_load as usize;
-                        remaining_bytes =
-                            remaining_bytes.saturating_sub_unsigned(u32::try_from(to_load).unwrap_or(u32::MAX)).max(0);
+                        let load_bytes: u64 = ranges.iter().map(|range| range.len).sum();
+                        bytes += load_bytes as usize;
+                        remaining_bytes = remaining_bytes
+                            .saturating_sub_unsigned(u32::try_from(load_bytes).unwrap_or(u32::MAX))
+                            .max(0);
                         loads.extend(ranges.into_iter().map(|range| (partition.id, range)));
                         continue;
                     }
                 },
-                // For missing topics, Kafka has an empty list here, for other errors null.
+                // Kafka returns an empty list of aborted transactions for unknown topics, and null for other errors.
                 Err(error) => {
-                    let is_missing = matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
-                    let aborted_transactions = is_missing.then(Vec::new);
-                    FetchedPartition { aborted_transactions, ..refused(requested.partition, error) }
+                    let is_unknown_topic =
+                        matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
+                    let aborted_transactions = is_unknown_topic.then(Vec::new);
+                    FetchedPartition { aborted_transactions, ..error_result(requested.partition, error) }
                 }
             };
             bytes += result.records.iter().map(Bytes::len).sum::<usize>();
-            is_urgent |=
-                (result.error != ErrorCode::None && missing_rank(&result) == 0) || result.diverging_epoch.is_some();
+            is_urgent |= (result.error != ErrorCode::None && unknown_topic_rank(&result) == 0)
+                || result.diverging_epoch.is_some();
             results.push(result);
         }
         if loads.is_empty() {
@@ -335,15 +337,15 @@ impl Broker {
 
     fn send_fetch_response(&mut self, parked: &ParkedFetch, mut results: Vec<FetchedPartition>) {
         let requested = parked.session.requested();
-        if parked.ctx.api_version < BATCHES_VERSION {
+        if parked.ctx.api_version < RECORD_BATCH_VERSION {
             for (result, requested) in results.iter_mut().zip(requested) {
-                convert(result, requested, parked.ctx.api_version);
+                convert_to_message_set(result, requested, parked.ctx.api_version);
             }
         }
-        if parked.ctx.api_version >= LEADERS_VERSION {
+        if parked.ctx.api_version >= CURRENT_LEADER_VERSION {
             for (result, requested) in results.iter_mut().zip(requested) {
                 if result.error == ErrorCode::NotLeaderOrFollower {
-                    let id = self.fetched_id(requested).ok();
+                    let id = self.resolve_partition_id(requested).ok();
                     let record = id.and_then(|id| self.image.partition(id.topic, id.partition));
                     result.current_leader = record
                         .map(|record| CurrentLeader { leader_id: record.leader, leader_epoch: record.leader_epoch });
@@ -355,12 +357,12 @@ impl Broker {
         let head = self.sessions.finish(self.now, &parked.session, &mut included, |&index| state_of(&results[index]));
         let mut response =
             FetchResponseBuilder { error: head.error, session_id: head.session_id, ..FetchResponseBuilder::default() };
-        if parked.ctx.api_version >= LEADERS_VERSION {
+        if parked.ctx.api_version >= CURRENT_LEADER_VERSION {
             let leaders = included.iter().filter_map(|&index| Some(results[index].current_leader.as_ref()?.leader_id));
             response.node_endpoints =
                 leaders.collect::<BTreeSet<i32>>().into_iter().filter_map(|id| self.node_endpoint(id)).collect();
         }
-        included.sort_by_key(|&index| missing_rank(&results[index]));
+        included.sort_by_key(|&index| unknown_topic_rank(&results[index]));
         let mut last = None;
         for index in included {
             let topic = &requested[index].topic;
@@ -391,9 +393,9 @@ fn state_of(result: &FetchedPartition) -> PartitionState {
     }
 }
 
-/// The rank of errors for missing topics, which do not end the wait. Their partitions come last in the response,
-/// ordered by this rank.
-fn missing_rank(result: &FetchedPartition) -> u8 {
+/// The sort rank of a result: 0 unless its topic is unknown. Unknown topics come last in the response, and do not
+/// complete a fetch early.
+fn unknown_topic_rank(result: &FetchedPartition) -> u8 {
     match result.error {
         ErrorCode::UnknownTopicId => 1,
         ErrorCode::UnknownTopicOrPartition => 2,
@@ -402,20 +404,20 @@ fn missing_rank(result: &FetchedPartition) -> u8 {
 }
 
 /// The first version in which one batch may exceed all limits.
-const WHOLE_BATCH_VERSION: i16 = 3;
+const OVERSIZED_BATCH_VERSION: i16 = 3;
 /// The first version in which followers serve consumers.
-const FOLLOWERS_VERSION: i16 = 11;
+const FOLLOWER_FETCH_VERSION: i16 = 11;
 /// The replica id of consumers.
 const CONSUMER: i32 = -1;
-/// The first version that names the leader if a partition has another one.
-const LEADERS_VERSION: i16 = 16;
+/// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
+const CURRENT_LEADER_VERSION: i16 = 16;
 /// The first version for record batches.
-const BATCHES_VERSION: i16 = 4;
+const RECORD_BATCH_VERSION: i16 = 4;
 /// The first version for messages with timestamps.
 const TIMESTAMPS_VERSION: i16 = 2;
 
 /// Converts the batches of a partition to a message set.
-fn convert(result: &mut FetchedPartition, requested: &RequestedPartition, version: i16) {
+fn convert_to_message_set(result: &mut FetchedPartition, requested: &RequestedPartition, version: i16) {
     let batches = match &mut result.records[..] {
         [] => return,
         [slice] => std::mem::take(slice),
@@ -424,8 +426,10 @@ fn convert(result: &mut FetchedPartition, requested: &RequestedPartition, versio
     let magic = i8::from(version >= TIMESTAMPS_VERSION);
     match down_convert(&batches, magic, requested.fetch_offset) {
         Ok(messages) => result.records = vec![messages.into()],
-        Err(DownConvertError::Zstd) => *result = refused(requested.partition, ErrorCode::UnsupportedCompressionType),
-        Err(DownConvertError::Batch(_)) => *result = refused(requested.partition, ErrorCode::CorruptMessage),
+        Err(DownConvertError::Zstd) => {
+            *result = error_result(requested.partition, ErrorCode::UnsupportedCompressionType)
+        }
+        Err(DownConvertError::Batch(_)) => *result = error_result(requested.partition, ErrorCode::CorruptMessage),
     }
 }
 
@@ -440,9 +444,9 @@ fn read_partition(
     is_first: bool,
 ) -> Result<(FetchedPartition, u32), Vec<ReadRange>> {
     let log = &partition.log;
-    let refuse = |error| Ok((refused(requested.partition, error), 0));
+    let refuse = |error| Ok((error_result(requested.partition, error), 0));
     if let Err(error) = partition.check_epoch(requested.current_leader_epoch) {
-        let mut result = refused(requested.partition, error);
+        let mut result = error_result(requested.partition, error);
         if error == ErrorCode::FencedLeaderEpoch {
             result.current_leader =
                 Some(CurrentLeader { leader_id: partition.leader_id, leader_epoch: partition.leader_epoch });
@@ -450,13 +454,13 @@ fn read_partition(
         return Ok((result, 0));
     }
     let is_follower = parked.replica.0 >= 0;
-    let needs_leader = is_follower || (parked.replica.0 == CONSUMER && parked.ctx.api_version < FOLLOWERS_VERSION);
+    let needs_leader = is_follower || (parked.replica.0 == CONSUMER && parked.ctx.api_version < FOLLOWER_FETCH_VERSION);
     if needs_leader && partition.leadership().is_none() {
         return refuse(ErrorCode::NotLeaderOrFollower);
     }
     if is_follower && !partition.leadership().is_some_and(|leadership| leadership.has_follower(parked.replica.0)) {
-        let knows_epoch = requested.current_leader_epoch >= 0;
-        return refuse(if knows_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
+        let has_epoch = requested.current_leader_epoch >= 0;
+        return refuse(if has_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
     }
     let last_stable_offset = log.last_stable_offset();
     let end = match parked.read_committed {
@@ -508,6 +512,6 @@ fn to_wire_aborted(aborted: &shore_log::AbortedTransaction) -> AbortedTransactio
     AbortedTransaction { producer_id: aborted.producer_id, first_offset: aborted.first_offset }
 }
 
-fn refused(partition: i32, error: ErrorCode) -> FetchedPartition {
+fn error_result(partition: i32, error: ErrorCode) -> FetchedPartition {
     FetchedPartition { partition, error, ..FetchedPartition::default() }
 }

@@ -1,4 +1,4 @@
-//! ListOffsets (key 2): finds the offset for a timestamp, or an end of the log.
+//! ListOffsets (key 2): finds the offset for a timestamp, or the log start or end offset.
 //!
 //! Special timestamps: -1 latest (the last stable offset for read_committed), -2 earliest, -3 the record with the
 //! largest timestamp (from version 7 on), -4 earliest on the broker's disk (8), -5 latest in the remote tier (9), -6
@@ -7,7 +7,7 @@
 //! Version 0 returns the start offsets of segments before a timestamp, newest first, up to a given number.
 
 use bytes::Bytes;
-use shore_base::{Uuid, Wall};
+use shore_base::{Uuid, WallTime};
 use shore_log::storage::ReadRange;
 use shore_log::{Log, Lookup, SegmentInfo, TimestampOffset};
 use shore_wire::codec::{DecodeError, Reader, Writer};
@@ -42,7 +42,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     let request: ListOffsetsRequest = ctx.decode(body)?;
     if ctx.api_version >= 2 && !matches!(request.isolation_level, 0 | 1) {
-        return Ok(Served::Response(ctx.respond(&refuse_all(
+        return Ok(Served::Response(ctx.encode_response(&refuse_all(
             ctx.api_version,
             &request,
             ErrorCode::UnknownServerError,
@@ -50,7 +50,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     let parked = ParkedListOffsets { ctx, request };
     match broker.list_offsets(&parked) {
-        Ok(response) => Ok(Served::Response(parked.ctx.respond(&response))),
+        Ok(response) => Ok(Served::Response(parked.ctx.encode_response(&response))),
         Err(ranges) => {
             broker.park_list_offsets(parked, ranges);
             Ok(Served::Parked)
@@ -103,19 +103,19 @@ impl Broker {
             let id = self.image.topic_id(topic.name.as_str());
             let mut topic_response = ListOffsetsTopicResponse::default();
             topic_response.name = topic.name.clone();
-            let repeated = repeated(&topic.partitions);
+            let duplicates = duplicates(&topic.partitions);
             let mut reported = BTreeSet::new();
             for requested in &topic.partitions {
-                let is_repeated = repeated.contains(&requested.partition_index);
-                if is_repeated && !reported.insert(requested.partition_index) {
+                let is_duplicate = duplicates.contains(&requested.partition_index);
+                if is_duplicate && !reported.insert(requested.partition_index) {
                     continue;
                 }
-                let refused = if is_repeated {
+                let rejection = if is_duplicate {
                     Some(ErrorCode::InvalidRequest)
                 } else {
                     unsupported_timestamp(parked.ctx.api_version, requested.timestamp)
                 };
-                let found = match (refused, id) {
+                let found = match (rejection, id) {
                     (Some(error), _) => Found::Refused(error),
                     (None, None) => Found::Refused(ErrorCode::UnknownTopicOrPartition),
                     (None, Some(topic)) => {
@@ -162,9 +162,9 @@ impl Broker {
         let id = PartitionId { topic, partition: requested.partition_index };
         let partition = self.replica(id, requested.current_leader_epoch);
         match partition
-            .and_then(|partition| if replica == DEBUGGING_REPLICA { Ok(partition) } else { self.leading(id) })
+            .and_then(|partition| if replica == DEBUGGING_REPLICA { Ok(partition) } else { self.leader_partition(id) })
         {
-            Ok(partition) => find(partition, replica, is_read_committed, requested.timestamp),
+            Ok(partition) => find_offset(partition, replica, is_read_committed, requested.timestamp),
             Err(error) => Found::Refused(error),
         }
     }
@@ -179,7 +179,7 @@ impl Broker {
     pub(crate) fn resume_list_offsets(&mut self, request: RequestId) {
         let Some(Parked::ListOffsets(parked)) = self.parked.remove(&request) else { return };
         match self.list_offsets(&parked) {
-            Ok(response) => self.respond(request, parked.ctx.respond(&response)),
+            Ok(response) => self.respond(request, parked.ctx.encode_response(&response)),
             Err(ranges) => self.park_list_offsets(parked, ranges),
         }
     }
@@ -188,7 +188,7 @@ impl Broker {
     pub(crate) fn fail_list_offsets(&mut self, request: RequestId, error: ErrorCode) {
         let Some(Parked::ListOffsets(parked)) = self.parked.remove(&request) else { return };
         let response = refuse_all(parked.ctx.api_version, &parked.request, error);
-        self.respond(request, parked.ctx.respond(&response));
+        self.respond(request, parked.ctx.encode_response(&response));
     }
 }
 
@@ -198,7 +198,7 @@ const CONSUMER: i32 = -1;
 const DEBUGGING_REPLICA: i32 = -2;
 
 /// Finds an offset. `replica` is a follower, [`CONSUMER`] or [`DEBUGGING_REPLICA`].
-fn find(partition: &Partition, replica: i32, is_read_committed: bool, timestamp: i64) -> Found {
+fn find_offset(partition: &Partition, replica: i32, is_read_committed: bool, timestamp: i64) -> Found {
     let log = &partition.log;
     let readable_end = match is_read_committed {
         _ if replica != CONSUMER => log.durable_end(),
@@ -249,9 +249,9 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
         writer.array_len(partitions);
         for _ in 0..partitions {
             let (partition, timestamp, max_offsets) = (reader.i32()?, reader.i64()?, reader.i32()?);
-            let known = if timestamp < EARLIEST { Err(ErrorCode::UnsupportedVersion) } else { topic };
-            let found = known.and_then(|topic| {
-                let log = &broker.leading(PartitionId { topic, partition })?.log;
+            let topic_id = if timestamp < EARLIEST { Err(ErrorCode::UnsupportedVersion) } else { topic };
+            let found = topic_id.and_then(|topic| {
+                let log = &broker.leader_partition(PartitionId { topic, partition })?.log;
                 Ok(segments_before(log, timestamp, max_offsets, is_consumer, broker.wall))
             });
             writer.i32(partition);
@@ -269,12 +269,12 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
 
 /// The start offsets of segments last written at or before `timestamp`, newest first. The log's end counts as written
 /// now.
-fn segments_before(log: &Log, timestamp: i64, max_offsets: i32, is_consumer: bool, now: Wall) -> Vec<i64> {
-    // The time of the newest record replaces the file's time, which is unknown here. A segment without records counts
-    // as written now.
-    let written =
+fn segments_before(log: &Log, timestamp: i64, max_offsets: i32, is_consumer: bool, now: WallTime) -> Vec<i64> {
+    // Kafka uses the file's modification time, which is unknown here. Use the segment's largest timestamp instead. A
+    // segment without records counts as written now.
+    let modified_at =
         |segment: &SegmentInfo| if segment.max_timestamp < 0 { now.as_millis() } else { segment.max_timestamp };
-    let segment_start = |segment: SegmentInfo| (segment.base_offset.max(log.start_offset()), written(&segment));
+    let segment_start = |segment: SegmentInfo| (segment.base_offset.max(log.start_offset()), modified_at(&segment));
     let mut segment_starts: Vec<(i64, i64)> = log.segments().map(segment_start).collect();
     if log.segments().last().is_some_and(|segment| segment.size > 0) {
         segment_starts.push((log.end_offset(), now.as_millis()));
@@ -282,7 +282,7 @@ fn segments_before(log: &Log, timestamp: i64, max_offsets: i32, is_consumer: boo
     let count = match timestamp {
         LATEST => segment_starts.len(),
         EARLIEST => 1,
-        _ => segment_starts.iter().rposition(|(_, written)| *written <= timestamp).map_or(0, |last| last + 1),
+        _ => segment_starts.iter().rposition(|(_, modified_at)| *modified_at <= timestamp).map_or(0, |last| last + 1),
     };
     let max_offsets = usize::try_from(max_offsets).unwrap_or(0);
     let mut offsets: Vec<i64> = segment_starts[..count.min(segment_starts.len())]
@@ -301,7 +301,7 @@ fn segments_before(log: &Log, timestamp: i64, max_offsets: i32, is_consumer: boo
 
 /// Returns an error if the version does not support a special timestamp.
 fn unsupported_timestamp(version: i16, timestamp: i64) -> Option<ErrorCode> {
-    let since = match timestamp {
+    let min_version = match timestamp {
         0.. | LATEST | EARLIEST => 0,
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
@@ -309,10 +309,10 @@ fn unsupported_timestamp(version: i16, timestamp: i64) -> Option<ErrorCode> {
         EARLIEST_PENDING_UPLOAD => 11,
         _ => i16::MAX,
     };
-    (version < since).then_some(ErrorCode::UnsupportedVersion)
+    (version < min_version).then_some(ErrorCode::UnsupportedVersion)
 }
 
-fn repeated(partitions: &[ListOffsetsPartition]) -> BTreeSet<i32> {
+fn duplicates(partitions: &[ListOffsetsPartition]) -> BTreeSet<i32> {
     let mut seen = BTreeSet::new();
     partitions.iter().map(|requested| requested.partition_index).filter(|&index| !seen.insert(index)).collect()
 }

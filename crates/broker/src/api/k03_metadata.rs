@@ -22,8 +22,8 @@ use crate::topic_name;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: MetadataRequest = ctx.decode(body.clone())?;
     let version = ctx.api_version;
-    if let Some(refusal) = refuse_ids(version, &request) {
-        return Ok(Served::Response(ctx.respond(&refusal)));
+    if let Some(refusal) = topic_id_error_response(version, &request) {
+        return Ok(Served::Response(ctx.encode_response(&refusal)));
     }
     let missing = topics_to_create(broker, &request);
     if !missing.is_empty() && !ctx.has_waited {
@@ -53,28 +53,28 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.cluster_authorized_operations = if requested { CLUSTER_OPERATIONS } else { NO_OPERATIONS };
     }
     response.topics = topics(broker, version, &request);
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
-/// Rejects topics with an id before version 12, and topics with neither name nor id. Then the response has nothing but
+/// Rejects topics with an id before version 12, and topics with neither name nor id. The response then contains only
 /// the errors.
-fn refuse_ids(version: i16, request: &MetadataRequest) -> Option<MetadataResponse> {
+fn topic_id_error_response(version: i16, request: &MetadataRequest) -> Option<MetadataResponse> {
     let requested = request.topics.as_deref().unwrap_or_default();
     let mut without_id = requested.iter().filter(|topic| from_wire(topic.topic_id) == Uuid::ZERO);
     let is_by_name = without_id.clone().count() == requested.len();
-    let is_nameless = without_id.any(|topic| topic.name.is_none());
+    let has_unnamed_topic = without_id.any(|topic| topic.name.is_none());
     let error = match version {
-        12.. if is_by_name && is_nameless => ErrorCode::UnknownServerError,
-        10..12 if is_nameless || !is_by_name => ErrorCode::InvalidRequest,
+        12.. if is_by_name && has_unnamed_topic => ErrorCode::UnknownServerError,
+        10..12 if has_unnamed_topic || !is_by_name => ErrorCode::InvalidRequest,
         _ => return None,
     };
-    let describe = Describe { image: None, version, with_operations: false };
+    let describer = TopicDescriber { image: None, version, with_operations: false };
     let mut response = MetadataResponse::default();
     response.topics = requested
         .iter()
         .map(|topic| {
             let name = topic.name.as_ref().map_or("", |name| name.as_str());
-            let mut topic = describe.missing(Some(name), from_wire(topic.topic_id), error);
+            let mut topic = describer.without_partitions(Some(name), from_wire(topic.topic_id), error);
             topic.is_internal = false;
             topic
         })
@@ -96,8 +96,8 @@ fn topics_to_create(broker: &Broker, request: &MetadataRequest) -> Vec<String> {
 
 fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<MetadataResponseTopic> {
     let with_operations = request.include_topic_authorized_operations;
-    let describe = Describe { image: Some(&broker.image), version, with_operations };
-    let all = || broker.image.named_topics().map(|(_, id, topic)| describe.topic(id, topic)).collect();
+    let describer = TopicDescriber { image: Some(&broker.image), version, with_operations };
+    let all = || broker.image.named_topics().map(|(_, id, topic)| describer.topic(id, topic)).collect();
     let Some(requested) = &request.topics else { return all() };
     if version == 0 && requested.is_empty() {
         return all();
@@ -106,8 +106,8 @@ fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<Metad
         requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect();
     if !ids.is_empty() {
         let by_id = |id| match broker.image.topics.get(&id) {
-            Some(topic) => describe.topic(id, topic),
-            None => describe.missing(None, id, ErrorCode::UnknownTopicId),
+            Some(topic) => describer.topic(id, topic),
+            None => describer.without_partitions(None, id, ErrorCode::UnknownTopicId),
         };
         return ids.into_iter().map(by_id).collect();
     }
@@ -118,27 +118,29 @@ fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<Metad
             continue;
         }
         match broker.image.topic(name) {
-            Some((id, topic)) => described.push(describe.topic(id, topic)),
+            Some((id, topic)) => described.push(describer.topic(id, topic)),
             None if topic_name::check(name).is_err() => {
-                described.push(describe.missing(Some(name), Uuid::ZERO, ErrorCode::InvalidTopicException));
+                described.push(describer.without_partitions(Some(name), Uuid::ZERO, ErrorCode::InvalidTopicException));
             }
-            None => described.push(describe.missing(Some(name), Uuid::ZERO, ErrorCode::UnknownTopicOrPartition)),
+            None => {
+                described.push(describer.without_partitions(Some(name), Uuid::ZERO, ErrorCode::UnknownTopicOrPartition))
+            }
         }
     }
     described
 }
 
 #[derive(Clone, Copy)]
-struct Describe<'a> {
+struct TopicDescriber<'a> {
     /// `None` if only errors are described.
     image: Option<&'a MetadataImage>,
     version: i16,
     with_operations: bool,
 }
 
-impl Describe<'_> {
+impl TopicDescriber<'_> {
     fn topic(self, id: Uuid, topic: &Topic) -> MetadataResponseTopic {
-        let mut described = self.missing(Some(&topic.name), id, ErrorCode::None);
+        let mut described = self.without_partitions(Some(&topic.name), id, ErrorCode::None);
         described.partitions = topic
             .partitions
             .iter()
@@ -158,7 +160,7 @@ impl Describe<'_> {
                 if self.version >= 5 {
                     partition.offline_replicas = offline;
                 } else if self.version == 0 && !offline.is_empty() {
-                    // The first version has only replicas on live brokers.
+                    // Version 0 lists only replicas on live brokers.
                     partition.replica_nodes.retain(|id| !offline.contains(id));
                     partition.isr_nodes.retain(|id| !offline.contains(id));
                     if record.leader >= 0 {
@@ -172,7 +174,7 @@ impl Describe<'_> {
     }
 
     /// A topic without partitions: its name or id, and an error.
-    fn missing(self, name: Option<&str>, id: Uuid, error: ErrorCode) -> MetadataResponseTopic {
+    fn without_partitions(self, name: Option<&str>, id: Uuid, error: ErrorCode) -> MetadataResponseTopic {
         let mut topic = MetadataResponseTopic::default();
         topic.error_code = error.code();
         topic.name = name.map(text);

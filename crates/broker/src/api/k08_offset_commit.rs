@@ -4,7 +4,7 @@
 //! leader epochs, v7 group.instance.id, v9 GROUP_ID_NOT_FOUND for unknown groups, v10 topic ids.
 
 use bytes::Bytes;
-use shore_base::{Instant, Uuid, Wall};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_commit_request::OffsetCommitRequestTopic;
@@ -20,7 +20,7 @@ const TOPIC_ID_VERSION: i16 = 10;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
         let response = without_zookeeper(&ctx.decode(body)?, &*broker.image);
-        return Ok(Served::Response(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.encode_response(&response)));
     }
     call_group_coordinator::<OffsetCommitRequest>(broker, ctx, body)
 }
@@ -31,13 +31,13 @@ impl GroupRequest for OffsetCommitRequest {
         mut self,
         groups: &mut GroupCoordinator,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         topics: &dyn Topics,
     ) {
         let mut response = OffsetCommitResponse::default();
         for topic in &mut self.topics {
-            let missing = if caller.version >= TOPIC_ID_VERSION {
+            let topic_error = if caller.version >= TOPIC_ID_VERSION {
                 match topics.topic_name(Uuid(topic.topic_id.to_bytes())) {
                     Some(name) => {
                         topic.name = name.into();
@@ -55,7 +55,7 @@ impl GroupRequest for OffsetCommitRequest {
                 }
             };
             let (name, id) = (topic.name.clone(), topic.topic_id);
-            if missing.is_some() && topic.partitions.is_empty() {
+            if topic_error.is_some() && topic.partitions.is_empty() {
                 // The response has the topic even without partitions.
                 let mut result = OffsetCommitResponseTopic::default();
                 result.name = name.clone();
@@ -63,9 +63,9 @@ impl GroupRequest for OffsetCommitRequest {
                 response.topics.push(result);
             }
             topic.partitions.retain(|partition| {
-                let exists = missing.is_none() && topics.has_partition(&name, partition.partition_index);
+                let exists = topic_error.is_none() && topics.has_partition(&name, partition.partition_index);
                 if !exists {
-                    let error = missing.unwrap_or(ErrorCode::UnknownTopicOrPartition);
+                    let error = topic_error.unwrap_or(ErrorCode::UnknownTopicOrPartition);
                     add_commit_result(&mut response, &name, id, partition.partition_index, error);
                 }
                 exists
@@ -88,9 +88,9 @@ fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn Topics) -> Offs
     for topic in &request.topics {
         // A topic without partitions is only in the response if it is unknown, or if another partition exists.
         if topic.partitions.is_empty() && (has_known_partition || !topics.has_partition(&topic.name, 0)) {
-            let mut named = OffsetCommitResponseTopic::default();
-            named.name = topic.name.clone();
-            response.topics.push(named);
+            let mut topic_response = OffsetCommitResponseTopic::default();
+            topic_response.name = topic.name.clone();
+            response.topics.push(topic_response);
         }
         for partition in &topic.partitions {
             add_commit_result(&mut response, &topic.name, messages::Uuid::ZERO, partition.partition_index, error);

@@ -4,7 +4,7 @@
 //! adds leader epochs, v7 stable offsets, v8 several groups, v9 the requesting member, v10 topic ids.
 
 use bytes::Bytes;
-use shore_base::{Instant, Uuid, Wall};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_fetch_request::{
@@ -27,7 +27,7 @@ pub(crate) const TOPIC_ID_VERSION: i16 = 10;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        return Ok(Served::Response(ctx.respond(&without_zookeeper(ctx.decode(body)?))));
+        return Ok(Served::Response(ctx.encode_response(&without_zookeeper(ctx.decode(body)?))));
     }
     call_group_coordinator::<OffsetFetchRequest>(broker, ctx, body)
 }
@@ -37,7 +37,7 @@ impl GroupRequest for OffsetFetchRequest {
         mut self,
         groups: &mut GroupCoordinator,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         topics: &dyn Topics,
     ) {
@@ -79,7 +79,7 @@ fn as_group(request: &mut OffsetFetchRequest) -> OffsetFetchRequestGroup {
     group
 }
 
-/// A response with an error for the group. Before version 2 only the partitions have room for the error.
+/// A response with an error for the group. Before version 2 only the partitions have an error field.
 pub(crate) fn group_error(request: &OffsetFetchRequestGroup, error: ErrorCode) -> OffsetFetchResponseGroup {
     let mut group = OffsetFetchResponseGroup::default();
     group.group_id = request.group_id.clone();
@@ -134,12 +134,12 @@ pub(crate) fn adapt_to_version(mut response: OffsetFetchResponse, version: i16) 
         if version >= GROUP_ERROR_VERSION {
             response.error_code = group.error_code;
         }
-        response.topics = group.topics.into_iter().map(|topic| single(topic, version)).collect();
+        response.topics = group.topics.into_iter().map(|topic| to_legacy_topic(topic, version)).collect();
     }
     response
 }
 
-fn single(topic: OffsetFetchResponseTopics, version: i16) -> OffsetFetchResponseTopic {
+fn to_legacy_topic(topic: OffsetFetchResponseTopics, version: i16) -> OffsetFetchResponseTopic {
     let translate = |new: OffsetFetchResponsePartitions| {
         let mut partition = OffsetFetchResponsePartition::default();
         partition.partition_index = new.partition_index;

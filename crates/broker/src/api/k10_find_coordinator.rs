@@ -6,7 +6,7 @@ use bytes::Bytes;
 use shore_base::Uuid;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::find_coordinator_response::Coordinator as Found;
+use shore_wire::messages::find_coordinator_response::Coordinator as CoordinatorResult;
 use shore_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse, StrBytes};
 
 use super::{RequestContext, Served};
@@ -37,10 +37,12 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         _ => None,
     };
     let has_keys = ctx.api_version < BATCH_VERSION || !request.coordinator_keys.is_empty();
-    if let Some(missing) = coordinator.filter(|&of| has_keys && !ctx.has_waited && broker.partitions(of).is_none()) {
+    if let Some(missing) = coordinator
+        .filter(|&coordinator_type| has_keys && !ctx.has_waited && broker.partitions(coordinator_type).is_none())
+    {
         return Ok(broker.create_and_wait(ctx, &body, vec![missing.topic().to_owned()]));
     }
-    Ok(Served::Response(ctx.respond(&build_response(ctx.api_version, &request, broker))))
+    Ok(Served::Response(ctx.encode_response(&build_response(ctx.api_version, &request, broker))))
 }
 
 fn build_response(
@@ -67,8 +69,8 @@ fn build_response(
     response
 }
 
-fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinators) -> Found {
-    let mut found = Found::default();
+fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinators) -> CoordinatorResult {
+    let mut found = CoordinatorResult::default();
     found.key = key.clone();
     found.node_id = -1;
     found.port = -1;
@@ -117,9 +119,9 @@ mod tests {
     use super::*;
 
     /// A topic with five partitions. The first one has no leader.
-    struct Five;
+    struct FivePartitions;
 
-    impl Coordinators for Five {
+    impl Coordinators for FivePartitions {
         fn partitions(&self, _: Coordinator) -> Option<i32> {
             Some(5)
         }
@@ -155,7 +157,7 @@ mod tests {
             } else {
                 request.key = key.into();
             }
-            let response = build_response(version, &request, &Five);
+            let response = build_response(version, &request, &FivePartitions);
             let found = match response.coordinators.first() {
                 Some(found) => (found.error_code, found.node_id),
                 None => (response.error_code, response.node_id),
@@ -171,7 +173,7 @@ mod tests {
                 let mut request = FindCoordinatorRequest::default();
                 request.key = key.into();
                 request.coordinator_keys = vec![key.into()];
-                let response = build_response(version, &request, &Five);
+                let response = build_response(version, &request, &FivePartitions);
                 shore_wire::frame::encode_response(1, version, &response)
                     .unwrap_or_else(|error| panic!("v{version}: {error}"));
             }

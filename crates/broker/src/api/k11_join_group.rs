@@ -4,14 +4,21 @@
 //! with its id. v5 adds group.instance.id, v7 the protocol type in the response, v8 a reason, v9 lets a returning
 //! leader skip the assignment.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 
 use super::GroupRequest;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 impl GroupRequest for JoinGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        now: Instant,
+        wall: WallTime,
+        caller: &Caller<'_>,
+        _: &dyn Topics,
+    ) {
         if caller.version == 0 {
             self.rebalance_timeout_ms = self.session_timeout_ms;
         }

@@ -2,14 +2,14 @@
 //!
 //! v3 adds group.instance.id.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::messages::HeartbeatRequest;
 
 use super::GroupRequest;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 impl GroupRequest for HeartbeatRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
         groups.heartbeat(now, wall, caller, &self);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! v3 adds group.instance.id, v5 a reason per member.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::{LeaveGroupRequest, LeaveGroupResponse};
@@ -13,7 +13,14 @@ use crate::group::{Caller, GroupCoordinator, Topics};
 const BATCH_VERSION: i16 = 3;
 
 impl GroupRequest for LeaveGroupRequest {
-    fn handle(mut self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(
+        mut self,
+        groups: &mut GroupCoordinator,
+        now: Instant,
+        wall: WallTime,
+        caller: &Caller<'_>,
+        _: &dyn Topics,
+    ) {
         if caller.version < BATCH_VERSION {
             let mut member = MemberIdentity::default();
             member.member_id = std::mem::take(&mut self.member_id);

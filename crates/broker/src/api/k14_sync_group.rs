@@ -2,7 +2,7 @@
 //!
 //! v3 adds group.instance.id, v5 the protocol that the member expects. From v5 on, the protocol is required.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{SyncGroupRequest, SyncGroupResponse};
 
@@ -12,7 +12,7 @@ use crate::group::{Caller, GroupCoordinator, Topics};
 const PROTOCOL_VERSION: i16 = 5;
 
 impl GroupRequest for SyncGroupRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
         if caller.version >= PROTOCOL_VERSION && (self.protocol_type.is_none() || self.protocol_name.is_none()) {
             return groups.reject_sync(caller, ErrorCode::InconsistentGroupProtocol);
         }

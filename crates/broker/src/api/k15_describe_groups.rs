@@ -3,7 +3,7 @@
 //! v3 adds authorized operations, v4 group.instance.id. For unknown groups, v6 has GROUP_ID_NOT_FOUND with a message,
 //! earlier versions the state Dead.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::messages::describe_groups_response::DescribedGroup;
 use shore_wire::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 
@@ -17,7 +17,7 @@ const OPERATIONS_VERSION: i16 = 3;
 const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 impl GroupRequest for DescribeGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
         groups.describe_groups(now, wall, caller, &self);
     }
 }

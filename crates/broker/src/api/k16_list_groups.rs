@@ -2,14 +2,14 @@
 //!
 //! v4 adds group states and a filter for them, v5 group types and a filter for them.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::messages::{ListGroupsRequest, ListGroupsResponse};
 
 use super::GroupRequest;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 impl GroupRequest for ListGroupsRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
         groups.list_groups(now, wall, caller, &self);
     }
 }

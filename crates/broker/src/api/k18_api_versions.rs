@@ -21,7 +21,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: ApiVersionsRequest = ctx.decode(body)?;
     let apis = APIS.iter().map(|api| (api.key, api.versions));
     let response = api_versions(&request, ctx.api_version, apis, &broker.image.features, broker.image_end() - 1);
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 /// Lists the APIs of a listener. `epoch` is the offset of the last metadata record that `features` include.
@@ -64,8 +64,8 @@ pub(crate) fn api_versions(
 pub(crate) fn unsupported_version() -> ApiVersionsResponse {
     let mut response = ApiVersionsResponse::default();
     response.error_code = ErrorCode::UnsupportedVersion.code();
-    let own = APIS.iter().filter(|api| api.key == ApiKey::ApiVersions);
-    response.api_keys = own.map(|api| version_range((api.key, api.versions))).collect();
+    let supported_api = APIS.iter().filter(|api| api.key == ApiKey::ApiVersions);
+    response.api_keys = supported_api.map(|api| version_range((api.key, api.versions))).collect();
     response
 }
 

@@ -32,5 +32,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let topics =
         request.topics.iter().map(|topic| refuse(topic.name.as_ref().map(|name| name.as_str()), topic.topic_id));
     response.responses = names.chain(topics).collect();
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

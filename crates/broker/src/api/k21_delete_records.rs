@@ -1,7 +1,7 @@
-//! DeleteRecords (key 21): moves the start of partitions to a later offset. Offset -1 is the high watermark.
+//! DeleteRecords (key 21): advances the log start offset of partitions. Offset -1 is the high watermark.
 //!
-//! The response waits until all live replicas have moved their start, which followers do with their next fetches. The
-//! next round of retention deletes the segments before the new start.
+//! The response waits until all live replicas have advanced their log start offset, which followers do with their next
+//! fetches. The next round of retention deletes the segments before that offset.
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
@@ -29,14 +29,14 @@ pub(crate) struct ParkedDeletion {
 /// A partition whose followers still have the deleted records.
 #[derive(Clone, Debug)]
 struct Waiting {
-    /// The indexes of its topic and itself in the response.
+    /// The topic index and the partition index in the response.
     indexes: (usize, usize),
     id: PartitionId,
     start: i64,
 }
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
-    let request: DeleteRecordsRequest = ctx.decode_to_keep(&body)?;
+    let request: DeleteRecordsRequest = ctx.decode_detached(&body)?;
     let deadline = broker.now + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let mut response = DeleteRecordsResponse::default();
     let mut waiting = Vec::new();
@@ -63,7 +63,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.topics.push(result);
     }
     if waiting.is_empty() {
-        return Ok(Served::Response(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.encode_response(&response)));
     }
     let request = ctx.id;
     broker.set_timer(deadline, Timer::Request(request));
@@ -73,11 +73,11 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
 
 fn delete(broker: &mut Broker, topic: &str, partition: i32, before: i64) -> Result<(PartitionId, i64), ErrorCode> {
     let id = PartitionId { topic: broker.image.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
-    broker.leading(id)?;
+    broker.leader_partition(id)?;
     if topic_name::is_internal(topic) {
         return Err(ErrorCode::InvalidTopicException);
     }
-    let log = &mut broker.leading_mut(id)?.log;
+    let log = &mut broker.leader_partition_mut(id)?.log;
     let policy = log.config().cleanup_policy;
     if policy.compact && !policy.delete {
         return Err(ErrorCode::PolicyViolation);
@@ -91,9 +91,9 @@ fn delete(broker: &mut Broker, topic: &str, partition: i32, before: i64) -> Resu
 }
 
 impl Broker {
-    /// The earliest start of a partition on the leader and its live followers.
+    /// The smallest log start offset of the leader and its live followers.
     fn low_watermark(&self, id: PartitionId) -> Result<i64, ErrorCode> {
-        let partition = self.leading(id)?;
+        let partition = self.leader_partition(id)?;
         let leadership = partition.leadership().ok_or(ErrorCode::NotLeaderOrFollower)?;
         let live = leadership.log_starts().filter(|(follower, _)| self.image.is_active(*follower));
         Ok(live.map(|(_, start)| start).fold(partition.log.start_offset(), i64::min))
@@ -130,7 +130,7 @@ impl Broker {
     pub(crate) fn send_deletion_response(&mut self, request: RequestId) {
         let Some(Parked::Deletion(parked)) = self.parked.remove(&request) else { return };
         self.cancel_timer(parked.deadline, Timer::Request(request));
-        let frame = parked.ctx.respond(&parked.response);
+        let frame = parked.ctx.encode_response(&parked.response);
         self.respond(request, frame);
     }
 }

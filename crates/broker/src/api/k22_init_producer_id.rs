@@ -60,7 +60,7 @@ fn encode_response(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
             response.producer_epoch = -1;
         }
     }
-    ctx.respond(&response)
+    ctx.encode_response(&response)
 }
 
 impl Broker {

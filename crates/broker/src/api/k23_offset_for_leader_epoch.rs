@@ -32,12 +32,12 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         result.topic = topic.topic;
         response.topics.push(result);
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 fn end_of_epoch(broker: &Broker, topic: &str, requested: &OffsetForLeaderPartition) -> Result<(i32, i64), ErrorCode> {
     let topic = broker.image.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let id = PartitionId { topic, partition: requested.partition };
     broker.replica(id, requested.current_leader_epoch)?;
-    Ok(broker.leading(id)?.log.end_offset_for_epoch(requested.leader_epoch))
+    Ok(broker.leader_partition(id)?.log.end_offset_for_epoch(requested.leader_epoch))
 }

@@ -31,16 +31,17 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         request.transactions = vec![transaction];
     }
     let from_client = ctx.api_version < BATCH_VERSION;
-    let decided = request.transactions.iter().map(|transaction| refused(broker, transaction, from_client)).collect();
+    let rejections =
+        request.transactions.iter().map(|transaction| rejection(broker, transaction, from_client)).collect();
     let caller = (ctx.id, ctx.api_version);
     broker.call_txn_coordinator(ctx, |transactions, now, wall, _| {
-        transactions.add_partitions(now, wall, caller, &request.transactions, decided);
+        transactions.add_partitions(now, wall, caller, &request.transactions, rejections);
     });
     Ok(Served::Parked)
 }
 
 /// The response for a transaction with unknown partitions or internal topics.
-fn refused(
+fn rejection(
     broker: &Broker,
     requested: &AddPartitionsToTxnTransaction,
     from_client: bool,

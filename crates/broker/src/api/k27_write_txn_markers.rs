@@ -48,29 +48,35 @@ impl ParkedMarkers {
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: WriteTxnMarkersRequest = ctx.decode(body)?;
     let id = ctx.id;
-    let mut work = Vec::new();
+    let mut writes = Vec::new();
     let mut slots = Vec::new();
     for marker in &request.markers {
         for topic in &marker.topics {
             let name: Arc<str> = topic.name.as_str().into();
             for &partition in &topic.partition_indexes {
-                let found = broker.image.topic_id(&name).map(|topic| PartitionId { topic, partition });
-                let found = found.filter(|id| broker.replicas.get(*id).is_some());
-                let error = if found.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
-                if let Some(found) = found {
-                    work.push((marker, found, slots.len()));
+                let partition_id = broker.image.topic_id(&name).map(|topic| PartitionId { topic, partition });
+                let partition_id = partition_id.filter(|id| broker.replicas.get(*id).is_some());
+                let error = if partition_id.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
+                if let Some(partition_id) = partition_id {
+                    writes.push((marker, partition_id, slots.len()));
                 }
-                slots.push(Slot { producer_id: marker.producer_id, topic: name.clone(), partition, id: found, error });
+                slots.push(Slot {
+                    producer_id: marker.producer_id,
+                    topic: name.clone(),
+                    partition,
+                    id: partition_id,
+                    error,
+                });
             }
         }
     }
-    let waiting = work.len();
+    let waiting = writes.len();
     let parked = ParkedMarkers { ctx, slots, waiting };
     if waiting == 0 {
         return Ok(Served::Response(parked.into_response()));
     }
     broker.parked.insert(id, Parked::Markers(parked));
-    for (marker, partition, slot) in work {
+    for (marker, partition, slot) in writes {
         broker.write_marker(id, slot, partition, marker);
     }
     Ok(Served::Parked)
@@ -93,7 +99,7 @@ impl Broker {
             return self.drain_groups();
         }
         let batch = marker.batch(wall);
-        let appended = self.leading_mut(id).and_then(|partition| {
+        let appended = self.leader_partition_mut(id).and_then(|partition| {
             if !partition.has_min_isr() {
                 return Err(ErrorCode::NotEnoughReplicas);
             }
@@ -110,12 +116,12 @@ impl Broker {
                 last_offset: appended.last_offset,
                 bytes: appended.bytes,
             }),
-            Err(error) => self.settle_marker(request, slot, Some(error)),
+            Err(error) => self.complete_marker(request, slot, Some(error)),
         }
     }
 
     /// Handles a marker that is now durable, or has failed.
-    pub(crate) fn settle_marker(&mut self, request: RequestId, slot: usize, error: Option<ErrorCode>) {
+    pub(crate) fn complete_marker(&mut self, request: RequestId, slot: usize, error: Option<ErrorCode>) {
         let Some(Parked::Markers(parked)) = self.parked.get_mut(&request) else { return };
         if let Some(error) = error {
             parked.slots[slot].error = error;
@@ -159,6 +165,6 @@ impl ParkedMarkers {
             }
             response.markers.push(marker);
         }
-        self.ctx.respond(&response)
+        self.ctx.encode_response(&response)
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct UnverifiedOffsets {
 }
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
-    let mut request: TxnOffsetCommitRequest = ctx.decode_to_keep(&body)?;
+    let mut request: TxnOffsetCommitRequest = ctx.decode_detached(&body)?;
     let mut response = TxnOffsetCommitResponse::default();
     for topic in &mut request.topics {
         let id = broker.image.topic_id(&topic.name);
@@ -48,7 +48,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     request.topics.retain(|topic| !topic.partitions.is_empty());
     if request.topics.is_empty() {
-        return Ok(Served::Response(ctx.respond(&adapt_to_version(response, ctx.api_version))));
+        return Ok(Served::Response(ctx.encode_response(&adapt_to_version(response, ctx.api_version))));
     }
     let unverified = UnverifiedOffsets { ctx, request, response, guard: None };
     if unverified.request.group_id.is_empty() {
@@ -120,7 +120,7 @@ impl Broker {
 impl UnverifiedOffsets {
     fn refuse(mut self, error: ErrorCode) -> Served {
         refuse_all(&mut self.response, &self.request, response_error(error));
-        Served::Response(self.ctx.respond(&adapt_to_version(self.response, self.ctx.api_version)))
+        Served::Response(self.ctx.encode_response(&adapt_to_version(self.response, self.ctx.api_version)))
     }
 }
 

@@ -26,7 +26,7 @@ use crate::topic_name;
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeConfigsRequest = ctx.decode(body)?;
     let cluster = Cluster { image: &broker.image, settings: &broker.settings, node_id: broker.id() };
-    Ok(Served::Response(ctx.respond(&describe(&cluster, &request))))
+    Ok(Served::Response(ctx.encode_response(&describe(&cluster, &request))))
 }
 
 /// The sources of configs.
@@ -63,10 +63,10 @@ struct Synonym {
 
 fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
     let mut response = DescribeConfigsResponse::default();
-    let is_known = |kind: i8| matches!(kind, TOPIC | BROKER | BROKER_LOGGER | CLIENT_METRICS | GROUP);
-    let all_known = request.resources.iter().all(|resource| is_known(resource.resource_type));
+    let is_valid_type = |kind: i8| matches!(kind, TOPIC | BROKER | BROKER_LOGGER | CLIENT_METRICS | GROUP);
+    let are_types_valid = request.resources.iter().all(|resource| is_valid_type(resource.resource_type));
     for resource in &request.resources {
-        let entries = if all_known {
+        let entries = if are_types_valid {
             entries(cluster, resource.resource_type, resource.resource_name.as_str())
         } else {
             // One unknown resource type fails the whole request.
@@ -77,9 +77,9 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
         result.resource_name = resource.resource_name.clone();
         match entries {
             Ok(entries) => {
-                let wanted = entries.into_iter().filter(|entry| is_wanted(resource, entry.name));
+                let requested = entries.into_iter().filter(|entry| is_requested(resource, entry.name));
                 result.error_message = Some(text(""));
-                result.configs = wanted.map(|entry| encode(entry, request)).collect();
+                result.configs = requested.map(|entry| encode(entry, request)).collect();
             }
             Err((error, message)) => {
                 result.error_code = error.code();
@@ -92,7 +92,7 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
 }
 
 /// An empty list of names asks for all configs, as null does.
-fn is_wanted(resource: &DescribeConfigsResource, name: &str) -> bool {
+fn is_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
     match &resource.configuration_keys {
         Some(keys) if !keys.is_empty() => keys.iter().any(|key| key.as_bytes() == name.as_bytes()),
         _ => true,
@@ -130,11 +130,11 @@ fn encode_synonym(synonym: &Synonym) -> DescribeConfigsSynonym {
 type Refusal = (ErrorCode, String);
 
 fn entries(cluster: &Cluster, resource_type: i8, name: &str) -> Result<Vec<Entry>, Refusal> {
-    let invalid = |why: &str| Err((ErrorCode::InvalidRequest, why.to_owned()));
+    let invalid = |message: &str| Err((ErrorCode::InvalidRequest, message.to_owned()));
     match resource_type {
         TOPIC => {
-            if let Err(why) = topic_name::check(name) {
-                return Err((ErrorCode::InvalidTopicException, why));
+            if let Err(message) = topic_name::check(name) {
+                return Err((ErrorCode::InvalidTopicException, message));
             }
             if cluster.image.topic(name).is_none() {
                 return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
@@ -147,29 +147,29 @@ fn entries(cluster: &Cluster, resource_type: i8, name: &str) -> Result<Vec<Entry
         BROKER if name.is_empty() => Ok(default_broker_entries(cluster)),
         BROKER => {
             let expected = format!("expected {} or empty string,", cluster.node_id);
-            is_this_broker(cluster, name, &expected)?;
+            check_broker_id(cluster, name, &expected)?;
             let throttles = THROTTLES.iter().map(|config| broker_entry(cluster, config));
             let is_set = throttles.filter(|entry| !entry.synonyms.is_empty());
             Ok(BROKER_CONFIGS.iter().map(|config| broker_entry(cluster, config)).chain(is_set).collect())
         }
         BROKER_LOGGER if name.is_empty() => invalid("Broker id must not be empty"),
-        BROKER_LOGGER => is_this_broker(cluster, name, &format!("expected {}", cluster.node_id)).map(|()| Vec::new()),
+        BROKER_LOGGER => check_broker_id(cluster, name, &format!("expected {}", cluster.node_id)).map(|()| Vec::new()),
         CLIENT_METRICS if name.is_empty() => invalid("Client metrics subscription name must not be empty"),
         CLIENT_METRICS => {
-            let own = cluster.image.configs(CLIENT_METRICS, name);
+            let overrides = cluster.image.configs(CLIENT_METRICS, name);
             let entries = CLIENT_METRICS_CONFIGS.iter();
-            Ok(entries.map(|config| client_metrics_entry(config, own)).collect())
+            Ok(entries.map(|config| client_metrics_entry(config, overrides)).collect())
         }
         GROUP if name.is_empty() => invalid("Group name must not be empty"),
         _ => {
-            let own = cluster.image.configs(GROUP, name);
-            Ok(GROUP_CONFIGS.iter().map(|config| group_entry(cluster, config, own)).collect())
+            let overrides = cluster.image.configs(GROUP, name);
+            Ok(GROUP_CONFIGS.iter().map(|config| group_entry(cluster, config, overrides)).collect())
         }
     }
 }
 
-fn is_this_broker(cluster: &Cluster, name: &str, expected: &str) -> Result<(), Refusal> {
-    let refuse = |why: String| Err((ErrorCode::InvalidRequest, why));
+fn check_broker_id(cluster: &Cluster, name: &str, expected: &str) -> Result<(), Refusal> {
+    let refuse = |message: String| Err((ErrorCode::InvalidRequest, message));
     match name.parse::<i32>() {
         Err(_) => refuse(format!("Broker id must be an integer, but it is: {name}")),
         Ok(id) if id != cluster.node_id => refuse(format!("Unexpected broker id, {expected} but received {name}")),
@@ -177,8 +177,8 @@ fn is_this_broker(cluster: &Cluster, name: &str, expected: &str) -> Result<(), R
     }
 }
 
-fn topic_entry(cluster: &Cluster, config: &'static TopicConfig, own: Option<&ConfigMap>) -> Entry {
-    let (value, source) = topic_value(config, own, cluster.dynamic(), cluster.settings);
+fn topic_entry(cluster: &Cluster, config: &'static TopicConfig, overrides: Option<&ConfigMap>) -> Entry {
+    let (value, source) = topic_value(config, overrides, cluster.dynamic(), cluster.settings);
     let value = config.kind.normalize(&value);
     let mut synonyms = Vec::new();
     if source == Source::DynamicTopic {
@@ -198,18 +198,18 @@ fn topic_entry(cluster: &Cluster, config: &'static TopicConfig, own: Option<&Con
     }
 }
 
-/// The possible sources of a broker config: the broker's dynamic config, that of all brokers, the static config, and
+/// The possible sources of a broker config: the per-broker dynamic config, the cluster-wide one, the static config, and
 /// Kafka's default. If the config is set, the same config in coarser units follows.
 fn broker_synonyms(cluster: &Cluster, name: &'static str) -> Vec<Synonym> {
     let dynamic = cluster.dynamic();
-    let of = |configs: Option<&ConfigMap>, name: &str| configs.and_then(|configs| configs.get(name)).cloned();
+    let lookup = |configs: Option<&ConfigMap>, name: &str| configs.and_then(|configs| configs.get(name)).cloned();
     let mut all = Vec::new();
     for source in [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker, Source::Default] {
-        for name in std::iter::once(name).chain(other_units(name).iter().copied()) {
+        for name in std::iter::once(name).chain(coarser_units(name).iter().copied()) {
             let value = match source {
-                Source::DynamicBroker => of(dynamic.own, name),
-                Source::DynamicDefaultBroker => of(dynamic.all, name),
-                Source::StaticBroker => cluster.settings.given(name).map(str::to_owned),
+                Source::DynamicBroker => lookup(dynamic.per_broker, name),
+                Source::DynamicDefaultBroker => lookup(dynamic.cluster_wide, name),
+                Source::StaticBroker => cluster.settings.static_value(name).map(str::to_owned),
                 _ => broker_config(name).and_then(|config| config.default).map(str::to_owned),
             };
             all.extend(value.map(|value| Synonym { name, value, source }));
@@ -220,7 +220,7 @@ fn broker_synonyms(cluster: &Cluster, name: &'static str) -> Vec<Synonym> {
 }
 
 /// The same configs in coarser units, the finest first.
-fn other_units(name: &str) -> &'static [&'static str] {
+fn coarser_units(name: &str) -> &'static [&'static str] {
     match name {
         "log.retention.ms" => &["log.retention.minutes", "log.retention.hours"],
         "log.roll.ms" => &["log.roll.hours"],
@@ -243,27 +243,28 @@ fn broker_entry(cluster: &Cluster, config: &'static BrokerConfig) -> Entry {
     }
 }
 
-/// Dynamic configs of all brokers. Only overrides are described.
+/// The cluster-wide dynamic configs. Only overrides are described.
 fn default_broker_entries(cluster: &Cluster) -> Vec<Entry> {
-    let is_set = |name: &str| cluster.dynamic().all.is_some_and(|configs| configs.contains_key(name));
-    let set = BROKER_CONFIGS.iter().chain(&THROTTLES).filter(|config| is_set(config.name));
-    set.map(|config| {
-        let mut entry = broker_entry(cluster, config);
-        entry.synonyms.retain(|synonym| synonym.source == Source::DynamicDefaultBroker);
-        // Skip the override of this broker.
-        entry.value = entry.synonyms.first().map(|synonym| synonym.value.clone());
-        entry
-    })
-    .collect()
+    let is_set = |name: &str| cluster.dynamic().cluster_wide.is_some_and(|configs| configs.contains_key(name));
+    let overridden = BROKER_CONFIGS.iter().chain(&THROTTLES).filter(|config| is_set(config.name));
+    overridden
+        .map(|config| {
+            let mut entry = broker_entry(cluster, config);
+            entry.synonyms.retain(|synonym| synonym.source == Source::DynamicDefaultBroker);
+            // Skip the override of this broker.
+            entry.value = entry.synonyms.first().map(|synonym| synonym.value.clone());
+            entry
+        })
+        .collect()
 }
 
 /// A group config falls back to a broker config with a longer name, or to its own default.
-fn group_entry(cluster: &Cluster, config: &'static GroupConfig, own: Option<&ConfigMap>) -> Entry {
+fn group_entry(cluster: &Cluster, config: &'static GroupConfig, overrides: Option<&ConfigMap>) -> Entry {
     let mut synonyms = match config.synonym {
         Some(name) => broker_synonyms(cluster, name),
         None => vec![Synonym { name: config.name, value: config.default.to_owned(), source: Source::Default }],
     };
-    if let Some(value) = own.and_then(|configs| configs.get(config.name)) {
+    if let Some(value) = overrides.and_then(|configs| configs.get(config.name)) {
         synonyms.insert(0, Synonym { name: config.name, value: value.clone(), source: Source::DynamicGroup });
     }
     Entry {
@@ -277,14 +278,15 @@ fn group_entry(cluster: &Cluster, config: &'static GroupConfig, own: Option<&Con
     }
 }
 
-fn client_metrics_entry(config: &'static GroupConfig, own: Option<&ConfigMap>) -> Entry {
+fn client_metrics_entry(config: &'static GroupConfig, overrides: Option<&ConfigMap>) -> Entry {
     let GroupConfig { name, kind, default, documentation, .. } = *config;
-    let set = own.and_then(|configs| configs.get(name)).cloned();
-    let synonyms = set.iter().map(|value| Synonym { name, value: value.clone(), source: Source::DynamicClientMetrics });
+    let overridden = overrides.and_then(|configs| configs.get(name)).cloned();
+    let synonyms =
+        overridden.iter().map(|value| Synonym { name, value: value.clone(), source: Source::DynamicClientMetrics });
     Entry {
         name,
         synonyms: synonyms.collect(),
-        value: Some(set.unwrap_or_else(|| default.to_owned())),
+        value: Some(overridden.unwrap_or_else(|| default.to_owned())),
         kind,
         read_only: false,
         documentation,

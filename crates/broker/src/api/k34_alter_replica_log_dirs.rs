@@ -21,16 +21,16 @@ const SUFFIX_LEN: usize = 1 + 32 + "-future".len();
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: AlterReplicaLogDirsRequest = ctx.decode(body)?;
     // If a request has a partition twice, the last one applies.
-    let mut wanted: BTreeMap<(&str, i32), &str> = BTreeMap::new();
+    let mut target_dirs: BTreeMap<(&str, i32), &str> = BTreeMap::new();
     for directory in &request.dirs {
         for topic in &directory.topics {
-            wanted
+            target_dirs
                 .extend(topic.partitions.iter().map(|&index| ((topic.name.as_str(), index), directory.path.as_str())));
         }
     }
     let mut response = AlterReplicaLogDirsResponse::default();
     let mut last = None;
-    for ((topic, index), directory) in wanted {
+    for ((topic, index), directory) in target_dirs {
         let mut partition = AlterReplicaLogDirPartitionResult::default();
         partition.partition_index = index;
         partition.error_code = check_move(broker, topic, index, directory).code();
@@ -47,7 +47,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.results.push(result);
         last = Some(topic);
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 fn check_move(broker: &Broker, topic: &str, index: i32, directory: &str) -> ErrorCode {

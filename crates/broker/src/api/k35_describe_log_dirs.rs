@@ -42,5 +42,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     let mut response = DescribeLogDirsResponse::default();
     response.results = vec![directory];
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{RequestContext, Served};
 use crate::broker::{Broker, Purpose};
 use crate::config::alter::{Alteration, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Operation, TOPIC};
-use crate::config::dynamic::{check_dynamic, check_together};
+use crate::config::dynamic::{check_dynamic, check_reconfiguration};
 use crate::config::{ConfigMap, Dynamic};
 use crate::controller::{Altered, ApiError, incremental_response, legacy_response};
 
@@ -48,13 +48,13 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
 }
 
 fn prepare(broker: &Broker, alterations: Vec<Alteration>) -> PreparedAlteration {
-    let mut seen = BTreeMap::new();
+    let mut counts = BTreeMap::new();
     for alteration in &alterations {
-        *seen.entry((alteration.resource_type, alteration.resource_name.clone())).or_insert(0) += 1;
+        *counts.entry((alteration.resource_type, alteration.resource_name.clone())).or_insert(0) += 1;
     }
     let resources = alterations.into_iter().map(|alteration| {
-        let repeated = seen[&(alteration.resource_type, alteration.resource_name.clone())] > 1;
-        let result = if repeated {
+        let is_duplicate = counts[&(alteration.resource_type, alteration.resource_name.clone())] > 1;
+        let result = if is_duplicate {
             Err((ErrorCode::InvalidRequest, "Each resource must appear at most once.".to_owned()))
         } else {
             check(broker, &alteration)
@@ -65,7 +65,7 @@ fn prepare(broker: &Broker, alterations: Vec<Alteration>) -> PreparedAlteration 
 }
 
 fn check(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
-    let invalid = |why: String| Err((ErrorCode::InvalidRequest, why));
+    let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
     let mut names = BTreeSet::new();
     if !alteration.changes.iter().all(|change| names.insert(&change.name)) {
         return invalid("Error due to duplicate config keys".to_owned());
@@ -89,15 +89,15 @@ fn check(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
 
 fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
     let name = alteration.resource_name.as_str();
-    let invalid = |why: String| (ErrorCode::InvalidRequest, why);
+    let invalid = |message: String| (ErrorCode::InvalidRequest, message);
     if !name.is_empty() {
-        is_this_broker(broker, name)?;
+        check_broker_id(broker, name)?;
     }
     if let Some(operation) = alteration.changes.iter().find_map(|change| change.operation.err()) {
         return Err(invalid(format!("Unknown operations type {operation}")));
     }
     let current = broker.image.configs(BROKER, name).cloned().unwrap_or_default();
-    let outcome = alteration.outcome(&current).map_err(|why| (ErrorCode::InvalidConfig, why))?;
+    let outcome = alteration.outcome(&current).map_err(|message| (ErrorCode::InvalidConfig, message))?;
     let mut configs = if alteration.replaces { ConfigMap::new() } else { current };
     for (name, value) in outcome {
         match value {
@@ -106,16 +106,16 @@ fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError
         };
     }
     check_dynamic(&configs, !name.is_empty()).map_err(invalid)?;
-    let known = broker.image.dynamic_configs(broker.id());
+    let current_dynamic = broker.image.dynamic_configs(broker.id());
     let dynamic = match name {
-        "" => Dynamic { all: Some(&configs), ..known },
-        _ => Dynamic { own: Some(&configs), ..known },
+        "" => Dynamic { cluster_wide: Some(&configs), ..current_dynamic },
+        _ => Dynamic { per_broker: Some(&configs), ..current_dynamic },
     };
-    check_together(&broker.settings, &broker.settings.with_dynamic(dynamic), dynamic).map_err(invalid)
+    check_reconfiguration(&broker.settings, &broker.settings.with_dynamic(dynamic), dynamic).map_err(invalid)
 }
 
-fn is_this_broker(broker: &Broker, name: &str) -> Result<(), ApiError> {
-    let refuse = |why: String| Err((ErrorCode::InvalidRequest, why));
+fn check_broker_id(broker: &Broker, name: &str) -> Result<(), ApiError> {
+    let refuse = |message: String| Err((ErrorCode::InvalidRequest, message));
     match name.parse::<i32>() {
         Err(_) => refuse(format!("Node id must be an integer, but it is: {name}")),
         Ok(id) if id != broker.id() => {
@@ -127,14 +127,14 @@ fn is_this_broker(broker: &Broker, name: &str) -> Result<(), ApiError> {
 
 /// This broker has no loggers, so there is no log level to change.
 fn check_loggers(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
-    is_this_broker(broker, &alteration.resource_name)?;
+    check_broker_id(broker, &alteration.resource_name)?;
     match alteration.changes.first() {
         Some(change) => Err((ErrorCode::InvalidConfig, format!("Logger {} does not exist!", change.name))),
         None => Ok(()),
     }
 }
 
-/// Whether the controller must handle a resource. It has no loggers.
+/// Whether a resource is forwarded to the controller. Logger configs never are.
 fn is_forwarded((alteration, result): &(Alteration, Result<(), ApiError>)) -> bool {
     result.is_ok() && alteration.resource_type != BROKER_LOGGER
 }
@@ -170,13 +170,13 @@ impl PreparedAlteration {
         Ok(self.encode_response(ctx))
     }
 
-    fn set_result(&mut self, kind: i8, name: &str, code: i16, why: Option<shore_wire::messages::StrBytes>) {
+    fn set_result(&mut self, kind: i8, name: &str, code: i16, message: Option<shore_wire::messages::StrBytes>) {
         let requested = self.resources.iter_mut().find(|(alteration, result)| {
             result.is_ok() && alteration.resource_type == kind && alteration.resource_name == name
         });
         if let Some((_, result)) = requested.filter(|_| code != 0) {
             let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
-            *result = Err((error, why.unwrap_or_default().to_string()));
+            *result = Err((error, message.unwrap_or_default().to_string()));
         }
     }
 
@@ -184,8 +184,8 @@ impl PreparedAlteration {
         let altered: Vec<Altered> =
             self.resources.iter().map(|(alteration, result)| Altered { alteration, result: result.clone() }).collect();
         match ctx.api {
-            ApiKey::AlterConfigs => ctx.respond(&legacy_response(&altered)),
-            _ => ctx.respond(&incremental_response(&altered)),
+            ApiKey::AlterConfigs => ctx.encode_response(&legacy_response(&altered)),
+            _ => ctx.encode_response(&incremental_response(&altered)),
         }
     }
 }

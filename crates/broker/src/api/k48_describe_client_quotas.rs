@@ -24,17 +24,20 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: DescribeClientQuotasRequest = ctx.decode(body)?;
     let mut response = DescribeClientQuotasResponse::default();
     match filter(&request.components) {
-        Err((error, why)) => {
+        Err((error, message)) => {
             response.error_code = error.code();
-            response.error_message = Some(text(&why));
+            response.error_message = Some(text(&message));
             response.entries = None;
         }
         Ok(filter) => {
-            let passes = |entity: &QuotaEntity| {
-                let is_met = |(kind, wanted): (&&str, &Match)| match entity.iter().find(|(known, _)| known == kind) {
+            let matches_filter = |entity: &QuotaEntity| {
+                let is_met = |(kind, condition): (&&str, &Match)| match entity
+                    .iter()
+                    .find(|(entity_type, _)| entity_type == kind)
+                {
                     None => false,
-                    Some((_, name)) => match wanted {
-                        Match::Exactly(wanted) => *wanted == name.as_deref(),
+                    Some((_, name)) => match condition {
+                        Match::Exactly(condition) => *condition == name.as_deref(),
                         Match::Any => true,
                     },
                 };
@@ -42,7 +45,8 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             };
             let mut entries: Vec<EntryData> = Vec::new();
             let mut last = None;
-            for ((entity, key), &value) in broker.image.quotas.iter().filter(|((entity, _), _)| passes(entity)) {
+            for ((entity, key), &value) in broker.image.quotas.iter().filter(|((entity, _), _)| matches_filter(entity))
+            {
                 if last.replace(entity) != Some(entity) {
                     entries.push(entry(entity));
                 }
@@ -56,7 +60,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             response.entries = Some(entries);
         }
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 fn entry(entity: &QuotaEntity) -> EntryData {
@@ -72,7 +76,7 @@ fn entry(entity: &QuotaEntity) -> EntryData {
 
 /// The condition for each entity type. The error messages are Kafka's.
 fn filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Match<'_>>, (ErrorCode, String)> {
-    let invalid = |why: &str| Err((ErrorCode::InvalidRequest, why.to_owned()));
+    let invalid = |message: &str| Err((ErrorCode::InvalidRequest, message.to_owned()));
     let mut filter = BTreeMap::new();
     for component in components {
         let kind = component.entity_type.as_str();
@@ -86,7 +90,7 @@ fn filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Match<'_>>, (Er
             return Err((ErrorCode::UnsupportedVersion, format!("Unsupported entity type {kind}")));
         }
         let name = component.match_.as_ref().map(|name| name.as_str());
-        let wanted = match (component.match_type, name) {
+        let condition = match (component.match_type, name) {
             (0, Some(_)) => Match::Exactly(name),
             (0, None) => return invalid("Request specified MATCH_TYPE_EXACT, but set match string to null."),
             (1, None) => Match::Exactly(None),
@@ -99,7 +103,7 @@ fn filter(components: &[ComponentData]) -> Result<BTreeMap<&str, Match<'_>>, (Er
             }
             (other, _) => return invalid(&format!("Unknown match type {other}")),
         };
-        filter.insert(kind, wanted);
+        filter.insert(kind, condition);
     }
     if filter.contains_key("ip") && filter.len() > 1 {
         return invalid(

@@ -15,17 +15,18 @@ use crate::broker::Broker;
 const BROKER_ENDPOINT: i8 = 1;
 pub(crate) const CONTROLLER_ENDPOINT: i8 = 2;
 
-/// Refuses a request for the other type of listener.
-pub(crate) fn refuse_endpoint_type(requested: i8, own: i8) -> Option<DescribeClusterResponse> {
+/// Returns an error response if the requested endpoint type is not this listener's.
+pub(crate) fn refuse_endpoint_type(requested: i8, actual: i8) -> Option<DescribeClusterResponse> {
     let name = |endpoint| if endpoint == BROKER_ENDPOINT { "BROKER" } else { "CONTROLLER" };
-    let (error, why) = match requested {
-        _ if requested == own => return None,
+    let (error, message) = match requested {
+        _ if requested == actual => return None,
         BROKER_ENDPOINT | CONTROLLER_ENDPOINT => {
-            let (own, requested) = (name(own), name(requested));
+            let (actual, requested) = (name(actual), name(requested));
             (
                 ErrorCode::MismatchedEndpointType,
                 format!(
-                    "The request was sent to an endpoint of type {own}, but we wanted an endpoint of type {requested}"
+                    "The request was sent to an endpoint of type {actual}, but we wanted an endpoint of type \
+                     {requested}"
                 ),
             )
         }
@@ -33,14 +34,14 @@ pub(crate) fn refuse_endpoint_type(requested: i8, own: i8) -> Option<DescribeClu
     };
     let mut refusal = DescribeClusterResponse::default();
     refusal.error_code = error.code();
-    refusal.error_message = Some(text(&why));
+    refusal.error_message = Some(text(&message));
     Some(refusal)
 }
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClusterRequest = ctx.decode(body)?;
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, BROKER_ENDPOINT) {
-        return Ok(Served::Response(ctx.respond(&refusal)));
+        return Ok(Served::Response(ctx.encode_response(&refusal)));
     }
     let mut response = DescribeClusterResponse::default();
     response.cluster_id = text(&broker.node.cluster_id.to_string());
@@ -63,5 +64,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         }
         response.brokers.push(described);
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

@@ -18,7 +18,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         let mut topic = TopicResponse::default();
         topic.name = requested.name.clone();
         let id = match topic_name::check(&requested.name) {
-            Err(why) => Err((ErrorCode::InvalidTopicException, why)),
+            Err(message) => Err((ErrorCode::InvalidTopicException, message)),
             Ok(()) => broker.image.topic_id(&requested.name).ok_or_else(|| {
                 let error = ErrorCode::UnknownTopicOrPartition;
                 (error, error.message().to_owned())
@@ -28,9 +28,9 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             let mut partition = PartitionResponse::default();
             partition.partition_index = index;
             match &id {
-                Err((error, why)) => {
+                Err((error, message)) => {
                     partition.error_code = error.code();
-                    partition.error_message = Some(text(why));
+                    partition.error_message = Some(text(message));
                 }
                 Ok(topic) => match broker.replica(PartitionId { topic: *topic, partition: index }, -1) {
                     Ok(replica) => partition.active_producers = producers(replica),
@@ -41,7 +41,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         }
         response.topics.push(topic);
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 fn producers(partition: &Partition) -> Vec<ProducerState> {

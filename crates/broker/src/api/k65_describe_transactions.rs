@@ -11,5 +11,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     let request: DescribeTransactionsRequest = ctx.decode(body)?;
     let mut response = DescribeTransactionsResponse::default();
     response.transaction_states = request.transactional_ids.iter().map(|id| broker.transactions.describe(id)).collect();
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

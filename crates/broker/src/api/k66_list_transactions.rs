@@ -10,5 +10,5 @@ use crate::broker::Broker;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request = ctx.decode(body)?;
-    Ok(Served::Response(ctx.respond(&broker.transactions.list(broker.wall, &request))))
+    Ok(Served::Response(ctx.encode_response(&broker.transactions.list(broker.wall, &request))))
 }

@@ -17,12 +17,12 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         0 => &[CLIENT_METRICS],
         _ => &[GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC],
     };
-    if request.resource_types.iter().any(|wanted| !supported.contains(wanted)) {
+    if request.resource_types.iter().any(|resource_type| !supported.contains(resource_type)) {
         response.error_code = ErrorCode::UnsupportedVersion.code();
-        return Ok(Served::Response(ctx.respond(&response)));
+        return Ok(Served::Response(ctx.encode_response(&response)));
     }
-    let is_wanted = |kind: &i8| request.resource_types.is_empty() || request.resource_types.contains(kind);
-    for &kind in supported.iter().filter(|kind| is_wanted(kind)) {
+    let is_requested = |kind: &i8| request.resource_types.is_empty() || request.resource_types.contains(kind);
+    for &kind in supported.iter().filter(|kind| is_requested(kind)) {
         let mut list = |name: &str| {
             let mut resource = ConfigResource::default();
             resource.resource_name = text(name);
@@ -37,5 +37,5 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             _ => broker.image.configured_resources(kind).for_each(list),
         }
     }
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }

@@ -19,34 +19,37 @@ use crate::topic_name;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeTopicPartitionsRequest = ctx.decode(body)?;
-    Ok(Served::Response(ctx.respond(&describe(broker, &request))))
+    Ok(Served::Response(ctx.encode_response(&describe(broker, &request))))
 }
 
 fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
     let is_all_topics = request.topics.is_empty();
-    let (from, first) = match &request.cursor {
+    let (first_topic, first_partition) = match &request.cursor {
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),
         None => ("", 0),
     };
-    let known = broker.image.named_topics().map(|(name, ..)| &**name);
+    let existing = broker.image.named_topics().map(|(name, ..)| &**name);
     let requested = request.topics.iter().map(|topic| topic.name.as_str());
-    let names: BTreeSet<&str> = if is_all_topics { known.collect() } else { requested.collect() };
-    let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(from);
-    if is_cursor_invalid || first < 0 {
-        response.topics =
-            request.topics.iter().map(|topic| missing(&topic.name, Uuid::ZERO, ErrorCode::InvalidRequest)).collect();
+    let names: BTreeSet<&str> = if is_all_topics { existing.collect() } else { requested.collect() };
+    let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(first_topic);
+    if is_cursor_invalid || first_partition < 0 {
+        response.topics = request
+            .topics
+            .iter()
+            .map(|topic| empty_topic(&topic.name, Uuid::ZERO, ErrorCode::InvalidRequest))
+            .collect();
         return response;
     }
     // As in Kafka, a topic without a name fails the request.
     if request.cursor.is_none() && !is_all_topics && names.contains("") {
         let error = ErrorCode::UnknownServerError;
-        response.topics = request.topics.iter().map(|topic| missing(&topic.name, Uuid::ZERO, error)).collect();
+        response.topics = request.topics.iter().map(|topic| empty_topic(&topic.name, Uuid::ZERO, error)).collect();
         return response;
     }
     let limit = request.response_partition_limit.min(broker.settings.int("max.request.partition.size.limit"));
     let mut remaining = usize::try_from(limit).unwrap_or(0).max(1);
-    for &name in names.range(from..) {
+    for &name in names.range(first_topic..) {
         if remaining == 0 {
             response.next_cursor = Some(cursor(name, 0));
             break;
@@ -55,19 +58,21 @@ fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> Descri
             if !is_all_topics {
                 let is_valid = topic_name::check(name).is_ok();
                 let unknown = ErrorCode::UnknownTopicOrPartition;
-                response.topics.push(refused(name, if is_valid { unknown } else { ErrorCode::InvalidTopicException }));
+                response
+                    .topics
+                    .push(error_topic(name, if is_valid { unknown } else { ErrorCode::InvalidTopicException }));
             }
             continue;
         };
-        let first = if name == from { first as usize } else { 0 };
-        let partitions = topic.partitions.get(first..).unwrap_or_default();
+        let first_partition = if name == first_topic { first_partition as usize } else { 0 };
+        let partitions = topic.partitions.get(first_partition..).unwrap_or_default();
         let page = &partitions[..remaining.min(partitions.len())];
-        let mut described = missing(name, id, ErrorCode::None);
+        let mut described = empty_topic(name, id, ErrorCode::None);
         described.partitions = page.iter().map(|record| partition(&broker.image, record)).collect();
         described.topic_authorized_operations = TOPIC_OPERATIONS;
         response.topics.push(described);
         if page.len() < partitions.len() {
-            response.next_cursor = Some(cursor(name, (first + page.len()) as i32));
+            response.next_cursor = Some(cursor(name, (first_partition + page.len()) as i32));
             break;
         }
         remaining -= page.len();
@@ -82,13 +87,13 @@ fn cursor(topic: &str, partition: i32) -> Cursor {
     cursor
 }
 
-fn refused(name: &str, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
-    let mut topic = missing(name, Uuid::ZERO, error);
+fn error_topic(name: &str, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
+    let mut topic = empty_topic(name, Uuid::ZERO, error);
     topic.topic_authorized_operations = TOPIC_OPERATIONS;
     topic
 }
 
-fn missing(name: &str, id: Uuid, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
+fn empty_topic(name: &str, id: Uuid, error: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
     let mut topic = DescribeTopicPartitionsResponseTopic::default();
     topic.error_code = error.code();
     topic.name = Some(text(name));

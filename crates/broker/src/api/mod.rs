@@ -1,13 +1,13 @@
 //! The APIs that a broker serves. Each API has a file, and a row in the table [`APIS`].
 //!
-//! [`serve`] reads the head of a request, looks up the API in the table, and calls the handler in its row:
+//! [`serve`] reads the header of a request, looks up the API in the table, and calls the handler in its row:
 //!
 //! - `k00_produce::handle` and the like: the file of the API serves the request.
 //! - `call_group_coordinator::<JoinGroupRequest>`: the group coordinator responds. The file of the API adapts the
 //!   versions.
 //! - `forward::<CreateTopicsRequest>`: the controller responds. Its code is in `controller/`.
 //!
-//! ApiVersions and docs/apis.md list the same table. Versions that Apache Kafka 4 dropped get the same responses as
+//! ApiVersions and docs/apis.md list the same table. Versions that Apache Kafka 4 removed get the same responses as
 //! from Apache Kafka 3.9.
 
 mod k00_produce;
@@ -66,7 +66,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Uuid, Wall};
+use shore_base::{ConnId, Instant, Uuid, WallTime};
 use shore_wire::api::{ApiKey, Versions};
 use shore_wire::codec::DecodeError;
 use shore_wire::frame::{self, Frame};
@@ -185,11 +185,11 @@ pub(crate) fn serve(
     };
     if !api.versions.contains(head.api_version) {
         if api.key != ApiKey::ApiVersions {
-            let why = format!("{} version {} is not served", api.key, head.api_version);
-            return (Some(ctx), Served::Close(why));
+            let message = format!("{} version {} is not served", api.key, head.api_version);
+            return (Some(ctx), Served::Close(message));
         }
         ctx.api_version = 0;
-        let response = ctx.respond(&unsupported_version());
+        let response = ctx.encode_response(&unsupported_version());
         return (Some(ctx), Served::Response(response));
     }
     let served = api.run(broker, ctx.clone(), body);
@@ -221,7 +221,14 @@ fn forward<M: KafkaRequest>(broker: &mut Broker, ctx: RequestContext, body: Byte
 
 /// A request that the group coordinator handles.
 pub(crate) trait GroupRequest: KafkaRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: Wall, caller: &Caller<'_>, topics: &dyn Topics);
+    fn handle(
+        self,
+        groups: &mut GroupCoordinator,
+        now: Instant,
+        wall: WallTime,
+        caller: &Caller<'_>,
+        topics: &dyn Topics,
+    );
 }
 
 /// Passes a request to the group coordinator, which responds later.
@@ -230,7 +237,7 @@ fn call_group_coordinator<M: GroupRequest>(
     ctx: RequestContext,
     body: Bytes,
 ) -> Result<Served, DecodeError> {
-    let request: M = ctx.decode_to_keep(&body)?;
+    let request: M = ctx.decode_detached(&body)?;
     let (now, wall) = (broker.now, broker.wall);
     broker.call_group_coordinator(ctx, |groups, caller, topics| request.handle(groups, now, wall, caller, topics));
     Ok(Served::Parked)
@@ -240,7 +247,7 @@ fn call_group_coordinator<M: GroupRequest>(
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// The head of a request, and where it came from.
+/// The header of a request, and its connection.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestContext {
     pub id: RequestId,
@@ -258,7 +265,7 @@ pub(crate) struct RequestContext {
 
 impl RequestContext {
     /// Encodes the response. A response that does not fit its version is a bug.
-    pub fn respond<M: KafkaResponse>(&self, response: &M) -> Frame {
+    pub fn encode_response<M: KafkaResponse>(&self, response: &M) -> Frame {
         frame::encode_response(self.correlation_id, self.api_version, response)
             .unwrap_or_else(|error| panic!("{} v{}: {error}", self.api, self.api_version))
     }
@@ -278,7 +285,7 @@ impl RequestContext {
 
     /// Decodes a copy of a request that will wait. Decoded strings are slices of their buffer. Without the copy, they
     /// would keep the whole frame in memory.
-    pub fn decode_to_keep<M: KafkaRequest>(&self, body: &[u8]) -> Result<M, DecodeError> {
+    pub fn decode_detached<M: KafkaRequest>(&self, body: &[u8]) -> Result<M, DecodeError> {
         self.decode(Bytes::copy_from_slice(body))
     }
 }
@@ -295,7 +302,7 @@ pub(crate) enum Served {
     Close(String),
 }
 
-/// The text of docs/apis.md.
+/// The contents of docs/apis.md.
 pub fn apis_markdown() -> String {
     let mut text = String::from(
         "# APIs that are served\n\n\
@@ -341,7 +348,7 @@ pub(crate) fn merge_by_key<T, K: Ord>(items: Vec<T>, key: impl Fn(&T) -> K, merg
     merged
 }
 
-/// Converts a string for the wire.
+/// Converts a string to the string type of the generated messages.
 pub(crate) fn text(string: &str) -> StrBytes {
     StrBytes::from(string)
 }

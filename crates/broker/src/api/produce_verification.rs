@@ -114,7 +114,10 @@ impl Broker {
         // The coordinator is still completing the previous transaction. Waiting here is usually faster than a client
         // retry.
         let is_concurrent = unverified.values().any(|error| *error == ErrorCode::ConcurrentTransactions);
-        if support.adds_partitions() && is_concurrent && self.now.since(parked.started) < self.retry_time() {
+        if support.adds_partitions()
+            && is_concurrent
+            && self.now.since(parked.started) < self.verification_retry_timeout()
+        {
             let backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.ms");
             self.set_timer(self.now + backoff, Timer::Request(request));
             self.parked.insert(request, Parked::UnverifiedProduce(parked));
@@ -129,7 +132,7 @@ impl Broker {
         self.finish_request(request, served);
     }
 
-    pub(crate) fn verify_produce_again(&mut self, request: RequestId) {
+    pub(crate) fn retry_produce_verification(&mut self, request: RequestId) {
         let Some(Parked::UnverifiedProduce(mut parked)) = self.parked.remove(&request) else { return };
         parked.verified.clear();
         match self.verify_produce(parked) {
@@ -141,7 +144,7 @@ impl Broker {
         }
     }
 
-    fn retry_time(&self) -> Duration {
+    fn verification_retry_timeout(&self) -> Duration {
         let max_backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.max.ms");
         max_backoff.min(self.settings.millis("request.timeout.ms"))
     }

@@ -31,7 +31,7 @@ fn respond_with<Q: KafkaRequest, R: KafkaResponse>(
     build: fn(i16, Q) -> R,
 ) -> Handled {
     let request = ctx.decode(body)?;
-    Ok(Served::Response(ctx.respond(&build(ctx.api_version, request))))
+    Ok(Served::Response(ctx.encode_response(&build(ctx.api_version, request))))
 }
 
 /// Rejects a request with the ACL type UNKNOWN. As in Kafka, this closes the connection.
@@ -67,7 +67,7 @@ pub(super) fn describe_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) ->
     let mut response = DescribeAclsResponse::default();
     response.error_code = ErrorCode::SecurityDisabled.code();
     response.error_message = Some(text("No Authorizer is configured on the broker"));
-    Ok(Served::Response(ctx.respond(&response)))
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 pub(super) fn create_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
@@ -75,12 +75,12 @@ pub(super) fn create_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
     for acl in &request.creations {
         check_acl_types(&[acl.resource_pattern_type, acl.resource_type, acl.permission_type, acl.operation])?;
     }
-    let mut refused = AclCreationResult::default();
-    refused.error_code = ErrorCode::SecurityDisabled.code();
-    refused.error_message = Some(text(NO_AUTHORIZER));
+    let mut rejection = AclCreationResult::default();
+    rejection.error_code = ErrorCode::SecurityDisabled.code();
+    rejection.error_message = Some(text(NO_AUTHORIZER));
     let mut response = CreateAclsResponse::default();
-    response.results = vec![refused; request.creations.len()];
-    Ok(Served::Response(ctx.respond(&response)))
+    response.results = vec![rejection; request.creations.len()];
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 pub(super) fn delete_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
@@ -89,21 +89,21 @@ pub(super) fn delete_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
         let kinds = [filter.pattern_type_filter, filter.resource_type_filter, filter.permission_type, filter.operation];
         check_acl_types(&kinds)?;
     }
-    let mut refused = DeleteAclsFilterResult::default();
-    refused.error_code = ErrorCode::SecurityDisabled.code();
-    refused.error_message = Some(text(NO_AUTHORIZER));
+    let mut rejection = DeleteAclsFilterResult::default();
+    rejection.error_code = ErrorCode::SecurityDisabled.code();
+    rejection.error_message = Some(text(NO_AUTHORIZER));
     let mut response = DeleteAclsResponse::default();
-    response.filter_results = vec![refused; request.filters.len()];
-    Ok(Served::Response(ctx.respond(&response)))
+    response.filter_results = vec![rejection; request.filters.len()];
+    Ok(Served::Response(ctx.encode_response(&response)))
 }
 
 /// Only authenticated clients get delegation tokens.
-const NO_TOKENS: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
+const TOKEN_NOT_ALLOWED: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
 
 pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |version, request: CreateDelegationTokenRequest| {
         let mut response = CreateDelegationTokenResponse::default();
-        response.error_code = NO_TOKENS;
+        response.error_code = TOKEN_NOT_ALLOWED;
         let owner = request.owner_principal_name.filter(|name| !name.as_bytes().is_empty());
         let (principal_type, principal_name) = match (owner, request.owner_principal_type) {
             (Some(name), Some(kind)) => (kind, name),
@@ -131,7 +131,7 @@ pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
 pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: RenewDelegationTokenRequest| {
         let mut response = RenewDelegationTokenResponse::default();
-        response.error_code = NO_TOKENS;
+        response.error_code = TOKEN_NOT_ALLOWED;
         response.expiry_timestamp_ms = -1;
         response
     })
@@ -140,7 +140,7 @@ pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
 pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: ExpireDelegationTokenRequest| {
         let mut response = ExpireDelegationTokenResponse::default();
-        response.error_code = NO_TOKENS;
+        response.error_code = TOKEN_NOT_ALLOWED;
         response.expiry_timestamp_ms = -1;
         response
     })
@@ -149,7 +149,7 @@ pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
 pub(super) fn describe_tokens(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: DescribeDelegationTokenRequest| {
         let mut response = DescribeDelegationTokenResponse::default();
-        response.error_code = NO_TOKENS;
+        response.error_code = TOKEN_NOT_ALLOWED;
         response
     })
 }
@@ -161,11 +161,11 @@ pub(super) fn describe_scram_credentials(_: &mut Broker, ctx: RequestContext, bo
             *requested.entry(user.name.to_string()).or_default() += 1;
         }
         let mut response = DescribeUserScramCredentialsResponse::default();
-        for (user, times) in requested {
-            let (error, why) = match times {
+        for (user, count) in requested {
+            let (error, message) = match count {
                 1 => {
-                    let why = "Attempt to describe a user credential that does not exist: ";
-                    (ErrorCode::ResourceNotFound, why)
+                    let message = "Attempt to describe a user credential that does not exist: ";
+                    (ErrorCode::ResourceNotFound, message)
                 }
                 _ => (
                     ErrorCode::DuplicateResource,
@@ -174,7 +174,7 @@ pub(super) fn describe_scram_credentials(_: &mut Broker, ctx: RequestContext, bo
             };
             let mut result = DescribeUserScramCredentialsResult::default();
             result.error_code = error.code();
-            result.error_message = Some(text(&format!("{why}{user}")));
+            result.error_message = Some(text(&format!("{message}{user}")));
             result.user = text(&user);
             response.results.push(result);
         }

@@ -22,7 +22,7 @@ pub(crate) struct Cleaner {
     /// Logs that cannot be cleaned.
     uncleanable: BTreeSet<PartitionId>,
     /// Loads that wait until the cleaned segments have replaced the old ones. Meanwhile the files may be old or new.
-    held: Vec<LoadFor>,
+    deferred_loads: Vec<LoadFor>,
     /// The number of the last store call. Replies to earlier calls belong to abandoned rounds.
     last_call: u64,
 }
@@ -54,14 +54,14 @@ impl Cleaner {
     }
 
     /// The directory of the log whose segments are being replaced.
-    fn swapping<'a>(&self, broker: &'a Broker) -> Option<&'a FileName> {
+    fn swapping_directory<'a>(&self, broker: &'a Broker) -> Option<&'a FileName> {
         let round = self.round.as_ref().filter(|round| round.cleaning.is_swapping())?;
         Some(broker.replicas.get(round.id)?.log.directory())
     }
 }
 
 impl Broker {
-    /// Starts the cleaner's timer, because there is a compacted log.
+    /// Schedules the cleaner unless it is scheduled already. Called when a compacted log exists.
     pub(super) fn wake_cleaner(&mut self) {
         if !self.cleaner.is_scheduled && self.settings.flag("log.cleaner.enable") {
             self.cleaner.is_scheduled = true;
@@ -79,7 +79,7 @@ impl Broker {
             return;
         }
         self.cleaner.is_scheduled = false;
-        let Some((id, range)) = self.dirtiest() else {
+        let Some((id, range)) = self.dirtiest_log() else {
             if self.maintain_compacted() {
                 self.wake_cleaner();
             }
@@ -100,17 +100,17 @@ impl Broker {
     }
 
     /// The log with the highest dirty ratio, if the ratio exceeds the log's limit.
-    fn dirtiest(&self) -> Option<(PartitionId, CleanableRange)> {
-        let mut dirtiest: Option<(PartitionId, CleanableRange)> = None;
+    fn dirtiest_log(&self) -> Option<(PartitionId, CleanableRange)> {
+        let mut dirtiest_log: Option<(PartitionId, CleanableRange)> = None;
         for partition in self.replicas.iter().filter(|partition| !self.cleaner.uncleanable.contains(&partition.id)) {
             let cleaned_to = self.cleaner.checkpoint.get(partition.log.directory().base_name());
             let Some(range) = partition.log.cleanable_range(cleaned_to, self.wall) else { continue };
-            let is_dirtier = dirtiest.is_none_or(|(_, known)| range.is_dirtier_than(&known));
+            let is_dirtier = dirtiest_log.is_none_or(|(_, other)| range.is_dirtier_than(&other));
             if is_dirtier && range.needs_cleaning(partition.log.config().min_cleanable_dirty_ratio) {
-                dirtiest = Some((partition.id, range));
+                dirtiest_log = Some((partition.id, range));
             }
         }
-        dirtiest
+        dirtiest_log
     }
 
     /// The dirty ratio of a compacted log. During a round, the ratio at the start of the round.
@@ -146,8 +146,8 @@ impl Broker {
             Ok(CleanStep::Done(cleaned)) => self.finish_cleaning(round.id, cleaned),
             Err(error) => {
                 self.cleaner.uncleanable.insert(round.id);
-                let why = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
-                self.abandon_cleaning(round, &why);
+                let reason = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
+                self.abandon_cleaning(round, &reason);
             }
         }
     }
@@ -163,12 +163,12 @@ impl Broker {
         self.schedule_cleaner_tick(BYTES_PER_TICK);
     }
 
-    fn abandon_cleaning(&mut self, round: Round, why: &str) {
+    fn abandon_cleaning(&mut self, round: Round, error: &str) {
         if let Some(partition) = self.replicas.get_mut_in_memory(round.id) {
             let ops = round.cleaning.abandon(&mut partition.log);
             let directory = partition.log.directory().clone();
             self.outputs.extend(ops.into_iter().map(BrokerOutput::Store));
-            self.log_line(format!("{directory} cannot be cleaned: {why}"));
+            self.log_line(format!("{directory} cannot be cleaned: {error}"));
         }
         self.schedule_cleaner_tick(0);
     }
@@ -190,38 +190,38 @@ impl Broker {
                 self.cleaner.round = Some(round);
                 self.continue_cleaning();
             }
-            Err(why) => self.abandon_cleaning(round, &why),
+            Err(error) => self.abandon_cleaning(round, &error),
         }
     }
 
     /// Handles a completed write.
     pub fn handle_cleaner_write(&mut self, call: u64) {
         let wall = self.wall;
-        let is_newest = call == self.cleaner.last_call;
-        let Some(round) = self.cleaner.round.as_mut().filter(|_| is_newest) else { return };
+        let is_current = call == self.cleaner.last_call;
+        let Some(round) = self.cleaner.round.as_mut().filter(|_| is_current) else { return };
         round.waits_for = WaitsFor::Tick;
         if let Some(partition) = self.replicas.get_mut_in_memory(round.id) {
             round.cleaning.handle_stored(&mut partition.log, wall);
         }
-        self.release_loads();
+        self.release_deferred_loads();
         self.continue_cleaning();
     }
 
     /// Whether a load has to wait because the segments of its log are being replaced.
-    pub(super) fn holds_load(&self, purpose: &LoadFor, reads: &[ReadRange]) -> bool {
-        let swapping = self.cleaner.swapping(self);
+    pub(super) fn must_defer_load(&self, purpose: &LoadFor, reads: &[ReadRange]) -> bool {
+        let swapping_directory = self.cleaner.swapping_directory(self);
         !matches!(purpose, LoadFor::Cleaner { .. })
-            && swapping.is_some_and(|directory| reads.iter().any(|range| range.file.is_below(directory)))
+            && swapping_directory.is_some_and(|directory| reads.iter().any(|range| range.file.is_below(directory)))
     }
 
-    pub(super) fn hold_load(&mut self, purpose: LoadFor) {
-        self.cleaner.held.push(purpose);
+    pub(super) fn defer_load(&mut self, purpose: LoadFor) {
+        self.cleaner.deferred_loads.push(purpose);
     }
 
-    /// Completes the waiting loads with no data. Their requests then load from the new files.
-    fn release_loads(&mut self) {
-        if self.cleaner.swapping(self).is_none() {
-            for purpose in std::mem::take(&mut self.cleaner.held) {
+    /// Completes the deferred loads with no data. Their requests then load from the new files.
+    fn release_deferred_loads(&mut self) {
+        if self.cleaner.swapping_directory(self).is_none() {
+            for purpose in std::mem::take(&mut self.cleaner.deferred_loads) {
                 self.handle_load(purpose, Ok(Vec::new()));
             }
         }
@@ -236,7 +236,7 @@ impl Broker {
         if self.cleaner.checkpoint.set(directory.base_name(), None) {
             self.write_cleaner_checkpoint();
         }
-        self.release_loads();
+        self.release_deferred_loads();
     }
 
     fn write_cleaner_checkpoint(&mut self) {

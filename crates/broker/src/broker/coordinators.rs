@@ -57,11 +57,11 @@ impl Broker {
     }
 
     fn coordinator_of(&self, id: PartitionId) -> Option<Coordinator> {
-        Coordinator::ALL.into_iter().find(|&of| self.internal_partition(of, id.partition) == Some(id))
+        Coordinator::ALL.into_iter().find(|&coordinator| self.internal_partition(coordinator, id.partition) == Some(id))
     }
 
     /// Starts to load a partition of a coordinator's topic, because this broker begins an epoch as its leader.
-    /// `was_leader` tells whether it led the epoch before, too.
+    /// `was_leader` tells whether it also led the previous epoch.
     pub(super) fn start_leading(&mut self, id: PartitionId, was_leader: bool) {
         let Some(coordinator) = self.coordinator_of(id) else { return };
         let Some(replica) = self.replicas.get(id) else { return };
@@ -109,8 +109,9 @@ impl Broker {
     /// Replays the records in memory, and loads the others.
     pub fn load_coordinator(&mut self, mut load: CoordinatorLoad) {
         let (coordinator, partition) = (load.coordinator, load.id.partition);
-        let leads = |partition: &&Partition| partition.leadership().is_some() && partition.leader_epoch == load.epoch;
-        if self.replicas.get(load.id).filter(leads).is_none() {
+        let is_still_leader =
+            |partition: &&Partition| partition.leadership().is_some() && partition.leader_epoch == load.epoch;
+        if self.replicas.get(load.id).filter(is_still_leader).is_none() {
             return;
         }
         while let Some(log) = self.replicas.get(load.id).map(|partition| &partition.log) {
@@ -207,7 +208,7 @@ impl Broker {
         }
     }
 
-    /// The number of partitions of a coordinator's topic. Before the topic exists, the config's value.
+    /// The number of partitions of a coordinator's topic. Falls back to the broker config until the topic exists.
     pub fn partition_count(&self, coordinator: Coordinator) -> i32 {
         let configured = || match coordinator {
             Coordinator::Groups => self.settings.int("offsets.topic.num.partitions"),
@@ -217,7 +218,7 @@ impl Broker {
     }
 
     /// Appends a coordinator's batch. Once it is committed, `waiter` is completed.
-    pub(super) fn append_for(
+    pub(super) fn append_coordinator_batch(
         &mut self,
         coordinator: Coordinator,
         partition: i32,
@@ -225,7 +226,7 @@ impl Broker {
         append: impl FnOnce(&mut Partition) -> Result<Appended, AppendError>,
     ) -> Result<(), ErrorCode> {
         let id = self.internal_partition(coordinator, partition).ok_or(ErrorCode::NotCoordinator)?;
-        let replica = self.leading_mut(id)?;
+        let replica = self.leader_partition_mut(id)?;
         if !replica.has_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas);
         }
@@ -242,7 +243,7 @@ impl Broker {
     }
 
     /// Appends plain or transactional records of a coordinator.
-    pub(super) fn append_records_for(
+    pub(super) fn append_coordinator_records(
         &mut self,
         coordinator: Coordinator,
         partition: i32,
@@ -256,7 +257,9 @@ impl Broker {
             batch.append(wall.as_millis(), Some(key), value.as_deref(), []);
         }
         let batch = batch.finish();
-        self.append_for(coordinator, partition, waiter, |replica| replica.append_internal(&batch, guard, wall))
+        self.append_coordinator_batch(coordinator, partition, waiter, |replica| {
+            replica.append_internal(&batch, guard, wall)
+        })
     }
 }
 

@@ -49,7 +49,7 @@ impl Broker {
                     }
                 }
                 GroupOutput::MarkerWritten { request, slot, result } => {
-                    self.settle_marker(request, slot, result.err());
+                    self.complete_marker(request, slot, result.err());
                 }
                 GroupOutput::Event(event) => self.emit(|| Event::Group(event)),
             }
@@ -66,7 +66,8 @@ impl Broker {
         }
         let guard = producer.and_then(|producer| producer.guard);
         let waiter = Waiter::Group { write };
-        let appended = self.append_records_for(Coordinator::Groups, write.partition, records, (options, guard), waiter);
+        let appended =
+            self.append_coordinator_records(Coordinator::Groups, write.partition, records, (options, guard), waiter);
         if let Err(error) = appended {
             self.finish_group_write(write, Err(error));
         }
@@ -76,7 +77,7 @@ impl Broker {
         let wall = self.wall;
         let batch = marker.batch(wall);
         let waiter = Waiter::Group { write };
-        let appended = self.append_for(Coordinator::Groups, write.partition, waiter, |replica| {
+        let appended = self.append_coordinator_batch(Coordinator::Groups, write.partition, waiter, |replica| {
             replica.append_marker(&batch, marker.transaction_version, wall)
         });
         if let Err(error) = appended {

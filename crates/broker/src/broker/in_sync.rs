@@ -12,7 +12,7 @@ use super::{Broker, Purpose, Timer};
 use crate::api::{from_wire, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::image::MetadataImage;
-use crate::replica::leader::Conditions;
+use crate::replica::leader::IsrContext;
 use crate::replica::{Partition, PartitionId};
 
 const ALTER_PARTITION_VERSION: i16 = 3;
@@ -21,8 +21,8 @@ const ALTER_PARTITION_VERSION: i16 = 3;
 const BACKOFF: Duration = Duration::from_millis(50);
 
 impl Broker {
-    fn conditions<'a>(&self, image: &'a MetadataImage) -> Conditions<'a> {
-        Conditions { now: self.now, max_lag: self.replication.max_lag, image }
+    fn conditions<'a>(&self, image: &'a MetadataImage) -> IsrContext<'a> {
+        IsrContext { now: self.now, max_lag: self.replication.max_lag, image }
     }
 
     /// Returns the end of the records that all in-sync replicas have stored. `None` if the high watermark must not
@@ -36,21 +36,21 @@ impl Broker {
         }
     }
 
-    /// Records the offset of a follower's fetch, which tells what the follower has stored, and the start of its log.
+    /// Records the offset of a follower's fetch, which is the follower's log end offset, and its log start offset.
     pub(crate) fn record_follower_fetch(&mut self, id: PartitionId, replica: (i32, i64), offset: i64, log_start: i64) {
         let (now, conditions) = (self.now, self.conditions(&self.image));
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let (end, high_watermark) = (partition.log.durable_end(), partition.log.high_watermark());
         let Some(leadership) = partition.leadership_mut() else { return };
         if leadership.record_fetch(replica, offset, end, now) {
-            let has_moved_start = leadership.record_log_start(replica.0, log_start);
+            let has_log_start_changed = leadership.record_log_start(replica.0, log_start);
             if leadership.maybe_expand_isr(replica.0, high_watermark, &conditions) {
                 self.send_alter_partition();
             }
             if high_watermark < end {
                 self.advance_high_watermark(id, 0);
             }
-            if has_moved_start {
+            if has_log_start_changed {
                 self.finish_deletions();
             }
         }
@@ -79,7 +79,7 @@ impl Broker {
         }
     }
 
-    /// Sets the timer of the next check, if there is none.
+    /// Schedules the next ISR check, unless one is scheduled.
     pub(super) fn schedule_isr_check(&mut self) {
         if !std::mem::replace(&mut self.is_isr_check_scheduled, true) {
             self.set_timer(self.now + self.replication.max_lag / 2, Timer::InSyncReplicas);

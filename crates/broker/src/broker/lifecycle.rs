@@ -45,7 +45,7 @@ impl Lifecycle {
 const REGISTRATION_VERSION: i16 = 4;
 const HEARTBEAT_VERSION: i16 = 1;
 const REGISTRATION_BACKOFF: Duration = Duration::from_millis(100);
-/// The time between the heartbeats of a broker that is about to stop.
+/// The heartbeat interval during a controlled shutdown.
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Broker {
@@ -79,7 +79,7 @@ impl Broker {
                 range
             })
             .collect();
-        request.rack = self.settings.given("broker.rack").map(text);
+        request.rack = self.settings.static_value("broker.rack").map(text);
         request.log_dirs = vec![to_wire(self.directory_id)];
         request.previous_broker_epoch = self.clean_epoch;
         let to = (Destination::Controller, Lane::Lifecycle);
@@ -145,8 +145,8 @@ impl Broker {
             (_, Some(ErrorCode::StaleBrokerEpoch)) => self.register(),
             (Lifecycle::CatchingUp { epoch }, Some(ErrorCode::None)) if !response.is_fenced => {
                 self.lifecycle = Lifecycle::Running { epoch };
-                self.delete_strays();
-                let delay = self.settings.given("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
+                self.delete_stray_directories();
+                let delay = self.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
                 self.set_timer(self.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
                 self.outputs.push_back(BrokerOutput::Ready);
             }

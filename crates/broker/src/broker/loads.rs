@@ -14,7 +14,7 @@ const MAX_LOADED_BYTES: u64 = 8 << 20;
 /// Loads whose records are in memory, oldest first. The logs' own caches hold appended records.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Loads {
-    kept: VecDeque<Load>,
+    entries: VecDeque<Load>,
     bytes: u64,
 }
 
@@ -29,32 +29,32 @@ impl Loads {
     pub fn keep(&mut self, request: Option<RequestId>, ranges: Vec<(PartitionId, ReadRange)>) {
         let bytes = ranges.iter().map(|(_, range)| range.len).sum();
         self.bytes += bytes;
-        self.kept.push_back(Load { request, ranges, bytes });
+        self.entries.push_back(Load { request, ranges, bytes });
     }
 
     /// Removes the oldest load that no request waits for, if the loads exceed `max_bytes` bytes.
-    fn pop(&mut self, max_bytes: u64, waits: impl Fn(RequestId) -> bool) -> Option<Vec<(PartitionId, ReadRange)>> {
+    fn pop(&mut self, max_bytes: u64, is_waiting: impl Fn(RequestId) -> bool) -> Option<Vec<(PartitionId, ReadRange)>> {
         if self.bytes <= max_bytes {
             return None;
         }
-        let index = self.kept.iter().position(|load| !load.request.is_some_and(&waits))?;
-        let load = self.kept.remove(index)?;
+        let index = self.entries.iter().position(|load| !load.request.is_some_and(&is_waiting))?;
+        let load = self.entries.remove(index)?;
         self.bytes -= load.bytes;
         Some(load.ranges)
     }
 }
 
 impl Broker {
-    /// Drops loaded records, oldest first, until they fit into the cache. Keeps those of requests that wait for further
-    /// loads: they would have to be loaded again.
-    pub(super) fn drop_loaded(&mut self, cache: u64) {
+    /// Evicts loaded records, oldest first, until they fit into the cache. Skips the records of requests that wait for
+    /// further loads, which would otherwise have to reload them.
+    pub(super) fn evict_loaded(&mut self, cache: u64) {
         let Self { loads, parked, replicas, .. } = self;
-        let waits = |request: RequestId| match parked.get(&request) {
+        let is_waiting = |request: RequestId| match parked.get(&request) {
             Some(Parked::Fetch(parked)) => parked.is_loading(),
             Some(Parked::ListOffsets(_)) => true,
             _ => false,
         };
-        while let Some(ranges) = loads.pop(cache.min(MAX_LOADED_BYTES), waits) {
+        while let Some(ranges) = loads.pop(cache.min(MAX_LOADED_BYTES), is_waiting) {
             for (id, range) in ranges {
                 if let Some(partition) = replicas.get_mut_in_memory(id) {
                     partition.log.unload(&range);

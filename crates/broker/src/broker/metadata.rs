@@ -69,17 +69,17 @@ impl Broker {
         }
     }
 
-    /// Opens, configures and leads the broker's partitions of a topic as the image demands.
+    /// Opens, configures and leads the broker's partitions of a topic according to the metadata image.
     fn reconcile(&mut self, topic_id: Uuid) {
         let image = self.image.clone();
         let Some(topic) = image.topics.get(&topic_id) else { return };
         let config = self.log_config(&topic.name);
         let is_new = self.replicas.of_topic(topic_id).next().is_none();
-        let own = self.id();
+        let broker_id = self.id();
         let min_isr = self.min_insync_replicas(&topic.name);
         for record in &topic.partitions {
             let id = PartitionId { topic: topic_id, partition: record.partition };
-            if !record.replicas.contains(&own) {
+            if !record.replicas.contains(&broker_id) {
                 self.delete_partition(id, &topic.name);
                 continue;
             }
@@ -103,9 +103,9 @@ impl Broker {
         }
     }
 
-    /// Leads or follows a partition as the image demands. `min_isr` is the topic's `min.insync.replicas`.
+    /// Leads or follows a partition according to the metadata image. `min_isr` is the topic's `min.insync.replicas`.
     fn lead_or_follow(&mut self, id: PartitionId, min_isr: usize) {
-        let (image, now, own) = (self.image.clone(), self.now, self.id());
+        let (image, now, broker_id) = (self.image.clone(), self.now, self.id());
         let Some(record) = image.partition(id.topic, id.partition) else { return };
         let Some(partition) = self.replicas.get(id) else { return };
         let was_leader = partition.leadership().is_some();
@@ -116,7 +116,7 @@ impl Broker {
         let partition = partition.expect("the partition is open");
         partition.min_isr = min_isr.min(record.replicas.len());
         partition.is_replicated = is_replicated;
-        if record.leader == own {
+        if record.leader == broker_id {
             partition.lead(record, now);
             if is_new_epoch {
                 self.stop_following(id);
@@ -144,9 +144,9 @@ impl Broker {
 
     /// Completes the waiting fetches of followers, so that their next ones include a new partition.
     fn complete_follower_fetches(&mut self, followers: &[i32]) {
-        let is_theirs =
+        let is_follower_fetch =
             |parked: &Parked| matches!(parked, Parked::Fetch(fetch) if followers.contains(&fetch.follower()));
-        let waiting = self.parked.iter().filter(|(_, parked)| is_theirs(parked)).map(|(&request, _)| request);
+        let waiting = self.parked.iter().filter(|(_, parked)| is_follower_fetch(parked)).map(|(&request, _)| request);
         for request in waiting.collect::<Vec<_>>() {
             self.finish_fetch(request);
         }
@@ -163,7 +163,7 @@ impl Broker {
                 true
             }
             Some(files) => {
-                let start_offset = self.replicas.recorded_start(&name);
+                let start_offset = self.replicas.recorded_start_offset(&name);
                 self.opening.insert(id, Recovery::start(dir, config, start_offset, &files, self.wall));
                 self.recover();
                 false
@@ -214,9 +214,9 @@ impl Broker {
     }
 
     /// Schedules another attempt after the files could not be read.
-    pub fn recovery_failed(&mut self, why: &str) {
+    pub fn handle_recovery_failure(&mut self, error: &str) {
         self.is_recovering = false;
-        self.log_line(format!("cannot open partitions, retrying: {why}"));
+        self.log_line(format!("cannot open partitions, retrying: {error}"));
         self.set_timer(self.now + self.settings.millis("broker.heartbeat.interval.ms"), Timer::Recovery);
     }
 
@@ -298,7 +298,7 @@ impl Broker {
         self.node.directory.join(&directory_name(topic, partition))
     }
 
-    /// Sets the timer for the next checkpoint of high watermarks, if there is none.
+    /// Schedules the next high watermark checkpoint, unless one is scheduled.
     fn schedule_high_watermarks(&mut self) {
         if !std::mem::replace(&mut self.is_checkpoint_scheduled, true) {
             let interval = self.settings.millis("replica.high.watermark.checkpoint.interval.ms");
@@ -315,7 +315,7 @@ impl Broker {
     }
 
     /// Deletes the directories of partitions without a topic. Leaves all other directories alone.
-    pub(super) fn delete_strays(&mut self) {
+    pub(super) fn delete_stray_directories(&mut self) {
         for name in std::mem::take(&mut self.unopened).into_keys() {
             let number = name.rsplit_once('-').map_or("", |(_, number)| number);
             // Apache Kafka leaves a directory `TOPIC-NUMBER.ID-delete` if it stops during a deletion.

@@ -30,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Random, Uuid, Wall};
+use shore_base::{ConnId, Instant, Random, Uuid, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use shore_log::{OffsetCheckpoint, Recovery};
 use shore_wire::error::ErrorCode;
@@ -66,11 +66,11 @@ pub(crate) struct Broker {
     /// The epoch of the last registration before a clean shutdown, or -1.
     clean_epoch: i64,
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub observed: bool,
     replication: replication::ReplicationConfig,
     lifecycle: Lifecycle,
-    /// The state of the metadata log before `image_end`.
+    /// The result of applying the metadata records before `image_end`.
     pub image: Arc<MetadataImage>,
     image_end: i64,
     pub replicas: Replicas,
@@ -80,7 +80,7 @@ pub(crate) struct Broker {
     opening: BTreeMap<PartitionId, Recovery>,
     /// Partitions whose logs will be truncated to these offsets, once the store has listed their files.
     reopening: BTreeMap<PartitionId, std::ops::Range<i64>>,
-    /// By leader.
+    /// The replica fetchers, by leader id.
     fetchers: BTreeMap<i32, replication::Fetcher>,
     /// Whether the last write to the store has failed.
     is_store_failing: bool,
@@ -95,7 +95,7 @@ pub(crate) struct Broker {
     cleaner: Cleaner,
     pub groups: GroupCoordinator,
     pub transactions: TxnCoordinator,
-    /// By transaction coordinator.
+    /// Partition verifications, batched by transaction coordinator.
     verifications: outgoing::Batcher<Verification>,
     /// Transaction markers, by the leader of their partitions.
     markers: outgoing::Batcher<Markers>,
@@ -126,11 +126,11 @@ pub(crate) struct DiskState {
     /// The files of each partition directory.
     pub partition_files: BTreeMap<String, Vec<FileEntry>>,
     /// Start offsets of logs that start within a segment.
-    pub starts: OffsetCheckpoint,
+    pub start_offsets: OffsetCheckpoint,
     /// The last known high watermarks of partitions with several replicas.
     pub high_watermarks: OffsetCheckpoint,
     /// The offset up to which each log is clean.
-    pub cleaned: OffsetCheckpoint,
+    pub cleaned_offsets: OffsetCheckpoint,
 }
 
 /// A request that waits, and what it waits for.
@@ -233,7 +233,7 @@ pub(crate) enum BrokerOutput {
         directory: FileName,
     },
     Store(StoreOp),
-    /// Writes of the cleaner. The node reports their end with `call`.
+    /// The cleaner's writes. The node passes `call` back when they complete.
     Clean {
         ops: Vec<StoreOp>,
         call: u64,
@@ -259,11 +259,12 @@ impl Broker {
         base: MetadataReplay,
         epoch: i32,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
     ) -> Self {
         let mut random = Random::stream(node.seed, &format!("incarnation {epoch}"));
         let slots = settings.long("max.incremental.fetch.session.cache.slots").max(0) as usize;
-        let DiskState { directory_id, clean_epoch, partition_files, starts, high_watermarks, cleaned } = disk;
+        let DiskState { directory_id, clean_epoch, partition_files, start_offsets, high_watermarks, cleaned_offsets } =
+            disk;
         let mut broker = Self {
             directory_id,
             incarnation_id: Uuid::random(&mut random),
@@ -275,7 +276,7 @@ impl Broker {
             lifecycle: Lifecycle::Starting,
             image: Arc::new(base.image),
             image_end: base.next_offset,
-            replicas: Replicas::new(node.directory.clone(), starts, high_watermarks),
+            replicas: Replicas::new(node.directory.clone(), start_offsets, high_watermarks),
             unopened: partition_files,
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),
@@ -285,7 +286,7 @@ impl Broker {
             is_checkpoint_scheduled: false,
             is_altering_partitions: false,
             is_recovering: false,
-            cleaner: Cleaner::new(cleaned),
+            cleaner: Cleaner::new(cleaned_offsets),
             groups: GroupCoordinator::new(
                 groups::group_config(&settings),
                 Random::stream(node.seed, &format!("members of epoch {epoch}")),
@@ -344,8 +345,8 @@ impl Broker {
     }
 
     /// A partition that this broker leads.
-    pub fn leading(&self, id: PartitionId) -> Result<&Partition, ErrorCode> {
-        self.check_leading(id)?;
+    pub fn leader_partition(&self, id: PartitionId) -> Result<&Partition, ErrorCode> {
+        self.check_leadership(id)?;
         self.replicas.get(id).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
@@ -360,12 +361,12 @@ impl Broker {
     }
 
     /// A partition that this broker leads, for an append.
-    pub fn leading_mut(&mut self, id: PartitionId) -> Result<&mut Partition, ErrorCode> {
-        self.check_leading(id)?;
+    pub fn leader_partition_mut(&mut self, id: PartitionId) -> Result<&mut Partition, ErrorCode> {
+        self.check_leadership(id)?;
         self.replicas.get_mut(id).ok_or(ErrorCode::NotLeaderOrFollower)
     }
 
-    fn check_leading(&self, id: PartitionId) -> Result<(), ErrorCode> {
+    fn check_leadership(&self, id: PartitionId) -> Result<(), ErrorCode> {
         match self.image.partition(id.topic, id.partition) {
             None => Err(ErrorCode::UnknownTopicOrPartition),
             Some(record) if record.leader != self.id() => Err(ErrorCode::NotLeaderOrFollower),
@@ -397,8 +398,8 @@ impl Broker {
     }
 
     pub fn load(&mut self, purpose: LoadFor, reads: Vec<ReadRange>) {
-        if self.holds_load(&purpose, &reads) {
-            self.hold_load(purpose);
+        if self.must_defer_load(&purpose, &reads) {
+            self.defer_load(purpose);
         } else {
             self.outputs.push_back(BrokerOutput::Load { purpose, reads });
         }

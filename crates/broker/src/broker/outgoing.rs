@@ -41,7 +41,7 @@ pub(crate) enum Purpose {
     ReplicaFetch {
         leader: i32,
     },
-    /// The start or the end of the leader's log.
+    /// A ListOffsets request for the leader's log start or end offset.
     LeaderOffset {
         leader: i32,
         id: PartitionId,
@@ -119,13 +119,13 @@ impl Broker {
         Served::Parked
     }
 
-    /// Sends a request that is lost after `request.timeout.ms`.
+    /// Sends a request that times out after `request.timeout.ms`.
     pub fn send<M: KafkaRequest>(&mut self, to: (Destination, Lane), version: i16, request: &M, purpose: Purpose) {
         let timeout = self.settings.millis("request.timeout.ms");
-        self.send_within(timeout, to, version, request, purpose);
+        self.send_with_timeout(timeout, to, version, request, purpose);
     }
 
-    pub(super) fn send_within<M: KafkaRequest>(
+    pub(super) fn send_with_timeout<M: KafkaRequest>(
         &mut self,
         timeout: Duration,
         to: (Destination, Lane),

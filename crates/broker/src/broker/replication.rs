@@ -21,7 +21,7 @@ use crate::channels::{Destination, Lane};
 use crate::config::Settings;
 use crate::replica::{Partition, PartitionId};
 
-/// The configs of replication, which are constant.
+/// The replication configs, which cannot change while the broker runs.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ReplicationConfig {
     /// `replica.lag.time.max.ms`.
@@ -74,7 +74,7 @@ impl Session {
     }
 }
 
-/// Where a follower continues to fetch.
+/// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Position {
     leader_epoch: i32,
@@ -134,7 +134,7 @@ impl Broker {
             return;
         }
         let now = self.now;
-        let mut wanted: Vec<(PartitionId, Position)> = Vec::with_capacity(fetcher.partitions.len());
+        let mut positions: Vec<(PartitionId, Position)> = Vec::with_capacity(fetcher.partitions.len());
         for (&id, &from) in &fetcher.partitions {
             let Some(partition) = self.replicas.get(id) else { continue };
             // The leader treats everything before the fetch offset as stored, so wait until it is. This includes
@@ -143,10 +143,10 @@ impl Broker {
                 return;
             }
             if from <= now {
-                wanted.push((id, Position::of(partition)));
+                positions.push((id, Position::of(partition)));
             }
         }
-        if wanted.is_empty() {
+        if positions.is_empty() {
             if let Some(&next) = fetcher.partitions.values().filter(|from| **from > now).min() {
                 self.set_timer(next, Timer::Replication);
             } else if fetcher.partitions.is_empty() {
@@ -162,19 +162,19 @@ impl Broker {
         let mut request = FetchRequest::default();
         request.session_id = fetcher.session.id;
         request.session_epoch = fetcher.session.epoch;
-        let mut forget = |(id, _): &(PartitionId, Position)| {
+        let mut add_forgotten = |(id, _): &(PartitionId, Position)| {
             let mut topic = ForgottenTopic::default();
             topic.topic_id = to_wire(id.topic);
             topic.partitions = vec![id.partition];
             request.forgotten_topics_data.push(topic);
         };
         // Both lists are sorted by id.
-        let mut known = fetcher.session.partitions.iter().peekable();
-        for &(id, position) in &wanted {
-            while let Some(unwanted) = known.next_if(|(other, _)| *other < id) {
-                forget(unwanted);
+        let mut previous = fetcher.session.partitions.iter().peekable();
+        for &(id, position) in &positions {
+            while let Some(removed) = previous.next_if(|(other, _)| *other < id) {
+                add_forgotten(removed);
             }
-            if known.next_if(|(other, _)| *other == id).is_some_and(|(_, last)| *last == position) {
+            if previous.next_if(|(other, _)| *other == id).is_some_and(|(_, last)| *last == position) {
                 continue;
             }
             let mut partition = FetchPartition::default();
@@ -194,8 +194,8 @@ impl Broker {
                 }
             }
         }
-        known.for_each(forget);
-        fetcher.session.partitions = wanted;
+        previous.for_each(add_forgotten);
+        fetcher.session.partitions = positions;
         let mut replica = ReplicaState::default();
         replica.replica_id = self.id();
         replica.replica_epoch = self.epoch().unwrap_or(-1);
@@ -204,7 +204,7 @@ impl Broker {
         request.min_bytes = config.min_bytes;
         request.max_bytes = config.max_bytes;
         let to = (Destination::Node(leader), Lane::Replication);
-        self.send_within(config.timeout, to, FETCH_VERSION, &request, Purpose::ReplicaFetch { leader });
+        self.send_with_timeout(config.timeout, to, FETCH_VERSION, &request, Purpose::ReplicaFetch { leader });
     }
 
     pub(super) fn handle_replica_fetch(&mut self, leader: i32, response: Option<FetchResponse>) {
@@ -253,7 +253,7 @@ impl Broker {
         self.fetch_from(leader);
     }
 
-    /// Appends the records of a response, or finds out why there are none.
+    /// Appends the fetched records, or handles a diverging epoch or an error.
     fn handle_fetched_partition(&mut self, leader: i32, id: PartitionId, fetched: PartitionData) {
         use ErrorCode::{
             FencedLeaderEpoch, NotLeaderOrFollower, OffsetOutOfRange, UnknownLeaderEpoch, UnknownTopicId,
@@ -304,7 +304,7 @@ impl Broker {
             let _ = partition.log.delete_records(fetched.log_start_offset);
         }
         for request in waiting {
-            self.read_again(request);
+            self.retry_fetch(request);
         }
     }
 
@@ -315,12 +315,12 @@ impl Broker {
         let log = &mut partition.log;
         let common_end = match log.end_offset_for_epoch(epoch) {
             (-1, _) => end,
-            (own, own_end) if own == epoch => own_end.min(end),
+            (local_epoch, local_end) if local_epoch == epoch => local_end.min(end),
             // The next fetch finds the common end, with an older epoch.
-            (_, own_end) => own_end,
+            (_, local_end) => local_end,
         };
         if common_end >= log.end_offset() {
-            log.forget_empty_epochs();
+            log.remove_empty_epochs();
         } else {
             let offsets = log.start_offset().min(common_end)..common_end;
             self.reopen(id, offsets);
@@ -396,7 +396,7 @@ impl Broker {
                 self.opening.insert(id, Recovery::truncate(directory, config, offsets, &files, self.wall));
                 self.recover();
             }
-            Err(why) => self.recovery_failed(&why),
+            Err(error) => self.handle_recovery_failure(&error),
         }
     }
 

@@ -14,9 +14,9 @@ const PARTITIONS_PER_STEP: usize = 64;
 const BYTES_BETWEEN_CHECKS: u64 = 1 << 20;
 
 impl Broker {
-    /// Keeps cached records within `cache` bytes. With a ceiling, also keeps all logs within it.
+    /// Keeps cached records within `cache` bytes. If `ceiling` is set, also keeps the total size of all logs within it.
     pub fn limit_memory(&mut self, cache: u64, ceiling: Option<u64>) {
-        self.drop_loaded(cache);
+        self.evict_loaded(cache);
         if self.unchecked_bytes < BYTES_BETWEEN_CHECKS {
             return;
         }
@@ -43,8 +43,11 @@ impl Broker {
         if total <= ceiling {
             return;
         }
-        let mut oldest: BTreeSet<(i64, PartitionId)> =
-            self.replicas.iter().filter_map(|partition| Some((oldest_record(partition)?, partition.id))).collect();
+        let mut oldest: BTreeSet<(i64, PartitionId)> = self
+            .replicas
+            .iter()
+            .filter_map(|partition| Some((oldest_segment_timestamp(partition)?, partition.id)))
+            .collect();
         while let Some((_, id)) = oldest.pop_first().filter(|_| total > ceiling) {
             let wall = self.wall;
             let Some(partition) = self.replicas.get_mut(id) else { continue };
@@ -52,7 +55,7 @@ impl Broker {
             let Some(freed) = partition.log.delete_oldest_segment(wall) else { continue };
             total -= freed;
             let (topic, to) = (partition.topic.clone(), partition.log.start_offset());
-            oldest.extend(oldest_record(partition).map(|at| (at, id)));
+            oldest.extend(oldest_segment_timestamp(partition).map(|at| (at, id)));
             self.log_line(format!(
                 "the logs exceed the memory ceiling of {ceiling} bytes: {topic}-{} now starts at offset {to}, {freed} \
                  bytes are deleted",
@@ -107,7 +110,7 @@ impl Broker {
     }
 }
 
-/// The time of the newest record in a log's oldest segment.
-fn oldest_record(partition: &Partition) -> Option<i64> {
+/// The largest timestamp in a log's oldest segment.
+fn oldest_segment_timestamp(partition: &Partition) -> Option<i64> {
     partition.log.segments().next().filter(|segment| segment.size > 0).map(|segment| segment.max_timestamp)
 }

@@ -10,25 +10,25 @@ use crate::replica::{Extent, PartitionId, Waiter};
 
 impl Broker {
     /// Handles a successful write.
-    pub fn mark_stored(&mut self, covered: &[Extent]) {
-        for &extent in covered {
+    pub fn mark_stored(&mut self, extents: &[Extent]) {
+        for &extent in extents {
             if let Some(partition) = self.replicas.get_mut_in_memory(extent.id) {
                 partition.mark_stored(extent);
             }
         }
-        self.mark_durable(covered);
+        self.mark_durable(extents);
     }
 
     /// Marks logs as durable, and completes the requests that waited for that.
-    pub fn mark_durable(&mut self, covered: &[Extent]) {
-        let mut follows = false;
-        for &extent in covered {
+    pub fn mark_durable(&mut self, extents: &[Extent]) {
+        let mut has_follower_partition = false;
+        for &extent in extents {
             let Some(partition) = self.replicas.get_mut_in_memory(extent.id) else { continue };
             let (waiters, new_bytes) = partition.mark_durable(extent);
             let is_leader = partition.leadership().is_some();
             self.unchecked_bytes += new_bytes;
             if !is_leader {
-                follows = true;
+                has_follower_partition = true;
                 continue;
             }
             for waiter in waiters {
@@ -39,7 +39,7 @@ impl Broker {
             }
             self.advance_high_watermark(extent.id, new_bytes);
         }
-        if follows {
+        if has_follower_partition {
             self.continue_fetches();
         }
     }
@@ -53,13 +53,13 @@ impl Broker {
         };
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let (topic, from) = (partition.topic.clone(), partition.log.high_watermark());
-        let stable = partition.log.last_stable_offset();
+        let previous_lso = partition.log.last_stable_offset();
         let waiters = partition.commit(next_high_watermark);
         let to = partition.log.high_watermark();
-        let is_stable_moved = partition.log.last_stable_offset() > stable;
+        let has_lso_advanced = partition.log.last_stable_offset() > previous_lso;
         // As in Kafka, a fetch no longer waits for `min_bytes` once the log has a new segment.
         let is_rolled = partition.log.rolls_between(from - 1, to);
-        let gained_bytes = if is_rolled { u64::MAX } else { new_bytes };
+        let readable_bytes = if is_rolled { u64::MAX } else { new_bytes };
         let (has_min_isr, is_replicated) = (partition.has_min_isr(), partition.is_replicated);
         let fetches: Vec<RequestId> = if to > from { partition.fetches.iter().copied().collect() } else { Vec::new() };
         if to > from {
@@ -76,17 +76,17 @@ impl Broker {
         for request in fetches {
             // The new bytes of a replicated partition were stored earlier, so they are not counted here.
             if is_replicated {
-                self.read_again(request);
+                self.retry_fetch(request);
             } else {
-                self.advance_fetch(request, gained_bytes, is_stable_moved);
+                self.advance_fetch(request, readable_bytes, has_lso_advanced);
             }
         }
     }
 
     /// Removes everything that is not durable from the logs, because a write failed.
-    pub fn roll_back(&mut self, covered: &[PartitionId]) {
-        self.replicas.mark_starts_unsaved();
-        for &id in covered {
+    pub fn roll_back(&mut self, extents: &[PartitionId]) {
+        self.replicas.mark_start_offsets_unsaved();
+        for &id in extents {
             let Some(partition) = self.replicas.get_mut(id) else { continue };
             for waiter in partition.roll_back() {
                 self.fail_append(waiter, ErrorCode::KafkaStorageError);
@@ -97,19 +97,19 @@ impl Broker {
 
     fn complete_append(&mut self, waiter: Waiter) {
         match waiter {
-            Waiter::Produce { request, slot } => self.settle_produce(request, slot, ErrorCode::None),
+            Waiter::Produce { request, slot } => self.complete_produce_slot(request, slot, ErrorCode::None),
             Waiter::Group { write } => self.finish_group_write(write, Ok(())),
             Waiter::Transaction { write } => self.finish_transaction_write(write, Ok(())),
-            Waiter::Marker { request, slot } => self.settle_marker(request, slot, None),
+            Waiter::Marker { request, slot } => self.complete_marker(request, slot, None),
         }
     }
 
     pub(super) fn fail_append(&mut self, waiter: Waiter, error: ErrorCode) {
         match waiter {
-            Waiter::Produce { request, slot } => self.settle_produce(request, slot, error),
+            Waiter::Produce { request, slot } => self.complete_produce_slot(request, slot, error),
             Waiter::Group { write } => self.finish_group_write(write, Err(error)),
             Waiter::Transaction { write } => self.finish_transaction_write(write, Err(error)),
-            Waiter::Marker { request, slot } => self.settle_marker(request, slot, Some(error)),
+            Waiter::Marker { request, slot } => self.complete_marker(request, slot, Some(error)),
         }
     }
 
@@ -120,10 +120,10 @@ impl Broker {
             // The store lists files for this purpose, and loads nothing.
             (LoadFor::Reopening(_), _) => {}
             (LoadFor::Recovery(counts), Ok(bytes)) => self.handle_recovery_load(counts, bytes),
-            (LoadFor::Recovery(_), Err(why)) => self.recovery_failed(&why),
+            (LoadFor::Recovery(_), Err(error)) => self.handle_recovery_failure(&error),
             (LoadFor::Coordinator { load, ranges }, Ok(bytes)) => self.handle_coordinator_load(load, ranges, &bytes),
-            (LoadFor::Coordinator { load, .. }, Err(why)) => {
-                self.log_line(format!("cannot load a coordinator's records, retrying: {why}"));
+            (LoadFor::Coordinator { load, .. }, Err(error)) => {
+                self.log_line(format!("cannot load a coordinator's records, retrying: {error}"));
                 self.load_coordinator(load);
             }
             (LoadFor::Request { request, ranges }, Ok(bytes)) => {
@@ -135,9 +135,9 @@ impl Broker {
                 self.loads.keep(Some(request), ranges);
                 self.resume(request);
             }
-            (LoadFor::Request { request, .. }, Err(why)) => {
-                self.log_line(format!("cannot load records: {why}"));
-                self.load_failed(request);
+            (LoadFor::Request { request, .. }, Err(error)) => {
+                self.log_line(format!("cannot load records: {error}"));
+                self.handle_load_failure(request);
             }
         }
     }
@@ -150,7 +150,7 @@ impl Broker {
         }
     }
 
-    fn load_failed(&mut self, request: RequestId) {
+    fn handle_load_failure(&mut self, request: RequestId) {
         match self.parked.get(&request) {
             Some(Parked::Fetch(_)) => self.fail_fetch(request, ErrorCode::KafkaStorageError),
             Some(Parked::ListOffsets(_)) => self.fail_list_offsets(request, ErrorCode::KafkaStorageError),
@@ -162,7 +162,7 @@ impl Broker {
         match self.parked.get(&request) {
             Some(Parked::Fetch(_)) => self.finish_fetch(request),
             Some(Parked::Produce(_)) => self.time_out_produce(request),
-            Some(Parked::UnverifiedProduce(_)) => self.verify_produce_again(request),
+            Some(Parked::UnverifiedProduce(_)) => self.retry_produce_verification(request),
             Some(Parked::Topics(_)) => self.retry_parked(request),
             Some(Parked::Deletion(_)) => self.send_deletion_response(request),
             _ => {}
@@ -182,7 +182,7 @@ impl Broker {
             }
             Some(Parked::Fetch(parked)) => {
                 self.cancel_timer(parked.deadline, Timer::Request(request));
-                self.stop_waiting(&parked);
+                self.unregister_fetch(&parked);
             }
             Some(Parked::Topics(awaited)) => self.cancel_timer(awaited.deadline, Timer::Request(request)),
             Some(Parked::Deletion(parked)) => self.cancel_timer(parked.deadline, Timer::Request(request)),

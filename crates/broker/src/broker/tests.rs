@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, NodeId, Uuid, Wall};
+use shore_base::{Duration, Instant, NodeId, Uuid, WallTime};
 use shore_wire::frame;
 use shore_wire::messages::{AddPartitionsToTxnRequest, KafkaRequest, WriteTxnMarkersRequest};
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord, RegisterBrokerRecord};
@@ -56,12 +56,12 @@ fn broker(topics: &[&str]) -> Broker {
         directory_id: Uuid([2; 16]),
         clean_epoch: -1,
         partition_files: BTreeMap::new(),
-        starts: Default::default(),
+        start_offsets: Default::default(),
         high_watermarks: Default::default(),
-        cleaned: Default::default(),
+        cleaned_offsets: Default::default(),
     };
     let base = MetadataReplay { image, next_offset: 0 };
-    Broker::new(Arc::new(node), Arc::new(settings), disk, base, 1, Instant::ZERO, Wall::default())
+    Broker::new(Arc::new(node), Arc::new(settings), disk, base, 1, Instant::ZERO, WallTime::default())
 }
 
 /// The next request that the broker sends.
@@ -102,7 +102,7 @@ fn the_next_verification_is_sent_after_a_lost_one() {
 }
 
 #[test]
-fn lost_markers_are_sent_again() {
+fn lost_markers_are_resent() {
     let mut broker = broker(&["t"]);
     let prepared = TransactionRecord::Transaction {
         transactional_id: "id".into(),

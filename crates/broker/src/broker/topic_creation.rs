@@ -83,12 +83,12 @@ impl Broker {
         }
         let mut request = CreateTopicsRequest::default();
         request.timeout_ms = self.settings.int("request.timeout.ms");
-        request.topics = names.iter().map(|name| self.automatic_topic(name)).collect();
+        request.topics = names.iter().map(|name| self.auto_created_topic(name)).collect();
         let to = (Destination::Controller, Lane::Forwarding);
         self.send(to, CREATE_TOPICS_VERSION, &request, Purpose::AutoCreation { topics: names });
     }
 
-    fn automatic_topic(&self, name: &str) -> CreatableTopic {
+    fn auto_created_topic(&self, name: &str) -> CreatableTopic {
         let mut topic = CreatableTopic::default();
         topic.name = text(name);
         let (num_partitions, replication_factor) = match name {
@@ -104,18 +104,18 @@ impl Broker {
         };
         topic.num_partitions = num_partitions;
         topic.replication_factor = replication_factor;
-        let of = |config: &str| self.settings.int(config).to_string();
+        let setting = |config: &str| self.settings.int(config).to_string();
         let configs = match name {
             OFFSETS_TOPIC => vec![
                 ("cleanup.policy", "compact".to_owned()),
                 ("compression.type", "producer".to_owned()),
-                ("segment.bytes", of("offsets.topic.segment.bytes")),
+                ("segment.bytes", setting("offsets.topic.segment.bytes")),
             ],
             TRANSACTIONS_TOPIC => vec![
                 ("cleanup.policy", "compact".to_owned()),
                 ("compression.type", "uncompressed".to_owned()),
-                ("min.insync.replicas", of("transaction.state.log.min.isr")),
-                ("segment.bytes", of("transaction.state.log.segment.bytes")),
+                ("min.insync.replicas", setting("transaction.state.log.min.isr")),
+                ("segment.bytes", setting("transaction.state.log.segment.bytes")),
                 ("unclean.leader.election.enable", "false".to_owned()),
             ],
             _ => Vec::new(),

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::batch::BatchOptions;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
@@ -26,7 +26,7 @@ impl Broker {
     pub fn call_txn_coordinator(
         &mut self,
         ctx: RequestContext,
-        call: impl FnOnce(&mut TxnCoordinator, Instant, Wall, &mut Range<i64>),
+        call: impl FnOnce(&mut TxnCoordinator, Instant, WallTime, &mut Range<i64>),
     ) {
         call(&mut self.transactions, self.now, self.wall, &mut self.producer_ids);
         self.parked.insert(ctx.id, Parked::Transaction(ctx));
@@ -56,7 +56,7 @@ impl Broker {
         let options = (BatchOptions::default(), None);
         let waiter = Waiter::Transaction { write };
         if let Err(error) =
-            self.append_records_for(Coordinator::Transactions, write.partition, records, options, waiter)
+            self.append_coordinator_records(Coordinator::Transactions, write.partition, records, options, waiter)
         {
             self.finish_transaction_write(write, Err(error));
         }
@@ -79,13 +79,13 @@ impl Broker {
     /// without a leader are sent again later.
     fn send_markers(&mut self, markers: Markers) {
         let mut by_leader: BTreeMap<i32, Markers> = BTreeMap::new();
-        let mut settled = Vec::new();
+        let mut immediate_results = Vec::new();
         for (topic, partition) in &markers.partitions {
             let record = self.image.topic_id(topic).and_then(|id| self.image.partition(id, *partition));
             match record {
-                None => settled.push((topic.clone(), *partition, ErrorCode::None)),
+                None => immediate_results.push((topic.clone(), *partition, ErrorCode::None)),
                 Some(record) if !self.image.brokers.contains_key(&record.leader) => {
-                    settled.push((topic.clone(), *partition, ErrorCode::NotLeaderOrFollower));
+                    immediate_results.push((topic.clone(), *partition, ErrorCode::NotLeaderOrFollower));
                 }
                 Some(record) => by_leader
                     .entry(record.leader)
@@ -98,8 +98,8 @@ impl Broker {
             self.markers.waiting_for(leader).push(markers);
             self.send_markers_to(leader);
         }
-        if !settled.is_empty() {
-            self.transactions.handle_marker_results(self.now, self.wall, &markers, settled);
+        if !immediate_results.is_empty() {
+            self.transactions.handle_marker_results(self.now, self.wall, &markers, immediate_results);
         }
     }
 
@@ -154,10 +154,10 @@ fn to_wire(markers: &Markers) -> WritableTxnMarker {
         match marker.topics.last_mut().filter(|last| last.name.as_str() == &**topic) {
             Some(last) => last.partition_indexes.push(*partition),
             None => {
-                let mut named = WritableTxnMarkerTopic::default();
-                named.name = text(topic);
-                named.partition_indexes.push(*partition);
-                marker.topics.push(named);
+                let mut marker_topic = WritableTxnMarkerTopic::default();
+                marker_topic.name = text(topic);
+                marker_topic.partition_indexes.push(*partition);
+                marker.topics.push(marker_topic);
             }
         }
     }

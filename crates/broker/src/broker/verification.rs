@@ -59,7 +59,7 @@ impl Broker {
         base_sequence: i32,
         support: TransactionSupport,
     ) -> Result<Option<VerificationGuard>, ErrorCode> {
-        self.leading(id)?;
+        self.leader_partition(id)?;
         let partition = self.replicas.get_mut_in_memory(id).ok_or(ErrorCode::NotLeaderOrFollower)?;
         let adds_partitions = support.adds_partitions();
         partition
@@ -77,22 +77,22 @@ impl Broker {
             .map(|record| record.leader)
             .filter(|leader| self.image.brokers.contains_key(leader));
         let Some(coordinator) = leader else {
-            return self.finish_verification(&verification, verification.all(ErrorCode::CoordinatorNotAvailable));
+            return self.finish_verification(&verification, verification.fail_all(ErrorCode::CoordinatorNotAvailable));
         };
         let waiting = self.verifications.waiting_for(coordinator);
         // There is one verification per transaction. A newer producer epoch or a retry replaces the earlier one.
-        if let Some(at) = waiting.iter().position(|other| other.transactional_id == verification.transactional_id) {
-            let known = waiting[at].producer_epoch;
-            if verification.producer_epoch < known {
-                return self.finish_verification(&verification, verification.all(ErrorCode::InvalidProducerEpoch));
+        if let Some(index) = waiting.iter().position(|other| other.transactional_id == verification.transactional_id) {
+            let queued_epoch = waiting[index].producer_epoch;
+            if verification.producer_epoch < queued_epoch {
+                return self.finish_verification(&verification, verification.fail_all(ErrorCode::InvalidProducerEpoch));
             }
-            let error = if known < verification.producer_epoch {
+            let error = if queued_epoch < verification.producer_epoch {
                 ErrorCode::InvalidProducerEpoch
             } else {
                 ErrorCode::NetworkException
             };
-            let replaced = std::mem::replace(&mut waiting[at], verification);
-            self.finish_verification(&replaced, replaced.all(error));
+            let replaced = std::mem::replace(&mut waiting[index], verification);
+            self.finish_verification(&replaced, replaced.fail_all(error));
         } else {
             waiting.push(verification);
         }
@@ -118,7 +118,7 @@ impl Broker {
         self.verifications.finish(coordinator);
         let results = response.unwrap_or_default().results_by_transaction;
         for verification in verifications {
-            let mut unverified = verification.all(ErrorCode::NetworkException);
+            let mut unverified = verification.fail_all(ErrorCode::NetworkException);
             let result = results.iter().find(|result| result.transactional_id == verification.transactional_id);
             for topic in result.iter().flat_map(|result| &result.topic_results) {
                 let name: Arc<str> = topic.name.as_str().into();
@@ -153,7 +153,7 @@ impl Broker {
 }
 
 impl Verification {
-    fn all(&self, error: ErrorCode) -> Unverified {
+    fn fail_all(&self, error: ErrorCode) -> Unverified {
         self.partitions.iter().map(|partition| (partition.clone(), error)).collect()
     }
 
@@ -173,13 +173,13 @@ impl Verification {
         transaction.producer_epoch = self.producer_epoch;
         transaction.verify_only = !self.support.adds_partitions();
         for (topic, partition) in &self.partitions {
-            match transaction.topics.iter_mut().find(|known| known.name.as_str() == &**topic) {
-                Some(known) => known.partitions.push(*partition),
+            match transaction.topics.iter_mut().find(|existing| existing.name.as_str() == &**topic) {
+                Some(existing) => existing.partitions.push(*partition),
                 None => {
-                    let mut named = AddPartitionsToTxnTopic::default();
-                    named.name = text(topic);
-                    named.partitions.push(*partition);
-                    transaction.topics.push(named);
+                    let mut new_topic = AddPartitionsToTxnTopic::default();
+                    new_topic.name = text(topic);
+                    new_topic.partitions.push(*partition);
+                    transaction.topics.push(new_topic);
                 }
             }
         }

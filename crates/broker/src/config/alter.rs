@@ -98,8 +98,8 @@ impl Alteration {
                     let Some((Kind::List, default)) = self.kind_and_default(name) else {
                         return Err(self.not_a_list(name, operation));
                     };
-                    let known = current.get(name).map_or(default, String::as_str);
-                    Some(alter_list(known, operation, value))
+                    let current_list = current.get(name).map_or(default, String::as_str);
+                    Some(alter_list(current_list, operation, value))
                 }
                 Ok(Operation::Set) | Err(_) => Some(value.to_owned()),
             };
@@ -112,7 +112,8 @@ impl Alteration {
         Ok(outcome)
     }
 
-    /// Brokers check broker configs, the controller checks the others: their messages differ.
+    /// The error for APPEND or SUBTRACT on a config that is not a list. Kafka's broker and controller word it
+    /// differently.
     fn not_a_list(&self, name: &str, operation: Operation) -> String {
         let operation = operation.name();
         match (self.resource_type, self.kind_and_default(name)) {
@@ -135,10 +136,10 @@ impl Alteration {
 }
 
 /// Appends items that the list lacks, or removes each given item once.
-fn alter_list(known: &str, operation: Operation, given: &str) -> String {
-    let mut items: Vec<&str> = known.split(',').filter(|item| !item.is_empty()).collect();
-    for item in given.split(',') {
-        match (operation, items.iter().position(|known| *known == item)) {
+fn alter_list(current: &str, operation: Operation, operand: &str) -> String {
+    let mut items: Vec<&str> = current.split(',').filter(|item| !item.is_empty()).collect();
+    for item in operand.split(',') {
+        match (operation, items.iter().position(|existing| *existing == item)) {
             (Operation::Append, None) => items.push(item),
             (Operation::Subtract, Some(index)) => {
                 items.remove(index);
@@ -159,10 +160,10 @@ mod tests {
     }
 
     #[test]
-    fn operations_on_configs() {
+    fn set_delete_append_and_subtract_compute_the_new_value() {
         use Operation::*;
         let policy = "cleanup.policy";
-        for (current, operation, value, becomes) in [
+        for (current, operation, value, new_value) in [
             (None, Set, Some("compact"), Ok(Some("compact"))),
             (Some("compact"), Delete, None, Ok(None)),
             (None, Append, Some("compact"), Ok(Some("delete,compact"))),
@@ -172,7 +173,7 @@ mod tests {
         ] {
             let configs = current.map(|value| (policy.to_owned(), value.to_owned())).into_iter().collect();
             let outcome = alteration(policy, operation, value).outcome(&configs);
-            let expected = becomes.map(|value: Option<&str>| vec![(policy.to_owned(), value.map(str::to_owned))]);
+            let expected = new_value.map(|value: Option<&str>| vec![(policy.to_owned(), value.map(str::to_owned))]);
             assert_eq!(outcome, expected, "{current:?} {operation:?} {value:?}");
         }
         let result = alteration("retention.ms", Append, Some("1")).outcome(&ConfigMap::new());

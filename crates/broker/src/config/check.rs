@@ -39,9 +39,9 @@ pub(crate) fn check_topic_configs(configs: &ConfigMap) -> Result<(), String> {
         check_value(&config.check, name, value)?;
     }
     if configs.get("remote.storage.enable").is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
-        let why = "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log \
-                   storage.";
-        return Err(why.to_owned());
+        let message = "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote \
+                       log storage.";
+        return Err(message.to_owned());
     }
     let lag = |name: &str, default| configs.get(name).and_then(|value| value.trim().parse().ok()).unwrap_or(default);
     let (min, max) = (lag("min.compaction.lag.ms", 0), lag("max.compaction.lag.ms", i64::MAX));
@@ -72,11 +72,11 @@ pub(crate) fn check_group_configs(configs: &ConfigMap, settings: &Settings) -> R
             Some((name, limit))
         };
         let Ok(number) = value.trim().parse::<i64>() else { continue };
-        if let Some((least, _)) = bound("min").filter(|(_, least)| number < *least) {
-            return Err(format!("{name} must be greater than or equal to {least}"));
+        if let Some((min, _)) = bound("min").filter(|(_, min)| number < *min) {
+            return Err(format!("{name} must be greater than or equal to {min}"));
         }
-        if let Some((most, _)) = bound("max").filter(|(_, most)| number > *most) {
-            return Err(format!("{name} must be less than or equal to {most}"));
+        if let Some((max, _)) = bound("max").filter(|(_, max)| number > *max) {
+            return Err(format!("{name} must be less than or equal to {max}"));
         }
     }
     Ok(())
@@ -84,7 +84,7 @@ pub(crate) fn check_group_configs(configs: &ConfigMap, settings: &Settings) -> R
 
 /// Checks the configs that are set on a client metrics subscription.
 pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<(), (ErrorCode, String)> {
-    let reject = |why: String| Err((ErrorCode::InvalidRequest, why));
+    let reject = |message: String| Err((ErrorCode::InvalidRequest, message));
     if name.is_empty() {
         return reject("Subscription name can't be empty".to_owned());
     }
@@ -94,7 +94,7 @@ pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<()
         return reject(format!("Unknown client metrics configuration: {unknown}"));
     }
     if let Some(interval) = configs.get("interval.ms") {
-        check_kind(Kind::Int, "interval.ms", interval).map_err(|why| (ErrorCode::InvalidConfig, why))?;
+        check_kind(Kind::Int, "interval.ms", interval).map_err(|message| (ErrorCode::InvalidConfig, message))?;
         if !(100..=3_600_000).contains(&interval.trim().parse().unwrap_or(0)) {
             return reject(format!(
                 "Invalid value {interval} for interval.ms, interval must be between 100 and 3600000 (1 hour)"
@@ -108,8 +108,8 @@ pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<()
             _ => false,
         };
         if !is_valid {
-            let why = format!("Illegal client matching pattern: {}", pattern.trim());
-            return Err((ErrorCode::InvalidConfig, why));
+            let message = format!("Illegal client matching pattern: {}", pattern.trim());
+            return Err((ErrorCode::InvalidConfig, message));
         }
     }
     Ok(())
@@ -117,7 +117,7 @@ pub(crate) fn check_client_metrics(name: &str, configs: &ConfigMap) -> Result<()
 
 /// Checks the type of a value.
 pub(super) fn check_kind(kind: Kind, name: &str, value: &str) -> Result<(), String> {
-    let reject = |why: &str| Err(format!("Invalid value {value} for configuration {name}: {why}"));
+    let reject = |message: &str| Err(format!("Invalid value {value} for configuration {name}: {message}"));
     let text = value.trim();
     match kind {
         Kind::Boolean if !text.eq_ignore_ascii_case("true") && !text.eq_ignore_ascii_case("false") => {
@@ -133,16 +133,17 @@ pub(super) fn check_kind(kind: Kind, name: &str, value: &str) -> Result<(), Stri
 
 /// Checks a value against its constraint. The value must have passed the type check.
 pub(super) fn check_value(check: &Check, name: &str, value: &str) -> Result<(), String> {
-    let reject = |value: &str, why: String| Err(format!("Invalid value {value} for configuration {name}: {why}"));
+    let reject =
+        |value: &str, message: String| Err(format!("Invalid value {value} for configuration {name}: {message}"));
     let text = value.trim();
     let number = || text.parse::<i64>().expect("the type was checked");
-    let reject_number = |why: String| reject(&number().to_string(), why);
+    let reject_number = |message: String| reject(&number().to_string(), message);
     match check {
         Check::Any => Ok(()),
-        Check::AtLeast(least) | Check::Between(least, _) if number() < *least => {
-            reject_number(format!("Value must be at least {least}"))
+        Check::AtLeast(min) | Check::Between(min, _) if number() < *min => {
+            reject_number(format!("Value must be at least {min}"))
         }
-        Check::Between(_, most) if number() > *most => reject_number(format!("Value must be no more than {most}")),
+        Check::Between(_, max) if number() > *max => reject_number(format!("Value must be no more than {max}")),
         Check::AtLeast(_) | Check::Between(..) => Ok(()),
         Check::GzipLevel if !matches!(number(), -1 | 1..=9) => {
             reject_number("Value must be between 1 and 9 or equal to -1".to_owned())
@@ -162,7 +163,7 @@ pub(super) fn check_value(check: &Check, name: &str, value: &str) -> Result<(), 
             reject(text, format!("String must be one of: {}", allowed.join(", ")))
         }
         Check::OneOf(_) => Ok(()),
-        Check::OneOfAnyCase(allowed) if !allowed.iter().any(|known| known.eq_ignore_ascii_case(text)) => {
+        Check::OneOfAnyCase(allowed) if !allowed.iter().any(|choice| choice.eq_ignore_ascii_case(text)) => {
             reject(text, format!("String must be one of (case insensitive): {}", allowed.join(", ")))
         }
         Check::OneOfAnyCase(_) => Ok(()),

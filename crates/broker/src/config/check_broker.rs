@@ -1,4 +1,4 @@
-//! Checks of the configs of brokers, one by one and together. Error messages are those of Apache Kafka, oddities
+//! Validation of broker configs, individually and in combination. Error messages are those of Apache Kafka, oddities
 //! included; `tests/configs` compares them with it.
 
 use super::check::{check_kind, check_value};
@@ -8,7 +8,7 @@ use super::{BrokerConfig, Dynamic, Kind, Settings, TOPIC_CONFIGS, TopicConfig, c
 const MIN_DEDUPE_BYTES: i64 = 1 << 20;
 
 /// Checks one value independently of the other configs.
-pub(super) fn check_one(config: &BrokerConfig, value: &str) -> Result<(), String> {
+pub(super) fn check_config(config: &BrokerConfig, value: &str) -> Result<(), String> {
     let (name, text) = (config.name, value.trim());
     check_kind(config.kind, name, value)?;
     // Topics without an override use this value, so it must be valid for them.
@@ -34,12 +34,12 @@ pub(super) fn check_all(settings: &Settings) -> Result<(), String> {
 }
 
 fn check_groups(settings: &Settings) -> Result<(), String> {
-    let at_least = |name: &str, least: &str| match settings.long(name) < settings.long(least) {
-        true => Err(format!("{name} must be greater than or equal to {least}")),
+    let at_least = |name: &str, min: &str| match settings.long(name) < settings.long(min) {
+        true => Err(format!("{name} must be greater than or equal to {min}")),
         false => Ok(()),
     };
-    let at_most = |name: &str, most: &str| match settings.long(name) > settings.long(most) {
-        true => Err(format!("{name} must be less than or equal to {most}")),
+    let at_most = |name: &str, max: &str| match settings.long(name) > settings.long(max) {
+        true => Err(format!("{name} must be less than or equal to {max}")),
         false => Ok(()),
     };
     check_assignors(settings, "group.consumer.assignors", &["uniform", "range"])?;
@@ -48,10 +48,10 @@ fn check_groups(settings: &Settings) -> Result<(), String> {
     for kind in ["consumer", "share", "streams"] {
         let name = |bound: &str, what: &str| format!("group.{kind}.{bound}{what}");
         for what in ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"] {
-            let (own, least, most) = (name("", what), name("min.", what), name("max.", what));
-            at_least(&most, &least)?;
-            at_least(&own, &least)?;
-            at_most(&own, &most)?;
+            let (own, min, max) = (name("", what), name("min.", what), name("max.", what));
+            at_least(&max, &min)?;
+            at_least(&own, &min)?;
+            at_most(&own, &max)?;
             let heartbeat = name("", "heartbeat.interval.ms");
             if what == "session.timeout.ms" && settings.long(&heartbeat) >= settings.long(&own) {
                 return Err(format!("{heartbeat} must be less than {own}"));
@@ -71,16 +71,16 @@ fn check_groups(settings: &Settings) -> Result<(), String> {
         at_least(greater, lesser)?;
     }
     check_codec(settings, "share.coordinator.state.topic.compression.codec")?;
-    let mut protocols = settings.text("group.coordinator.rebalance.protocols").unwrap_or_default().split(',');
+    let mut protocols = settings.string("group.coordinator.rebalance.protocols").unwrap_or_default().split(',');
     if !protocols.any(|protocol| protocol.trim() == "classic") {
         return Err("Disabling the 'classic' protocol is not supported.".to_owned());
     }
     Ok(())
 }
 
-fn check_assignors(settings: &Settings, name: &str, known: &[&str]) -> Result<(), String> {
-    let mut assignors = settings.text(name).unwrap_or_default().split(',').map(str::trim);
-    match assignors.find(|assignor| !known.contains(assignor)) {
+fn check_assignors(settings: &Settings, name: &str, supported: &[&str]) -> Result<(), String> {
+    let mut assignors = settings.string(name).unwrap_or_default().split(',').map(str::trim);
+    match assignors.find(|assignor| !supported.contains(assignor)) {
         Some(unknown) => Err(format!("Class {unknown} cannot be found")),
         None => Ok(()),
     }
@@ -94,26 +94,27 @@ fn check_codec(settings: &Settings, name: &str) -> Result<(), String> {
 }
 
 fn check_logs(settings: &Settings) -> Result<(), String> {
-    if settings.given("broker.id").is_some() && settings.int("broker.id") != settings.int("node.id") {
+    if settings.static_value("broker.id").is_some() && settings.int("broker.id") != settings.int("node.id") {
         return Err("You must set `node.id` to the same value as `broker.id`.".to_owned());
     }
-    let below = |name: &str, least: i64| settings.text(name).is_some_and(|_| settings.long(name) < least);
+    let below = |name: &str, min: i64| settings.string(name).is_some_and(|_| settings.long(name) < min);
     if below("log.roll.ms", 1) {
-        return required("log.roll.ms must be greater than or equal to 1");
+        return requirement_failed("log.roll.ms must be greater than or equal to 1");
     }
     if below("log.roll.jitter.ms", 0) {
-        return required("log.roll.jitter.ms must be greater than or equal to 0");
+        return requirement_failed("log.roll.jitter.ms must be greater than or equal to 0");
     }
     let mut retention = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"].into_iter();
-    if retention.find(|name| settings.text(name).is_some()).is_some_and(|name| settings.long(name) == 0) {
-        return required("log.retention.ms must be unlimited (-1) or, greater than or equal to 1");
+    if retention.find(|name| settings.string(name).is_some()).is_some_and(|name| settings.long(name) == 0) {
+        return requirement_failed("log.retention.ms must be unlimited (-1) or, greater than or equal to 1");
     }
-    let Some(room) = settings.long("log.cleaner.dedupe.buffer.size").checked_div(settings.long("log.cleaner.threads"))
+    let Some(bytes_per_thread) =
+        settings.long("log.cleaner.dedupe.buffer.size").checked_div(settings.long("log.cleaner.threads"))
     else {
         return Err("/ by zero".to_owned());
     };
-    if room <= MIN_DEDUPE_BYTES {
-        return required("log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.");
+    if bytes_per_thread <= MIN_DEDUPE_BYTES {
+        return requirement_failed("log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.");
     }
     Ok(())
 }
@@ -121,34 +122,34 @@ fn check_logs(settings: &Settings) -> Result<(), String> {
 fn check_connections(settings: &Settings) -> Result<(), String> {
     let wait = settings.long("replica.fetch.wait.max.ms");
     if wait > settings.long("replica.socket.timeout.ms") {
-        return required(
+        return requirement_failed(
             "replica.socket.timeout.ms should always be at least replica.fetch.wait.max.ms to prevent unnecessary \
              socket timeouts",
         );
     }
     if wait > settings.long("replica.lag.time.max.ms") {
-        return required(
+        return requirement_failed(
             "replica.fetch.wait.max.ms should always be less than or equal to replica.lag.time.max.ms to prevent \
              frequent changes in ISR",
         );
     }
     let queued = settings.long("queued.max.request.bytes");
     if queued > 0 && queued < settings.long("socket.request.max.bytes") {
-        return required("queued.max.request.bytes must be larger or equal to socket.request.max.bytes");
+        return requirement_failed("queued.max.request.bytes must be larger or equal to socket.request.max.bytes");
     }
     // Java drops empty items at the end, but not elsewhere.
-    let overrides = settings.text("max.connections.per.ip.overrides").unwrap_or_default();
+    let overrides = settings.string("max.connections.per.ip.overrides").unwrap_or_default();
     let overrides = overrides.trim().trim_end_matches([',', ' ']);
     check_overrides(overrides)?;
     if settings.long("max.connections.per.ip") == 0 && overrides.is_empty() {
-        return required(
+        return requirement_failed(
             "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set.",
         );
     }
     let (delay, idle) =
         (settings.long("connection.failed.authentication.delay.ms"), settings.long("connections.max.idle.ms"));
     if idle >= 0 && delay >= idle {
-        return required(&format!(
+        return requirement_failed(&format!(
             "connection.failed.authentication.delay.ms={delay} should always be less than \
              connections.max.idle.ms={idle} to prevent failed authentication responses from timing out"
         ));
@@ -162,14 +163,14 @@ fn check_overrides(text: &str) -> Result<(), String> {
     let mut invalid = Vec::new();
     for pair in text.split(',').map(str::trim).filter(|_| !text.is_empty()) {
         let Some((host, count)) = pair.rsplit_once(':') else {
-            let why = format!("begin 0, end -1, length {}", pair.len());
-            return Err(format!("Error parsing configuration property '{NAME}': {why}"));
+            let message = format!("begin 0, end -1, length {}", pair.len());
+            return Err(format!("Error parsing configuration property '{NAME}': {message}"));
         };
         if count.trim().parse::<i32>().is_err() {
             return Err(format!("For input string: \"{}\"", count.trim()));
         }
         let host = host.trim();
-        if !host.bytes().all(|letter| letter.is_ascii_alphanumeric() || b"-%._:".contains(&letter)) {
+        if !host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-%._:".contains(&byte)) {
             invalid.push(host);
         }
     }
@@ -177,7 +178,7 @@ fn check_overrides(text: &str) -> Result<(), String> {
 }
 
 /// Checks the static configs that a broker starts with. Dynamic configs need not pass.
-pub(super) fn check_start(settings: &Settings) -> Result<(), String> {
+pub(super) fn check_startup_configs(settings: &Settings) -> Result<(), String> {
     let value = |config: &TopicConfig| topic_value(config, None, Dynamic::default(), settings).0;
     check_topic_configs(&TOPIC_CONFIGS.iter().map(|config| (config.name.to_owned(), value(config))).collect())?;
     check_supported(settings)
@@ -185,14 +186,14 @@ pub(super) fn check_start(settings: &Settings) -> Result<(), String> {
 
 /// Rejects configs that the node does not support.
 fn check_supported(settings: &Settings) -> Result<(), String> {
-    let text = |name: &str| settings.text(name).unwrap_or_default().trim();
+    let text = |name: &str| settings.string(name).unwrap_or_default().trim();
     if text("security.inter.broker.protocol") != "PLAINTEXT" {
-        return required(
+        return requirement_failed(
             "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid options \
              based on currently configured listeners are PLAINTEXT",
         );
     }
-    let reject = |name: &str, why: &str| Err(format!("{name} cannot be {}: {why}", text(name)));
+    let reject = |name: &str, message: &str| Err(format!("{name} cannot be {}: {message}", text(name)));
     if !text("authorizer.class.name").is_empty() {
         return reject("authorizer.class.name", "there is no authorization");
     }
@@ -205,12 +206,12 @@ fn check_supported(settings: &Settings) -> Result<(), String> {
 /// Checks the node's roles and its quorum configs.
 fn check_roles(settings: &Settings) -> Result<(), String> {
     const VOTERS: &str = "controller.quorum.voters";
-    let text = |name: &str| settings.text(name).unwrap_or_default().trim();
+    let text = |name: &str| settings.string(name).unwrap_or_default().trim();
     let has_role = |role: &str| {
-        settings.given("process.roles").is_none_or(|roles| roles.split(',').any(|given| given.trim() == role))
+        settings.static_value("process.roles").is_none_or(|roles| roles.split(',').any(|item| item.trim() == role))
     };
     // Hosts check configs before they choose the id.
-    let id = settings.given("node.id").and_then(|id| id.trim().parse::<i32>().ok());
+    let id = settings.static_value("node.id").and_then(|id| id.trim().parse::<i32>().ok());
     let is_voter = |voters: &[i32]| id.is_none_or(|id| voters.contains(&id));
     let mut voters = Vec::new();
     for voter in text(VOTERS).split(',').map(str::trim).filter(|voter| !voter.is_empty()) {
@@ -229,14 +230,14 @@ fn check_roles(settings: &Settings) -> Result<(), String> {
     }
     let id_text = text("node.id");
     if !has_role("controller") && id.is_some() && is_voter(&voters) {
-        return required(&format!(
+        return requirement_failed(&format!(
             "If process.roles contains just the 'broker' role, the node id {id_text} must not be included in the set of voters \
              {VOTERS}=Set({})",
             set()
         ));
     }
     if has_role("controller") && !voters.is_empty() && !is_voter(&voters) {
-        return required(&format!(
+        return requirement_failed(&format!(
             "If process.roles contains the 'controller' role, the node id {id_text} must be included in the set of voters \
              {VOTERS}=Set({})",
             set()
@@ -245,8 +246,8 @@ fn check_roles(settings: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-fn required(why: &str) -> Result<(), String> {
-    Err(format!("requirement failed: {why}"))
+fn requirement_failed(message: &str) -> Result<(), String> {
+    Err(format!("requirement failed: {message}"))
 }
 
 #[cfg(test)]
@@ -258,10 +259,10 @@ mod tests {
     #[test]
     fn static_configs_are_accepted_and_rejected_as_by_apache_kafka() {
         let cases = include_str!("../../../../tests/configs/configs.txt").lines().filter(|line| !line.starts_with('#'));
-        let mut wrong = Vec::new();
+        let mut mismatches = Vec::new();
         for case in cases {
-            let (given, expected) = case.split_once(" =>").expect("configs => error message");
-            let mut configs: ConfigMap = given
+            let (input, expected) = case.split_once(" =>").expect("configs => error message");
+            let mut configs: ConfigMap = input
                 .split(" & ")
                 .map(|config| config.split_once('=').expect("name=value"))
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
@@ -269,10 +270,10 @@ mod tests {
             configs.entry("node.id".to_owned()).or_insert_with(|| "1".to_owned());
             let error = Settings::new(configs).err().unwrap_or_default();
             if error != expected.trim_start() {
-                wrong.push(format!("{given}: `{error}` instead of `{}`", expected.trim_start()));
+                mismatches.push(format!("{input}: `{error}` instead of `{}`", expected.trim_start()));
             }
         }
-        assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
+        assert!(mismatches.is_empty(), "{} differ:\n{}", mismatches.len(), mismatches.join("\n"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Configs of type DOUBLE, read and written as Java does.
+//! Configs of type DOUBLE, parsed and formatted as in Java.
 
 /// Parses a number like Java's `Double.parseDouble`, except for hexadecimal digits.
 pub(crate) fn parse(text: &str) -> Option<f64> {
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_and_written_as_in_java() {
+    fn doubles_are_parsed_and_formatted_as_in_java() {
         for (text, expected) in [
             ("0", Some("0.0")),
             ("0.5", Some("0.5")),

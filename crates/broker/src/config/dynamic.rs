@@ -17,26 +17,26 @@ const THREAD_POOLS: &[&str] = &[
     "remote.log.reader.threads",
 ];
 
-/// Checks each dynamic config on its own. `for_one_broker` is false for the configs of all brokers.
+/// Checks each dynamic config on its own. `for_one_broker` is false for cluster-wide configs.
 pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result<(), String> {
-    let names_of = |wanted: &dyn Fn(&str, Option<&BrokerConfig>) -> bool| {
-        let names = configs.keys().filter(|name| wanted(name, broker_config(name)));
+    let names_of = |predicate: &dyn Fn(&str, Option<&BrokerConfig>) -> bool| {
+        let names = configs.keys().filter(|name| predicate(name, broker_config(name)));
         names.map(String::as_str).collect::<Vec<_>>().join(", ")
     };
-    let reject = |why: &str, names: String| Err(format!("{why}: [{names}]"));
+    let reject = |message: &str, names: String| Err(format!("{message}: [{names}]"));
     let fixed = names_of(&|_, config| config.is_some_and(|config| !config.dynamic));
     if !fixed.is_empty() {
         return reject("Cannot update these configs dynamically", fixed);
     }
     let per_listener = names_of(&|name, _| is_per_listener(name));
     if !per_listener.is_empty() {
-        let why = "These security configs can be dynamically updated only per-listener using the listener prefix";
-        return reject(why, per_listener);
+        let message = "These security configs can be dynamically updated only per-listener using the listener prefix";
+        return reject(message, per_listener);
     }
     for (name, value) in configs {
         let throttle = || THROTTLES.iter().find(|config| config.name == name);
         if let Some(config) = broker_config(name).or_else(throttle) {
-            check_broker::check_one(config, value)?;
+            check_broker::check_config(config, value)?;
         }
     }
     let per_broker = names_of(&|name, config| config.is_some() && is_per_broker(name));
@@ -46,7 +46,7 @@ pub(crate) fn check_dynamic(configs: &ConfigMap, for_one_broker: bool) -> Result
     Ok(())
 }
 
-/// Returns whether a config can only be set on one broker, not on all: listeners, security and directories.
+/// Returns whether a config can only be set per broker, not cluster-wide: listeners, security and directories.
 fn is_per_broker(name: &str) -> bool {
     ["ssl.", "sasl.", "listener"].iter().any(|prefix| name.starts_with(prefix))
         || matches!(name, "principal.builder.class" | "cordoned.log.dirs")
@@ -57,11 +57,11 @@ fn is_per_listener(name: &str) -> bool {
 }
 
 /// Checks a change of a running broker from `current` to `new`, which has the dynamic configs `dynamic`.
-pub(crate) fn check_together(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result<(), String> {
+pub(crate) fn check_reconfiguration(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result<(), String> {
     check_broker::check_all(new)?;
-    check_changes(current, new, dynamic).map_err(|why| {
+    check_changes(current, new, dynamic).map_err(|message| {
         let exception = "org.apache.kafka.common.config.ConfigException";
-        format!("Invalid value {exception}: {why} for configuration Invalid dynamic configuration")
+        format!("Invalid value {exception}: {message} for configuration Invalid dynamic configuration")
     })
 }
 
@@ -69,14 +69,14 @@ pub(crate) fn check_together(current: &Settings, new: &Settings, dynamic: Dynami
 fn check_changes(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result<(), String> {
     for name in THREAD_POOLS {
         let (old_size, new_size) = (current.long(name), new.long(name));
-        let why = if new_size < old_size / 2 {
+        let message = if new_size < old_size / 2 {
             format!("value should be at least half the current value {old_size}")
         } else if new_size > old_size * 2 {
             format!("value should not be greater than double the current value {old_size}")
         } else {
             continue;
         };
-        return Err(format!("Dynamic thread count update validation failed for {name}={new_size}, {why}"));
+        return Err(format!("Dynamic thread count update validation failed for {name}={new_size}, {message}"));
     }
     let (old_size, new_size) = (current.long("log.cleaner.threads"), new.long("log.cleaner.threads"));
     if new_size < old_size / 2 {
@@ -100,14 +100,14 @@ fn check_changes(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result
         if retention < 0 || value == -2 {
             continue;
         }
-        let why = if value == -1 {
+        let message = if value == -1 {
             format!("Value must not be -1 as {total} value is set as {retention}.")
         } else if value > retention {
             format!("Value must not be more than {total} property value: {retention}")
         } else {
             continue;
         };
-        return Err(format!("Invalid value {value} for configuration {local}: {why}"));
+        return Err(format!("Invalid value {value} for configuration {local}: {message}"));
     }
     Ok(())
 }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_dynamic_configs_can_change_and_some_only_on_one_broker() {
+    fn only_dynamic_configs_can_change_and_some_only_per_broker() {
         for (name, value, for_one_broker, result) in [
             ("message.max.bytes", "5", false, Ok(())),
             ("unheard.of", "5", false, Ok(())),
@@ -142,11 +142,11 @@ mod tests {
     }
 
     #[test]
-    fn invalid_dynamic_values_are_rejected_alone_and_together() {
+    fn invalid_dynamic_values_and_combinations_are_rejected() {
         let current = Settings::new(ConfigMap::new()).expect("no configs");
-        let wrapped = |why: &str| {
+        let wrapped = |message: &str| {
             let exception = "org.apache.kafka.common.config.ConfigException";
-            format!("Invalid value {exception}: {why} for configuration Invalid dynamic configuration")
+            format!("Invalid value {exception}: {message} for configuration Invalid dynamic configuration")
         };
         let pool = "Dynamic thread count update validation failed for num.io.threads";
         let local = "Invalid value 2000 for configuration log.local.retention.ms";
@@ -204,9 +204,9 @@ mod tests {
             ),
         ] {
             let configs: ConfigMap = configs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-            let dynamic = Dynamic { own: Some(&configs), all: None };
-            let together = || check_together(&current, &current.with_dynamic(dynamic), dynamic);
-            assert_eq!(check_dynamic(&configs, true).and_then(|()| together()).err(), error, "{configs:?}");
+            let dynamic = Dynamic { per_broker: Some(&configs), cluster_wide: None };
+            let check_combined = || check_reconfiguration(&current, &current.with_dynamic(dynamic), dynamic);
+            assert_eq!(check_dynamic(&configs, true).and_then(|()| check_combined()).err(), error, "{configs:?}");
         }
     }
 }

@@ -34,7 +34,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// Returns a valid value in the form in which Kafka describes it: `+05` is `5`.
+    /// Normalizes a valid value as Kafka's DescribeConfigs does: `+05` is `5`.
     pub fn normalize(self, text: &str) -> String {
         let text = text.trim();
         match self {
@@ -137,15 +137,16 @@ pub(crate) fn topic_config(name: &str) -> Option<&'static TopicConfig> {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Dynamic<'a> {
     /// Set on this broker.
-    pub own: Option<&'a ConfigMap>,
-    /// Set on all brokers; `own` has precedence.
-    pub all: Option<&'a ConfigMap>,
+    pub per_broker: Option<&'a ConfigMap>,
+    /// Set for all brokers; `per_broker` has precedence.
+    pub cluster_wide: Option<&'a ConfigMap>,
 }
 
 impl<'a> Dynamic<'a> {
     pub fn get(self, name: &str) -> Option<(&'a str, Source)> {
-        let of = |configs: Option<&'a ConfigMap>, source| Some((configs?.get(name)?.as_str(), source));
-        of(self.own, Source::DynamicBroker).or_else(|| of(self.all, Source::DynamicDefaultBroker))
+        let lookup = |configs: Option<&'a ConfigMap>, source| Some((configs?.get(name)?.as_str(), source));
+        lookup(self.per_broker, Source::DynamicBroker)
+            .or_else(|| lookup(self.cluster_wide, Source::DynamicDefaultBroker))
     }
 }
 
@@ -168,43 +169,47 @@ impl Settings {
         }
         for (name, value) in &values {
             if let Some(config) = broker_config(name) {
-                check_broker::check_one(config, value)?;
+                check_broker::check_config(config, value)?;
             }
         }
         let settings = Self { values, dynamic: ConfigMap::new() };
         check_broker::check_all(&settings)?;
-        check_broker::check_start(&settings)?;
+        check_broker::check_startup_configs(&settings)?;
         Ok(settings)
     }
 
     /// Returns the same static configs with these dynamic configs. Dynamic configs of the wrong type are left out.
     pub fn with_dynamic(&self, dynamic: Dynamic) -> Self {
-        let configs = [dynamic.all, dynamic.own].into_iter().flatten().flatten();
-        let readable = configs.filter(|(name, value)| {
+        let configs = [dynamic.cluster_wide, dynamic.per_broker].into_iter().flatten().flatten();
+        let valid = configs.filter(|(name, value)| {
             broker_config(name)
                 .is_some_and(|config| config.dynamic && check::check_kind(config.kind, name, value).is_ok())
         });
-        let dynamic = readable.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let dynamic = valid.map(|(name, value)| (name.clone(), value.clone())).collect();
         Self { values: self.values.clone(), dynamic }
     }
 
     /// Returns the static value of a config. Also works for configs that are not in the table.
-    pub fn given(&self, name: &str) -> Option<&str> {
+    pub fn static_value(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(String::as_str)
     }
 
-    pub fn text(&self, name: &str) -> Option<&str> {
-        self.dynamic.get(name).map(String::as_str).or_else(|| self.given(name)).or_else(|| broker_config(name)?.default)
+    pub fn string(&self, name: &str) -> Option<&str> {
+        self.dynamic
+            .get(name)
+            .map(String::as_str)
+            .or_else(|| self.static_value(name))
+            .or_else(|| broker_config(name)?.default)
     }
 
     /// Returns a number. The config must have a default.
     pub fn long(&self, name: &str) -> i64 {
-        self.text(name).and_then(|text| text.trim().parse().ok()).unwrap_or_else(|| panic!("{name} has no number"))
+        self.string(name).and_then(|text| text.trim().parse().ok()).unwrap_or_else(|| panic!("{name} has no number"))
     }
 
     /// Returns a floating-point number. The config must have a default.
     pub fn double(&self, name: &str) -> f64 {
-        self.text(name).and_then(|text| double::parse(text.trim())).unwrap_or_else(|| panic!("{name} has no number"))
+        self.string(name).and_then(|text| double::parse(text.trim())).unwrap_or_else(|| panic!("{name} has no number"))
     }
 
     pub fn int(&self, name: &str) -> i32 {
@@ -216,13 +221,13 @@ impl Settings {
     }
 
     pub fn flag(&self, name: &str) -> bool {
-        self.text(name).is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
+        self.string(name).is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
     }
 
     /// Returns the static value that topics use for a config, in the unit of the topic config.
     fn topic_default(&self, config: &TopicConfig) -> Option<String> {
         let scaled = |name: &str, unit: i64| {
-            let value: i64 = self.given(name)?.trim().parse().ok()?;
+            let value: i64 = self.static_value(name)?.trim().parse().ok()?;
             Some(if value < 0 { -1 } else { value.saturating_mul(unit) }.to_string())
         };
         const MINUTE: i64 = 60_000;
@@ -234,7 +239,7 @@ impl Settings {
             "segment.ms" => scaled("log.roll.ms", 1).or_else(|| scaled("log.roll.hours", HOUR)),
             "segment.jitter.ms" => scaled("log.roll.jitter.ms", 1).or_else(|| scaled("log.roll.jitter.hours", HOUR)),
             "flush.ms" => scaled("log.flush.interval.ms", 1).or_else(|| scaled("log.flush.scheduler.interval.ms", 1)),
-            _ => self.given(config.synonym?).map(str::to_owned),
+            _ => self.static_value(config.synonym?).map(str::to_owned),
         }
     }
 }
@@ -266,7 +271,7 @@ pub(crate) fn log_config(topic: Option<&ConfigMap>, dynamic: Dynamic, settings: 
     };
     let long = |name: &str| text(name).parse::<i64>().unwrap_or_else(|_| panic!("{name} was checked"));
     let policy = text("cleanup.policy");
-    let has_policy = |wanted: &str| policy.split(',').any(|policy| policy == wanted);
+    let has_policy = |expected: &str| policy.split(',').any(|policy| policy == expected);
     LogConfig {
         segment_bytes: long("segment.bytes") as u32,
         segment_ms: long("segment.ms"),
@@ -301,7 +306,7 @@ pub(crate) fn log_config(topic: Option<&ConfigMap>, dynamic: Dynamic, settings: 
     }
 }
 
-/// Logs and the cleaner compute with integers.
+/// Converts a fraction to billionths, because logs and the cleaner use integer arithmetic.
 pub(crate) fn billionths(fraction: f64) -> u64 {
     (fraction * 1e9).round() as u64
 }
@@ -347,7 +352,7 @@ mod tests {
     fn every_default_is_valid() {
         for config in BROKER_CONFIGS {
             if let Some(default) = config.default {
-                assert_eq!(check_broker::check_one(config, default), Ok(()));
+                assert_eq!(check_broker::check_config(config, default), Ok(()));
             }
         }
         for config in TOPIC_CONFIGS {
@@ -393,21 +398,21 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_of_topics_are_those_of_logs() {
+    fn topic_defaults_equal_the_default_log_config() {
         let settings = Settings::new(ConfigMap::new()).expect("no configs");
         assert_eq!(log_config(None, Dynamic::default(), &settings), LogConfig::default());
     }
 
     #[test]
     fn the_retention_config_with_the_smallest_unit_has_precedence() {
-        for (given, retention_ms) in [
+        for (configs, retention_ms) in [
             (vec![("log.retention.hours", "1")], 3_600_000),
             (vec![("log.retention.hours", "1"), ("log.retention.minutes", "2")], 120_000),
             (vec![("log.retention.minutes", "2"), ("log.retention.ms", "5")], 5),
             (vec![("log.retention.hours", "-1")], -1),
         ] {
-            let given = given.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-            let settings = Settings::new(given).expect("valid configs");
+            let configs = configs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+            let settings = Settings::new(configs).expect("valid configs");
             assert_eq!(log_config(None, Dynamic::default(), &settings).retention_ms, retention_ms);
         }
     }

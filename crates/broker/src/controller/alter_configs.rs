@@ -7,7 +7,7 @@ use shore_wire::messages::{
 };
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 
-use super::{ApiError, Controller, NOT_STORED, error_message};
+use super::{ApiError, Controller, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::config::alter::{Alteration, BROKER, CLIENT_METRICS, GROUP, TOPIC};
 use crate::config::{check_client_metrics, check_group_configs, check_topic_configs};
@@ -51,7 +51,7 @@ impl Controller {
         let response = respond(&altered);
         for altered in &mut altered {
             if altered.result.is_ok() {
-                altered.result = Err((NOT_STORED, NOT_STORED.message().to_owned()));
+                altered.result = Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned()));
             }
         }
         let failed = respond(&altered);
@@ -64,7 +64,7 @@ impl Controller {
     /// Returns the records that change the configs of a resource.
     fn config_records(&self, alteration: &Alteration) -> Result<Vec<MetadataRecord>, ApiError> {
         let (resource_type, resource_name) = (alteration.resource_type, alteration.resource_name.as_str());
-        let invalid = |why: String| (ErrorCode::InvalidConfig, why);
+        let invalid = |message: String| (ErrorCode::InvalidConfig, message);
         if alteration.changes.iter().any(|change| change.operation.is_err()) {
             return Err((ErrorCode::UnknownServerError, String::new()));
         }
@@ -89,22 +89,22 @@ impl Controller {
         match resource_type {
             TOPIC => {
                 if resource_name.is_empty() {
-                    let why = "Default topic resources are not allowed.";
-                    return Err((ErrorCode::InvalidRequest, why.to_owned()));
+                    let message = "Default topic resources are not allowed.";
+                    return Err((ErrorCode::InvalidRequest, message.to_owned()));
                 }
-                topic_name::check(resource_name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;
+                topic_name::check(resource_name).map_err(|message| (ErrorCode::InvalidTopicException, message))?;
                 check_topic_configs(&configs).map_err(invalid)?;
                 if self.image.topic_id(resource_name).is_none() {
-                    let why = format!("The topic '{resource_name}' does not exist.");
-                    return Err((ErrorCode::UnknownTopicOrPartition, why));
+                    let message = format!("The topic '{resource_name}' does not exist.");
+                    return Err((ErrorCode::UnknownTopicOrPartition, message));
                 }
             }
             BROKER => self.check_broker_name(resource_name)?,
             CLIENT_METRICS => check_client_metrics(resource_name, &configs)?,
             GROUP => {
                 if resource_name.is_empty() {
-                    let why = "Default group resources are not allowed.";
-                    return Err((ErrorCode::InvalidRequest, why.to_owned()));
+                    let message = "Default group resources are not allowed.";
+                    return Err((ErrorCode::InvalidRequest, message.to_owned()));
                 }
                 check_group_configs(&configs, &self.settings).map_err(invalid)?;
             }
@@ -119,8 +119,8 @@ impl Controller {
         }
         match name.parse::<i32>() {
             Err(_) => {
-                let why = "Unable to parse broker name as a base 10 number.";
-                Err((ErrorCode::InvalidRequest, why.to_owned()))
+                let message = "Unable to parse broker name as a base 10 number.";
+                Err((ErrorCode::InvalidRequest, message.to_owned()))
             }
             Ok(id) if id < 0 => Err((ErrorCode::InvalidRequest, "Invalid negative broker ID.".to_owned())),
             Ok(id) if !self.image.brokers.contains_key(&id) => {
@@ -133,13 +133,13 @@ impl Controller {
 
 /// With eligible leader replicas, min.insync.replicas must be set for all brokers together.
 fn check_min_insync_replicas(broker: &str, name: &str, value: Option<&str>) -> Result<(), String> {
-    let why = match value {
+    let message = match value {
         _ if name != "min.insync.replicas" => return Ok(()),
         _ if !broker.is_empty() => "Broker-level min.insync.replicas cannot be altered while ELR is enabled.",
         None => "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.",
         Some(_) => return Ok(()),
     };
-    Err(why.to_owned())
+    Err(message.to_owned())
 }
 
 fn check_length(value: Option<&str>) -> Result<(), String> {
@@ -178,6 +178,6 @@ pub(crate) fn incremental_response(altered: &[Altered]) -> IncrementalAlterConfi
 fn outcome(result: &Result<(), ApiError>) -> (i16, Option<shore_wire::messages::StrBytes>) {
     match result {
         Ok(()) => (0, None),
-        Err((error, why)) => (error.code(), error_message(why)),
+        Err((error, message)) => (error.code(), error_message(message)),
     }
 }

@@ -1,20 +1,20 @@
 //! AlterPartition: the leader of a partition changes its in-sync replicas.
 
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::alter_partition_request::{BrokerState, PartitionData as Wanted};
+use shore_wire::messages::alter_partition_request::{BrokerState, PartitionData as RequestedPartition};
 use shore_wire::messages::alter_partition_response::{PartitionData, TopicData};
 use shore_wire::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::Election;
-use super::{Controller, NOT_STORED};
+use super::{Controller, STORAGE_ERROR};
 use crate::api::from_wire;
 use crate::reply::ReplyTo;
 
 const RECOVERED: i8 = 0;
 const RECOVERING: i8 = 1;
 /// From this version on, the ISR has broker epochs.
-const EPOCHS_VERSION: i16 = 3;
+const BROKER_EPOCHS_VERSION: i16 = 3;
 
 impl Controller {
     pub(super) fn alter_partition(&mut self, to: ReplyTo, request: AlterPartitionRequest) {
@@ -27,13 +27,13 @@ impl Controller {
         for mut topic in request.topics {
             let mut topic_response = TopicData::default();
             topic_response.topic_id = topic.topic_id;
-            for wanted in &mut topic.partitions {
-                if to.version < EPOCHS_VERSION {
-                    wanted.new_isr_with_epochs = wanted.new_isr.iter().map(|&id| without_epoch(id)).collect();
+            for requested in &mut topic.partitions {
+                if to.version < BROKER_EPOCHS_VERSION {
+                    requested.new_isr_with_epochs = requested.new_isr.iter().map(|&id| without_epoch(id)).collect();
                 }
                 let mut partition = PartitionData::default();
-                partition.partition_index = wanted.partition_index;
-                match self.alter_isr(request.broker_id, from_wire(topic.topic_id), wanted) {
+                partition.partition_index = requested.partition_index;
+                match self.alter_isr(request.broker_id, from_wire(topic.topic_id), requested) {
                     Err(error) => partition.error_code = error.code(),
                     Ok(altered) => {
                         partition.leader_id = altered.leader;
@@ -48,7 +48,7 @@ impl Controller {
             response.topics.push(topic_response);
         }
         let mut failed = AlterPartitionResponse::default();
-        failed.error_code = NOT_STORED.code();
+        failed.error_code = STORAGE_ERROR.code();
         self.respond_when_committed(to, &response, &failed);
     }
 
@@ -57,15 +57,15 @@ impl Controller {
         &mut self,
         leader: i32,
         topic_id: shore_base::Uuid,
-        wanted: &Wanted,
+        requested: &RequestedPartition,
     ) -> Result<PartitionRecord, ErrorCode> {
         let topic = self.image.topics.get(&topic_id).ok_or(ErrorCode::UnknownTopicId)?;
-        let index = wanted.partition_index;
+        let index = requested.partition_index;
         let old = self.image.partition(topic_id, index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        self.check_new_isr(leader, old, wanted)?;
+        self.check_new_isr(leader, old, requested)?;
         let mut change = self.partition_change(topic, old);
-        change.isr = wanted.new_isr_with_epochs.iter().map(|state| state.broker_id).collect();
-        change.recovery_state = wanted.leader_recovery_state;
+        change.isr = requested.new_isr_with_epochs.iter().map(|state| state.broker_id).collect();
+        change.recovery_state = requested.leader_recovery_state;
         if self.allows_unclean_elections(&topic.name) {
             change.election = Election::Unclean;
         }
@@ -83,22 +83,27 @@ impl Controller {
         Ok(self.image.partition(topic_id, index).expect("the partition exists").clone())
     }
 
-    fn check_new_isr(&self, leader: i32, old: &PartitionRecord, wanted: &Wanted) -> Result<(), ErrorCode> {
-        let isr = &wanted.new_isr_with_epochs;
+    fn check_new_isr(
+        &self,
+        leader: i32,
+        old: &PartitionRecord,
+        requested: &RequestedPartition,
+    ) -> Result<(), ErrorCode> {
+        let isr = &requested.new_isr_with_epochs;
         let is_valid = !isr.is_empty()
             && isr.iter().all(|state| old.replicas.contains(&state.broker_id))
             && (1..isr.len()).all(|at| isr[..at].iter().all(|other| other.broker_id != isr[at].broker_id));
-        let recovers = wanted.leader_recovery_state == RECOVERING;
-        match wanted {
+        let is_recovering = requested.leader_recovery_state == RECOVERING;
+        match requested {
             // The leader has seen newer metadata, so this controller is out of date.
-            _ if wanted.leader_epoch > old.leader_epoch || wanted.partition_epoch > old.partition_epoch => {
+            _ if requested.leader_epoch > old.leader_epoch || requested.partition_epoch > old.partition_epoch => {
                 Err(ErrorCode::NotController)
             }
-            _ if wanted.leader_epoch < old.leader_epoch => Err(ErrorCode::FencedLeaderEpoch),
+            _ if requested.leader_epoch < old.leader_epoch => Err(ErrorCode::FencedLeaderEpoch),
             _ if leader != old.leader => Err(ErrorCode::InvalidRequest),
-            _ if wanted.partition_epoch < old.partition_epoch => Err(ErrorCode::InvalidUpdateVersion),
+            _ if requested.partition_epoch < old.partition_epoch => Err(ErrorCode::InvalidUpdateVersion),
             _ if !is_valid || isr.iter().all(|state| state.broker_id != leader) => Err(ErrorCode::InvalidRequest),
-            _ if recovers && (isr.len() > 1 || old.leader_recovery_state == RECOVERED) => {
+            _ if is_recovering && (isr.len() > 1 || old.leader_recovery_state == RECOVERED) => {
                 Err(ErrorCode::InvalidRequest)
             }
             _ if !isr.iter().all(|state| self.is_eligible(state)) => Err(ErrorCode::IneligibleReplica),

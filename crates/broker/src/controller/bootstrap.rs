@@ -1,7 +1,7 @@
-//! The first metadata of a new cluster.
+//! The bootstrap metadata of a new cluster.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
 use shore_wire::codec::Writer;
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
@@ -32,12 +32,12 @@ fn feature_records() -> impl Iterator<Item = MetadataRecord> {
 }
 
 /// Returns the file `bootstrap.checkpoint`: a snapshot with the feature levels of a new cluster.
-pub(crate) fn bootstrap_checkpoint(wall: Wall) -> Bytes {
-    let at = wall.as_millis();
+pub(crate) fn bootstrap_checkpoint(wall: WallTime) -> Bytes {
+    let index = wall.as_millis();
     let control = |base_offset, kind: ControlKind, value: Writer| {
         let options = BatchOptions { base_offset, leader_epoch: 0, control: true, ..BatchOptions::default() };
         let mut batch = BatchBuilder::new(options);
-        batch.append(at, Some(&kind.key()), Some(value.as_slice()), []);
+        batch.append(index, Some(&kind.key()), Some(value.as_slice()), []);
         batch.finish()
     };
     let mut header = Writer::new();
@@ -49,7 +49,7 @@ pub(crate) fn bootstrap_checkpoint(wall: Wall) -> Bytes {
     footer.no_tagged_fields();
     let mut levels = BatchBuilder::new(BatchOptions { base_offset: 1, leader_epoch: 0, ..BatchOptions::default() });
     for record in feature_records() {
-        levels.append(at, None, Some(&record.encode()), []);
+        levels.append(index, None, Some(&record.encode()), []);
     }
     let end = 1 + i64::from(levels.count());
     [

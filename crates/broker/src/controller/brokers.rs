@@ -14,7 +14,7 @@ use shore_wire::records::metadata::{
 };
 
 use super::partition_change::{Election, PartitionChange};
-use super::{Controller, NOT_STORED};
+use super::{Controller, STORAGE_ERROR};
 use crate::api::{from_wire, text};
 use crate::features::METADATA_VERSION;
 use crate::reply::ReplyTo;
@@ -73,11 +73,13 @@ impl Controller {
             return self.respond(to, &response);
         }
         let id = request.broker_id;
-        let known = self.image.brokers.get(&id);
-        response.broker_epoch = match known.filter(|known| known.incarnation_id == from_wire(request.incarnation_id)) {
+        let existing = self.image.brokers.get(&id);
+        response.broker_epoch = match existing
+            .filter(|existing| existing.incarnation_id == from_wire(request.incarnation_id))
+        {
             Some(broker) => broker.epoch,
             None => {
-                let is_clean = known.is_some_and(|known| known.epoch == request.previous_broker_epoch);
+                let is_clean = existing.is_some_and(|existing| existing.epoch == request.previous_broker_epoch);
                 let change = if is_clean || !self.has_elr() { Change::Leaves(id) } else { Change::LosesRecords(id) };
                 let mut records = self.leadership_records(change);
                 // The broker's epoch is the offset of its registration record.
@@ -89,7 +91,7 @@ impl Controller {
             }
         };
         let mut failed = response.clone();
-        failed.error_code = NOT_STORED.code();
+        failed.error_code = STORAGE_ERROR.code();
         failed.broker_epoch = -1;
         self.respond_when_committed(to, &response, &failed);
     }
@@ -98,9 +100,9 @@ impl Controller {
         if Uuid::parse(&request.cluster_id) != Some(self.node.cluster_id) {
             return Some(ErrorCode::InconsistentClusterId);
         }
-        let known = self.image.brokers.get(&request.broker_id);
-        if known.is_some_and(|known| known.incarnation_id != from_wire(request.incarnation_id))
-            && self.has_heartbeats(request.broker_id)
+        let existing = self.image.brokers.get(&request.broker_id);
+        if existing.is_some_and(|existing| existing.incarnation_id != from_wire(request.incarnation_id))
+            && self.has_active_session(request.broker_id)
         {
             return Some(ErrorCode::DuplicateBrokerRegistration);
         }
@@ -117,25 +119,25 @@ impl Controller {
     /// A broker needs at least one directory, and each needs an id of its own.
     fn has_valid_directories(&self, request: &BrokerRegistrationRequest) -> bool {
         let others = self.image.brokers.iter().filter(|(id, _)| **id != request.broker_id);
-        let mut taken: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect();
-        let is_free = |id: Uuid| u128::from_be_bytes(id.0) >= RESERVED_DIRECTORY_IDS && taken.insert(id);
+        let mut used_ids: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect();
+        let is_free = |id: Uuid| u128::from_be_bytes(id.0) >= RESERVED_DIRECTORY_IDS && used_ids.insert(id);
         !request.log_dirs.is_empty() && request.log_dirs.iter().copied().map(from_wire).all(is_free)
     }
 
     /// Whether a broker supports the cluster's level of each feature. A feature that the broker does not list counts as
     /// level 0.
     fn supports_features(&self, request: &BrokerRegistrationRequest) -> bool {
-        let is_named = |name: &str| request.features.iter().any(|feature| &*feature.name == name);
+        let is_listed = |name: &str| request.features.iter().any(|feature| &*feature.name == name);
         let is_supported = |feature: &Feature| {
             (feature.min_supported_version..=feature.max_supported_version).contains(&self.image.feature(&feature.name))
         };
         request.features.iter().all(is_supported)
-            && self.image.features.iter().all(|(name, &level)| level == 0 || is_named(name))
+            && self.image.features.iter().all(|(name, &level)| level == 0 || is_listed(name))
     }
 
-    /// Whether another process runs with this broker's id. In Apache Kafka, a session also counts if the broker has
+    /// Whether a broker with this id still sends heartbeats. In Apache Kafka, a session also counts if the broker has
     /// stopped cleanly or if this controller has received no heartbeat: the next process waits until it expires.
-    fn has_heartbeats(&self, broker: i32) -> bool {
+    fn has_active_session(&self, broker: i32) -> bool {
         let session = self.sessions.get(&broker).filter(|session| session.is_confirmed);
         session.is_some_and(|session| self.now < session.last_contact + self.session_timeout)
     }
@@ -173,7 +175,7 @@ impl Controller {
         response.is_fenced = matches!(next, State::Fenced | State::Stopped);
         response.should_shut_down = next == State::Stopped;
         let mut failed = BrokerHeartbeatResponse::default();
-        failed.error_code = NOT_STORED.code();
+        failed.error_code = STORAGE_ERROR.code();
         failed.is_fenced = true;
         self.respond_when_committed(to, &response, &failed);
     }
@@ -191,9 +193,9 @@ impl Controller {
             State::Unfenced if request.want_fence || !self.leads_partitions(id) => State::Stopped,
             State::Unfenced => State::ShuttingDown,
             State::ShuttingDown => {
-                let is_known =
-                    self.sessions.get(&id).and_then(|session| session.shutdown_offset) <= self.lowest_offset();
-                if is_known && !self.leads_partitions(id) { State::Stopped } else { State::ShuttingDown }
+                let is_propagated =
+                    self.sessions.get(&id).and_then(|session| session.shutdown_offset) <= self.lowest_active_offset();
+                if is_propagated && !self.leads_partitions(id) { State::Stopped } else { State::ShuttingDown }
             }
         }
     }
@@ -203,7 +205,7 @@ impl Controller {
     }
 
     /// The offset up to which all active brokers have applied the metadata log.
-    fn lowest_offset(&self) -> Option<i64> {
+    fn lowest_active_offset(&self) -> Option<i64> {
         let is_active = |(id, session): &(&i32, &Session)| {
             self.image.brokers.get(id).is_some_and(|broker| !broker.fenced) && session.shutdown_offset.is_none()
         };
@@ -257,14 +259,14 @@ impl Controller {
         self.propose(&records);
         self.sessions.remove(&id);
         let mut failed = UnregisterBrokerResponse::default();
-        failed.error_code = NOT_STORED.code();
-        failed.error_message = Some(text(NOT_STORED.message()));
+        failed.error_code = STORAGE_ERROR.code();
+        failed.error_message = Some(text(STORAGE_ERROR.message()));
         self.respond_when_committed(to, &response, &failed);
     }
 
     /// Returns the records that change the leaders and in-sync replicas of partitions because a broker joins or leaves.
     fn leadership_records(&self, change: Change) -> Vec<MetadataRecord> {
-        let (leaving, lost, joining) = match change {
+        let (leaving, unclean, joining) = match change {
             Change::Joins(id) => (None, None, Some(id)),
             Change::Leaves(id) => (Some(id), None, None),
             Change::LosesRecords(id) => (Some(id), Some(id), None),
@@ -282,7 +284,7 @@ impl Controller {
             {
                 let mut change = self.partition_change(topic, old);
                 change.isr.retain(|&replica| leaving != Some(replica));
-                change.unclean_replica = lost;
+                change.unclean_replica = unclean;
                 if self.allows_unclean_elections(&topic.name) {
                     change.election = Election::Unclean;
                 }

@@ -7,15 +7,15 @@ use shore_wire::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
 
-use super::create_topics::repeated_names;
+use super::create_topics::duplicate_names;
 use super::placement::partition_record;
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, error_message};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
 impl Controller {
     pub(super) fn create_partitions(&mut self, to: ReplyTo, request: CreatePartitionsRequest) {
-        let repeated: BTreeSet<&str> = repeated_names(request.topics.iter().map(|topic| topic.name.as_str()));
+        let duplicates: BTreeSet<&str> = duplicate_names(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut response = CreatePartitionsResponse::default();
         let mut failed = CreatePartitionsResponse::default();
         if request.timeout_ms <= 0 {
@@ -24,13 +24,13 @@ impl Controller {
             response.results = request.topics.iter().map(|topic| result(&topic.name, &timed_out)).collect();
             return self.respond(to, &response);
         }
-        for name in &repeated {
+        for name in &duplicates {
             let duplicate = Err((ErrorCode::InvalidRequest, "Duplicate topic name.".to_owned()));
             response.results.push(result(name, &duplicate));
             failed.results.push(result(name, &duplicate));
         }
         let mut records = Vec::new();
-        for topic in request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())) {
+        for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
             let added = self.added_partitions(topic).and_then(|mut added| {
                 if records.len() + added.len() > MAX_RECORDS_PER_REQUEST {
                     return Err(too_many_partitions());
@@ -39,8 +39,8 @@ impl Controller {
                 Ok(())
             });
             response.results.push(result(&topic.name, &added));
-            let not_stored = added.and(Err((NOT_STORED, NOT_STORED.message().to_owned())));
-            failed.results.push(result(&topic.name, &not_stored));
+            let storage_error = added.and(Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned())));
+            failed.results.push(result(&topic.name, &storage_error));
         }
         if !request.validate_only {
             self.propose(&records);
@@ -50,32 +50,32 @@ impl Controller {
 
     fn added_partitions(&self, topic: &CreatePartitionsTopic) -> Result<Vec<MetadataRecord>, ApiError> {
         let name = topic.name.as_str();
-        let Some((topic_id, known)) = self.image.topic(name) else {
+        let Some((topic_id, existing)) = self.image.topic(name) else {
             return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
         };
-        let current = known.partitions.len();
-        let wanted = usize::try_from(topic.count).unwrap_or(0);
-        if wanted == current {
+        let current = existing.partitions.len();
+        let target = usize::try_from(topic.count).unwrap_or(0);
+        if target == current {
             return Err((ErrorCode::InvalidPartitions, format!("Topic already has {current} partition(s).")));
         }
-        if wanted < current {
-            let why = format!(
+        if target < current {
+            let message = format!(
                 "The topic {name} currently has {current} partition(s); {} would not be an increase.",
                 topic.count
             );
-            return Err((ErrorCode::InvalidPartitions, why));
+            return Err((ErrorCode::InvalidPartitions, message));
         }
-        let (added, factor) = (wanted - current, known.partitions[0].replicas.len());
+        let (added, factor) = (target - current, existing.partitions[0].replicas.len());
         let placement = match &topic.assignments {
             // `place` also rejects too many partitions, but with a different error.
             None if added > MAX_RECORDS_PER_REQUEST => return Err(too_many_partitions()),
             None => self.place(added, factor)?,
             Some(assignments) if assignments.len() != added => {
-                let why = format!(
+                let message = format!(
                     "Attempted to add {added} additional partition(s), but only {} assignment(s) were specified.",
                     assignments.len()
                 );
-                return Err((ErrorCode::InvalidReplicaAssignment, why));
+                return Err((ErrorCode::InvalidReplicaAssignment, message));
             }
             Some(assignments) => {
                 for (index, assignment) in assignments.iter().enumerate() {
@@ -100,9 +100,9 @@ fn result(name: &str, outcome: &Result<(), ApiError>) -> CreatePartitionsTopicRe
     let mut result = CreatePartitionsTopicResult::default();
     result.name = text(name);
     result.error_message = None;
-    if let Err((error, why)) = outcome {
+    if let Err((error, message)) = outcome {
         result.error_code = error.code();
-        result.error_message = error_message(why);
+        result.error_message = error_message(message);
     }
     result
 }

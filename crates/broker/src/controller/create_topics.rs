@@ -9,7 +9,7 @@ use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::placement::partition_record;
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED, error_message, too_many_records};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR, error_message, too_many_records};
 use crate::api::{text, to_wire};
 use crate::config::alter::TOPIC;
 use crate::config::{ConfigMap, TOPIC_CONFIGS, check_topic_configs, topic_value};
@@ -26,13 +26,13 @@ struct NewTopic {
 
 impl Controller {
     pub(super) fn create_topics(&mut self, to: ReplyTo, request: CreateTopicsRequest) {
-        let repeated = repeated_names(request.topics.iter().map(|topic| topic.name.as_str()));
-        if let Some(error) = self.request_error(&request, &repeated) {
+        let duplicates = duplicate_names(request.topics.iter().map(|topic| topic.name.as_str()));
+        if let Some(error) = self.request_error(&request, &duplicates) {
             return self.reject_topics(to, &request, &error);
         }
         let mut results = Vec::new();
         let mut records = Vec::new();
-        for topic in request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())) {
+        for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
             results.push(match self.check_new_topic(topic) {
                 Ok(new) if records.len() + new.configs.len() + new.placement.len() >= MAX_RECORDS_PER_REQUEST => {
                     return self.reject_topics(to, &request, &too_many_records());
@@ -40,12 +40,12 @@ impl Controller {
                 Ok(new) => {
                     let id = self.new_topic_id();
                     records.extend(creation_records(&topic.name, id, &new, &self.image));
-                    self.created(to.version, &topic.name, id, &new)
+                    self.success_result(to.version, &topic.name, id, &new)
                 }
                 Err(error) => error_result(to.version, &topic.name, error),
             });
         }
-        for name in &repeated {
+        for name in &duplicates {
             results.push(error_result(
                 to.version,
                 name,
@@ -56,7 +56,7 @@ impl Controller {
         failed.topics = results
             .iter()
             .map(|result| match result.error_code {
-                0 => error_result(to.version, &result.name, (NOT_STORED, NOT_STORED.message().to_owned())),
+                0 => error_result(to.version, &result.name, (STORAGE_ERROR, STORAGE_ERROR.message().to_owned())),
                 _ => result.clone(),
             })
             .collect();
@@ -76,8 +76,8 @@ impl Controller {
     }
 
     /// Returns an error if the whole request is invalid.
-    fn request_error(&self, request: &CreateTopicsRequest, repeated: &BTreeSet<&str>) -> Option<ApiError> {
-        let mut topics = request.topics.iter().filter(|topic| !repeated.contains(topic.name.as_str())).peekable();
+    fn request_error(&self, request: &CreateTopicsRequest, duplicates: &BTreeSet<&str>) -> Option<ApiError> {
+        let mut topics = request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())).peekable();
         topics.peek()?;
         if request.timeout_ms <= 0 {
             // The request timed out before the controller could handle it.
@@ -85,19 +85,19 @@ impl Controller {
         }
         let partitions = |topic: &CreatableTopic| match (topic.assignments.len(), topic.num_partitions) {
             (0, -1) => self.settings.int("num.partitions").into(),
-            (0, given) => i64::from(given.max(0)),
+            (0, requested) => i64::from(requested.max(0)),
             (assigned, _) => assigned as i64,
         };
-        let is_too_much = topics.map(partitions).sum::<i64>() > MAX_RECORDS_PER_REQUEST as i64;
-        let why = "Excessively large number of partitions per request.";
-        is_too_much.then(|| (ErrorCode::PolicyViolation, why.to_owned()))
+        let exceeds_limit = topics.map(partitions).sum::<i64>() > MAX_RECORDS_PER_REQUEST as i64;
+        let message = "Excessively large number of partitions per request.";
+        exceeds_limit.then(|| (ErrorCode::PolicyViolation, message.to_owned()))
     }
 
     fn check_new_topic(&self, topic: &CreatableTopic) -> Result<NewTopic, ApiError> {
         let name = topic.name.as_str();
         if name == METADATA_TOPIC {
-            let why = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
-            return Err((ErrorCode::InvalidRequest, why));
+            let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
+            return Err((ErrorCode::InvalidRequest, message));
         }
         if self.image.topic_id(name).is_some() {
             return Err((ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
@@ -105,29 +105,29 @@ impl Controller {
         if let Some(other) =
             self.image.named_topics().map(|(other, ..)| other).find(|other| topic_name::collides(name, other))
         {
-            let why = format!("Topic '{name}' collides with existing topic: {other}");
-            return Err((ErrorCode::InvalidTopicException, why));
+            let message = format!("Topic '{name}' collides with existing topic: {other}");
+            return Err((ErrorCode::InvalidTopicException, message));
         }
-        topic_name::check(name).map_err(|why| (ErrorCode::InvalidTopicException, why))?;
-        let configs = given_configs(topic)?;
-        check_topic_configs(&configs).map_err(|why| (ErrorCode::InvalidConfig, why))?;
+        topic_name::check(name).map_err(|message| (ErrorCode::InvalidTopicException, message))?;
+        let configs = requested_configs(topic)?;
+        check_topic_configs(&configs).map_err(|message| (ErrorCode::InvalidConfig, message))?;
         let placement =
-            if topic.assignments.is_empty() { self.place_new(topic)? } else { self.check_assignments(topic)? };
+            if topic.assignments.is_empty() { self.place_new_topic(topic)? } else { self.check_assignments(topic)? };
         Ok(NewTopic { configs, placement })
     }
 
     /// Returns the replicas that the request assigns.
     fn check_assignments(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
-        let reject = |code, why: &str| Err((code, why.to_owned()));
+        let reject = |code, message: &str| Err((code, message.to_owned()));
         if topic.replication_factor != -1 {
-            let why = "A manual partition assignment was specified, but replication factor was not set to -1.";
-            return reject(ErrorCode::InvalidRequest, why);
+            let message = "A manual partition assignment was specified, but replication factor was not set to -1.";
+            return reject(ErrorCode::InvalidRequest, message);
         }
         if topic.num_partitions != -1 {
-            let why = "A manual partition assignment was specified, but numPartitions was not set to -1.";
-            return reject(ErrorCode::InvalidRequest, why);
+            let message = "A manual partition assignment was specified, but numPartitions was not set to -1.";
+            return reject(ErrorCode::InvalidRequest, message);
         }
-        let invalid = |why: String| Err((ErrorCode::InvalidReplicaAssignment, why));
+        let invalid = |message: String| Err((ErrorCode::InvalidReplicaAssignment, message));
         let mut placement: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         let mut factor = None;
         for assignment in &topic.assignments {
@@ -146,16 +146,17 @@ impl Controller {
     }
 
     /// Chooses replicas for a topic without assignments.
-    fn place_new(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
+    fn place_new_topic(&self, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
         if topic.replication_factor < -1 || topic.replication_factor == 0 {
-            let why = "Replication factor must be larger than 0, or -1 to use the default value.";
-            return Err((ErrorCode::InvalidReplicationFactor, why.to_owned()));
+            let message = "Replication factor must be larger than 0, or -1 to use the default value.";
+            return Err((ErrorCode::InvalidReplicationFactor, message.to_owned()));
         }
         if topic.num_partitions < -1 || topic.num_partitions == 0 {
-            let why = "Number of partitions was set to an invalid non-positive value.";
-            return Err((ErrorCode::InvalidPartitions, why.to_owned()));
+            let message = "Number of partitions was set to an invalid non-positive value.";
+            return Err((ErrorCode::InvalidPartitions, message.to_owned()));
         }
-        let default_or = |given: i32, default: &str| if given == -1 { self.settings.int(default) } else { given };
+        let default_or =
+            |requested: i32, default: &str| if requested == -1 { self.settings.int(default) } else { requested };
         let partitions = default_or(topic.num_partitions, "num.partitions") as usize;
         let factor = default_or(topic.replication_factor.into(), "default.replication.factor") as usize;
         self.place(partitions, factor)
@@ -170,7 +171,7 @@ impl Controller {
         }
     }
 
-    fn created(&self, version: i16, name: &str, id: Uuid, new: &NewTopic) -> CreatableTopicResult {
+    fn success_result(&self, version: i16, name: &str, id: Uuid, new: &NewTopic) -> CreatableTopicResult {
         let mut result = CreatableTopicResult::default();
         result.name = text(name);
         result.error_message = None;
@@ -195,21 +196,21 @@ impl Controller {
     }
 }
 
-pub(super) fn repeated_names<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
+pub(super) fn duplicate_names<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
     let mut seen = BTreeSet::new();
     names.filter(|&name| !seen.insert(name)).collect()
 }
 
-fn given_configs(topic: &CreatableTopic) -> Result<ConfigMap, ApiError> {
+fn requested_configs(topic: &CreatableTopic) -> Result<ConfigMap, ApiError> {
     let nulls: Vec<&str> =
         topic.configs.iter().filter(|config| config.value.is_none()).map(|config| config.name.as_str()).collect();
     if !nulls.is_empty() {
-        let why = format!("Null value not supported for topic configs: {}", nulls.join(","));
-        return Err((ErrorCode::InvalidConfig, why));
+        let message = format!("Null value not supported for topic configs: {}", nulls.join(","));
+        return Err((ErrorCode::InvalidConfig, message));
     }
-    let given =
+    let requested =
         topic.configs.iter().filter_map(|config| Some((config.name.to_string(), config.value.as_ref()?.to_string())));
-    Ok(given.collect())
+    Ok(requested.collect())
 }
 
 fn creation_records(name: &str, topic_id: Uuid, new: &NewTopic, image: &MetadataImage) -> Vec<MetadataRecord> {

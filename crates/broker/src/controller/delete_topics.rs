@@ -7,7 +7,7 @@ use shore_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Controller, NOT_STORED};
+use super::{Controller, STORAGE_ERROR};
 use crate::api::{from_wire, text, to_wire};
 use crate::reply::ReplyTo;
 
@@ -38,15 +38,15 @@ impl Controller {
                 None => ids.add(id),
                 Some(name) if id == Uuid::ZERO => names.add(name.to_string()),
                 Some(name) => {
-                    let why = "You may not specify both topic name and topic id.";
-                    results.reject(Some(name), id, ErrorCode::InvalidRequest, why);
+                    let message = "You may not specify both topic name and topic id.";
+                    results.reject(Some(name), id, ErrorCode::InvalidRequest, message);
                 }
             }
         }
-        for name in &names.repeated {
+        for name in &names.duplicates {
             results.reject(Some(name), Uuid::ZERO, ErrorCode::InvalidRequest, "Duplicate topic name.");
         }
-        for &id in &ids.repeated {
+        for &id in &ids.duplicates {
             results.reject(None, id, ErrorCode::InvalidRequest, "Duplicate topic id.");
         }
         let mut deleted = BTreeMap::new();
@@ -64,10 +64,10 @@ impl Controller {
                 results.reject(Some(name), Uuid::ZERO, error, error.message());
                 continue;
             };
-            if ids.repeated.contains(&id) || deleted.insert(id, name.clone()).is_some() {
+            if ids.duplicates.contains(&id) || deleted.insert(id, name.clone()).is_some() {
                 deleted.remove(&id);
-                let why = "The provided topic name maps to an ID that was already supplied.";
-                results.reject(Some(name), id, ErrorCode::InvalidRequest, why);
+                let message = "The provided topic name maps to an ID that was already supplied.";
+                results.reject(Some(name), id, ErrorCode::InvalidRequest, message);
             }
         }
         let mut failed = results.clone();
@@ -75,7 +75,7 @@ impl Controller {
         for (&topic_id, name) in &deleted {
             records.push(MetadataRecord::RemoveTopic { topic_id });
             results.push(Some(name), topic_id, ErrorCode::None, None);
-            failed.push(Some(name), topic_id, NOT_STORED, Some(NOT_STORED.message()));
+            failed.push(Some(name), topic_id, STORAGE_ERROR, Some(STORAGE_ERROR.message()));
         }
         self.propose(&records);
         self.respond_when_committed(to, &results.response, &failed.response);
@@ -85,19 +85,19 @@ impl Controller {
 /// The names or ids in a request. Repeated ones are errors.
 struct Requested<T> {
     unique: BTreeSet<T>,
-    repeated: BTreeSet<T>,
+    duplicates: BTreeSet<T>,
 }
 
 impl<T> Default for Requested<T> {
     fn default() -> Self {
-        Self { unique: BTreeSet::new(), repeated: BTreeSet::new() }
+        Self { unique: BTreeSet::new(), duplicates: BTreeSet::new() }
     }
 }
 
 impl<T: Ord + Clone> Requested<T> {
     fn add(&mut self, item: T) {
-        if self.repeated.contains(&item) || self.unique.remove(&item) {
-            self.repeated.insert(item);
+        if self.duplicates.contains(&item) || self.unique.remove(&item) {
+            self.duplicates.insert(item);
         } else {
             self.unique.insert(item);
         }

@@ -1,4 +1,4 @@
-//! Elections of leaders: ElectLeaders, and those that the controller starts itself.
+//! Partition leader elections: ElectLeaders requests, and the controller's periodic elections.
 
 use shore_base::Instant;
 use shore_wire::error::ErrorCode;
@@ -7,7 +7,7 @@ use shore_wire::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, NO_LEADER};
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, NOT_STORED};
+use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -18,28 +18,28 @@ impl Controller {
     pub(super) fn elect_leaders(&mut self, to: ReplyTo, request: ElectLeadersRequest) {
         // Version 0 has no field for the type: it always elects preferred leaders.
         let election = if to.version == 0 { PREFERRED } else { request.election_type };
-        let is_known = matches!(election, PREFERRED | UNCLEAN);
+        let is_valid_type = matches!(election, PREFERRED | UNCLEAN);
         let is_empty = request.topic_partitions.as_ref().is_some_and(Vec::is_empty);
         let mut response = ElectLeadersResponse::default();
         let mut failed = ElectLeadersResponse::default();
         if request.timeout_ms <= 0 && !is_empty {
             return self.respond(to, &timed_out_elections(to.version, &request));
         }
-        if !is_known && !is_empty && to.version >= 1 {
+        if !is_valid_type && !is_empty && to.version >= 1 {
             response.error_code = ErrorCode::InvalidRequest.code();
         }
-        let wanted: Vec<(String, Vec<i32>)> = match &request.topic_partitions {
+        let requested: Vec<(String, Vec<i32>)> = match &request.topic_partitions {
             Some(topics) => topics.iter().map(|topic| (topic.topic.to_string(), topic.partitions.clone())).collect(),
             None => {
-                let all = self.image.named_topics().filter(|_| is_known);
+                let all = self.image.named_topics().filter(|_| is_valid_type);
                 all.map(|(name, _, topic)| (name.to_string(), (0..topic.partitions.len() as i32).collect())).collect()
             }
         };
         let mut records = Vec::new();
-        for (topic, partitions) in wanted {
+        for (topic, partitions) in requested {
             let mut results = Vec::with_capacity(partitions.len());
             for partition in partitions {
-                let elected = if is_known {
+                let elected = if is_valid_type {
                     self.elect(&topic, partition, election).map(|record| records.push(record))
                 } else {
                     Err((ErrorCode::InvalidRequest, format!("Unknown election type {election}")))
@@ -50,11 +50,11 @@ impl Controller {
                     results.push((partition, elected));
                 }
             }
-            let not_stored = results.iter().map(|(partition, elected)| {
-                let failed = elected.clone().and(Err(default_error(NOT_STORED)));
+            let storage_error = results.iter().map(|(partition, elected)| {
+                let failed = elected.clone().and(Err(default_error(STORAGE_ERROR)));
                 partition_result(*partition, failed)
             });
-            failed.replica_election_results.push(election_result(&topic, not_stored.collect()));
+            failed.replica_election_results.push(election_result(&topic, storage_error.collect()));
             let results = results.into_iter().map(|(partition, elected)| partition_result(partition, elected));
             response.replica_election_results.push(election_result(&topic, results.collect()));
         }
@@ -64,11 +64,11 @@ impl Controller {
 
     /// Returns the record that makes the preferred replica the leader. An unclean election takes any live replica.
     fn elect(&self, topic: &str, partition: i32, election: i8) -> Result<MetadataRecord, ApiError> {
-        let unknown = |what: String| (ErrorCode::UnknownTopicOrPartition, what);
-        let (_, known) = self.image.topic(topic).ok_or_else(|| unknown(format!("No such topic as {topic}")))?;
+        let unknown = |message: String| (ErrorCode::UnknownTopicOrPartition, message);
+        let (_, topic_image) = self.image.topic(topic).ok_or_else(|| unknown(format!("No such topic as {topic}")))?;
         let index = usize::try_from(partition).ok();
         let old = index
-            .and_then(|index| known.partitions.get(index))
+            .and_then(|index| topic_image.partitions.get(index))
             .ok_or_else(|| unknown(format!("No such partition as {topic}-{partition}")))?;
         let (is_needed, election, error_code) = if election == UNCLEAN {
             (old.leader < 0, Election::Unclean, ErrorCode::EligibleLeadersNotAvailable)
@@ -78,27 +78,27 @@ impl Controller {
         if !is_needed {
             return Err(default_error(ErrorCode::ElectionNotNeeded));
         }
-        let mut change = self.partition_change(known, old);
+        let mut change = self.partition_change(topic_image, old);
         change.election = election;
         self.change_record(change, &|id| self.image.is_active(id)).ok_or_else(|| default_error(error_code))
     }
 
-    pub(super) fn next_regular_election(&self) -> Instant {
-        self.last_elections + self.election_interval
+    pub(super) fn next_periodic_election(&self) -> Instant {
+        self.last_periodic_election + self.election_interval
     }
 
     /// Runs the periodic elections: preferred leader elections, and unclean elections for leaderless partitions that
     /// allow them.
-    pub(super) fn elect_regularly(&mut self) {
-        self.last_elections = self.now;
-        let balances = self.settings.flag("auto.leader.rebalance.enable");
+    pub(super) fn run_periodic_elections(&mut self) {
+        self.last_periodic_election = self.now;
+        let auto_rebalance = self.settings.flag("auto.leader.rebalance.enable");
         let mut records = Vec::new();
         for topic in self.image.topics.values() {
             for old in topic.partitions.iter().filter(|old| !has_preferred_leader(old)) {
                 let mut change = self.partition_change(topic, old);
                 change.election = match old.leader {
                     NO_LEADER if self.allows_unclean_elections(&topic.name) => Election::Unclean,
-                    _ if balances => Election::Preferred,
+                    _ if auto_rebalance => Election::Preferred,
                     _ => continue,
                 };
                 records.extend(self.change_record(change, &|id| self.image.is_active(id)));
@@ -142,9 +142,9 @@ fn partition_result(partition: i32, elected: Result<(), ApiError>) -> PartitionR
     let mut result = PartitionResult::default();
     result.partition_id = partition;
     result.error_message = None;
-    if let Err((error, why)) = elected {
+    if let Err((error, message)) = elected {
         result.error_code = error.code();
-        result.error_message = Some(text(&why));
+        result.error_message = Some(text(&message));
     }
     result
 }

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Wall};
+use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::codec::DecodeError;
@@ -57,14 +57,14 @@ pub(crate) struct Controller {
     /// `leader.imbalance.check.interval.seconds`.
     election_interval: Duration,
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub observed: bool,
     /// The state at the end of the log, including records that are not committed yet.
     image: MetadataImage,
     /// The offset after the last proposed record.
     end: i64,
     committed: i64,
-    /// The end of this controller's first records. Once they are committed, it serves requests.
+    /// The offset after this controller's initial records. Once they are committed, it serves requests.
     active_from: i64,
     /// Requests that arrived before the controller became active.
     queued_requests: Vec<Received>,
@@ -72,8 +72,8 @@ pub(crate) struct Controller {
     proposals: VecDeque<Bytes>,
     topic_ids: Random,
     sessions: BTreeMap<i32, Session>,
-    /// The time of the last elections that the controller started itself.
-    last_elections: Instant,
+    /// The time of the last periodic leader election.
+    last_periodic_election: Instant,
     waiting: VecDeque<Waiting>,
     outputs: VecDeque<ControllerOutput>,
 }
@@ -113,7 +113,7 @@ impl Controller {
             queued_requests: Vec::new(),
             proposals: VecDeque::new(),
             sessions: BTreeMap::new(),
-            last_elections: quorum.now,
+            last_periodic_election: quorum.now,
             waiting: VecDeque::new(),
             outputs: VecDeque::new(),
         };
@@ -123,7 +123,7 @@ impl Controller {
         controller
     }
 
-    /// Proposes the first metadata if the cluster is new.
+    /// Proposes the bootstrap records if the cluster is new.
     fn bootstrap(&mut self) {
         if self.image.features.is_empty() {
             self.propose(&bootstrap::bootstrap_records());
@@ -187,7 +187,7 @@ impl Controller {
         self.outputs.push_back(ControllerOutput::Respond { request: to.request, frame: to.frame(response) });
     }
 
-    /// The end of the committed records that the controller knows.
+    /// The last high watermark of the metadata log that the controller has seen.
     pub fn committed(&self) -> i64 {
         self.committed
     }
@@ -276,14 +276,14 @@ impl Controller {
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let expiry = self.next_expiry().map(|at| (at, "a broker's session expires"));
-        let election = (self.next_regular_election(), "the controller checks the leaders of partitions");
+        let election = (self.next_periodic_election(), "the controller checks the leaders of partitions");
         Some(expiry.map_or(election, |expiry| expiry.min(election)))
     }
 
     pub fn wake(&mut self) {
         self.expire_brokers();
-        if self.now >= self.next_regular_election() {
-            self.elect_regularly();
+        if self.now >= self.next_periodic_election() {
+            self.run_periodic_elections();
         }
     }
 
@@ -295,8 +295,8 @@ impl Controller {
     /// Begins a change of a partition of `topic`.
     fn partition_change<'a>(&self, topic: &Topic, old: &'a PartitionRecord) -> PartitionChange<'a> {
         let factor = topic.partitions[0].replicas.len();
-        let wanted = self.topic_setting(&topic.name, "min.insync.replicas").parse().unwrap_or(1);
-        PartitionChange::new(old, factor.min(wanted), self.has_elr())
+        let min_isr = self.topic_setting(&topic.name, "min.insync.replicas").parse().unwrap_or(1);
+        PartitionChange::new(old, factor.min(min_isr), self.has_elr())
     }
 
     fn allows_unclean_elections(&self, topic: &str) -> bool {
@@ -311,14 +311,14 @@ impl Controller {
 }
 
 /// The error code of requests whose records cannot be stored.
-const NOT_STORED: ErrorCode = ErrorCode::KafkaStorageError;
+const STORAGE_ERROR: ErrorCode = ErrorCode::KafkaStorageError;
 
 /// An error for a part of a request: the code and Kafka's message, which can be empty.
 pub(crate) type ApiError = (ErrorCode, String);
 
 /// Returns an error's message for a response, which has null instead of an empty string.
-fn error_message(why: &str) -> Option<shore_wire::messages::StrBytes> {
-    (!why.is_empty()).then(|| text(why))
+fn error_message(message: &str) -> Option<shore_wire::messages::StrBytes> {
+    (!message.is_empty()).then(|| text(message))
 }
 
 /// Kafka's limit for the records that one request can write.

@@ -111,7 +111,7 @@ impl<'a> PartitionChange<'a> {
             return;
         }
         let (isr, replicas) = (without(&self.isr, &self.removing), without(&self.replicas, &self.removing));
-        let are_in_sync = |wanted: &[i32]| wanted.iter().all(|replica| isr.contains(replica));
+        let are_in_sync = |required: &[i32]| required.iter().all(|replica| isr.contains(replica));
         // If the replication factor falls, all remaining replicas must be in sync. Otherwise the change would make the
         // ISR smaller than necessary.
         let is_complete = !isr.is_empty()
@@ -171,7 +171,7 @@ pub(super) fn without(replicas: &[i32], removed: &[i32]) -> Vec<i32> {
 
 /// The last known leader is recorded when a partition loses its leader, and cleared when it has a leader again.
 fn last_known_leader(old: &PartitionRecord, new_leader: Option<i32>) -> Option<Vec<i32>> {
-    let has_last_known = old.last_known_elr.as_ref().is_some_and(|known| !known.is_empty());
+    let has_last_known = old.last_known_elr.as_ref().is_some_and(|replicas| !replicas.is_empty());
     match new_leader? {
         NO_LEADER if !has_last_known => Some(vec![old.leader]),
         0.. if has_last_known => Some(Vec::new()),
@@ -180,7 +180,7 @@ fn last_known_leader(old: &PartitionRecord, new_leader: Option<i32>) -> Option<V
 }
 
 fn old_directory(old: &PartitionRecord, replica: i32, directory_of: &dyn Fn(i32) -> Uuid) -> Uuid {
-    let index = old.replicas.iter().position(|&known| known == replica);
+    let index = old.replicas.iter().position(|&id| id == replica);
     index.and_then(|index| old.directories.get(index).copied()).unwrap_or_else(|| directory_of(replica))
 }
 
@@ -222,7 +222,7 @@ mod tests {
     /// Leader, ISR, eligible replicas and last known leader.
     type Before = (i32, Ids, Ids, Ids);
     /// Replicas, those that are added and removed, and the ISR.
-    type Wanted = (Ids, Ids, Ids, Ids);
+    type Target = (Ids, Ids, Ids, Ids);
 
     /// A broker leaves the in-sync replicas, or returns. `min.insync.replicas` is 2.
     #[test]
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn without_eligible_replicas_the_last_in_sync_replica_stays() {
+    fn without_elr_the_isr_never_becomes_empty() {
         let old = partition(3, &[3], &[], &[]);
         let mut change = PartitionChange::new(&old, 1, false);
         change.isr = Vec::new();
@@ -273,8 +273,8 @@ mod tests {
 
     #[test]
     fn a_reassignment_ends_when_the_new_replicas_are_in_sync() {
-        // The old replicas and ISR, of which the first one leads; what is wanted; the change.
-        let cases: [((Ids, Ids), Wanted, &str); 5] = [
+        // The old replicas and ISR, of which the first one leads; the target assignment; the expected change.
+        let cases: [((Ids, Ids), Target, &str); 5] = [
             ((&[1, 2], &[1, 2]), (&[4, 2, 1], &[4], &[1], &[1, 2]), "replicas=4,2,1 adding=4 removing=1"),
             ((&[4, 2, 1], &[2, 1]), (&[4, 2, 1], &[4], &[1], &[2, 1, 4]), "leader=2 isr=2,4 replicas=4,2"),
             ((&[1, 2], &[1, 2]), (&[2, 1], &[], &[], &[1, 2]), "replicas=2,1"),

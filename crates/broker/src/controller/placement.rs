@@ -118,9 +118,9 @@ impl Controller {
     /// Chooses the replicas of new partitions.
     pub(super) fn place(&self, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, ApiError> {
         let registered = self.image.brokers.len();
-        let reject = |why: String| {
-            let why = format!("Unable to replicate the partition {factor} time(s): {why}");
-            Err((ErrorCode::InvalidReplicationFactor, why))
+        let reject = |message: String| {
+            let message = format!("Unable to replicate the partition {factor} time(s): {message}");
+            Err((ErrorCode::InvalidReplicationFactor, message))
         };
         if self.image.live_brokers().next().is_none() {
             return reject("All brokers are currently fenced.".to_owned());
@@ -152,18 +152,18 @@ impl Controller {
     ) -> Result<(), ApiError> {
         self.check_replicas(replicas, factor)?;
         if !replicas.iter().any(|&id| self.image.is_active(id)) {
-            let why = format!(
+            let message = format!(
                 "All brokers specified in the manual partition assignment for partition {partition} are fenced or in \
                  controlled shutdown."
             );
-            return Err((ErrorCode::InvalidReplicaAssignment, why));
+            return Err((ErrorCode::InvalidReplicaAssignment, message));
         }
         Ok(())
     }
 
     /// Checks the replicas of a partition, whether or not one of their brokers is live.
     pub(super) fn check_replicas(&self, replicas: &[i32], factor: Option<usize>) -> Result<(), ApiError> {
-        let invalid = |why: String| Err((ErrorCode::InvalidReplicaAssignment, why));
+        let invalid = |message: String| Err((ErrorCode::InvalidReplicaAssignment, message));
         if replicas.is_empty() {
             return invalid("The manual partition assignment includes an empty replica list.".to_owned());
         }

@@ -1,7 +1,7 @@
 //! The quorum of the metadata log: DescribeQuorum, and the control records that list the voters from `kraft.version` 1
 //! on.
 
-use shore_base::{Uuid, Wall};
+use shore_base::{Uuid, WallTime};
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
 use shore_wire::codec::Writer;
 use shore_wire::error::ErrorCode;
@@ -17,10 +17,14 @@ use crate::topic_name::METADATA_TOPIC;
 
 impl Controller {
     pub(super) fn describe_quorum(&mut self, quorum: &Quorum, to: ReplyTo, request: DescribeQuorumRequest) {
-        let is_known = matches!(request.topics.as_slice(), [topic]
+        let is_metadata_partition = matches!(request.topics.as_slice(), [topic]
             if topic.topic_name.as_bytes() == METADATA_TOPIC.as_bytes()
                 && matches!(topic.partitions.as_slice(), [partition] if partition.partition_index == 0));
-        let response = if is_known { self.quorum(quorum, to.version) } else { unknown(to.version, &request) };
+        let response = if is_metadata_partition {
+            self.quorum(quorum, to.version)
+        } else {
+            unknown_partition_response(to.version, &request)
+        };
         self.respond(to, &response);
     }
 
@@ -32,18 +36,18 @@ impl Controller {
     pub(super) fn raise_kraft_version(&mut self) {
         const LEVEL: i16 = 1;
         // An array's length is encoded plus one.
-        const ONE: u32 = 2;
+        const ARRAY_OF_ONE: u32 = 2;
         let mut version = Writer::new();
         version.i16(0);
         version.i16(LEVEL);
         version.no_tagged_fields();
         let mut voters = Writer::new();
         voters.i16(0);
-        voters.unsigned_varint(ONE);
+        voters.unsigned_varint(ARRAY_OF_ONE);
         voters.i32(self.node.node_id.0);
         voters.uuid(self.directory());
         // The port is 0 because no other voter connects to this listener.
-        voters.unsigned_varint(ONE);
+        voters.unsigned_varint(ARRAY_OF_ONE);
         voters.compact_string("CONTROLLER");
         voters.compact_string(&self.node.advertised_host);
         voters.u16(0);
@@ -65,28 +69,29 @@ impl Controller {
 
     /// The id of the log directory, which broker and controller share.
     fn directory(&self) -> Uuid {
-        let own = self.image.brokers.get(&self.node.node_id.0);
-        own.and_then(|broker| broker.log_dirs.first().copied()).unwrap_or(Uuid::ZERO)
+        let registration = self.image.brokers.get(&self.node.node_id.0);
+        registration.and_then(|broker| broker.log_dirs.first().copied()).unwrap_or(Uuid::ZERO)
     }
 
     fn quorum(&self, quorum: &Quorum, version: i16) -> DescribeQuorumResponse {
-        let own = (quorum.log.end_offset(), self.wall, Some(self.wall));
-        let state = |id: i32, known: Option<(i64, Wall, Option<Wall>)>| {
+        let local_progress = (quorum.log.end_offset(), self.wall, Some(self.wall));
+        let state = |id: i32, progress: Option<(i64, WallTime, Option<WallTime>)>| {
             let mut state = ReplicaState::default();
             state.replica_id = id;
-            state.log_end_offset = known.map_or(-1, |(end_offset, ..)| end_offset);
+            state.log_end_offset = progress.map_or(-1, |(end_offset, ..)| end_offset);
             if version >= 1 {
-                state.last_fetch_timestamp = known.map_or(-1, |(_, fetched_at, _)| fetched_at.as_millis());
-                let caught_up_at = known.and_then(|(.., caught_up_at)| caught_up_at);
+                state.last_fetch_timestamp = progress.map_or(-1, |(_, fetched_at, _)| fetched_at.as_millis());
+                let caught_up_at = progress.and_then(|(.., caught_up_at)| caught_up_at);
                 state.last_caught_up_timestamp = caught_up_at.map_or(-1, |at| at.as_millis());
             }
             state
         };
-        let other = |known: &Replica| (known.end_offset, known.fetched_at, known.caught_up_at);
+        let progress_of = |progress: &Replica| (progress.end_offset, progress.fetched_at, progress.caught_up_at);
         let voter = |&id: &i32| {
-            let is_own = id == self.node.node_id.0;
-            let mut voter = state(id, if is_own { Some(own) } else { quorum.replica(id).map(other) });
-            if is_own && version >= 2 && self.kraft_version() > 0 {
+            let is_local = id == self.node.node_id.0;
+            let mut voter =
+                state(id, if is_local { Some(local_progress) } else { quorum.replica(id).map(progress_of) });
+            if is_local && version >= 2 && self.kraft_version() > 0 {
                 voter.replica_directory_id = to_wire(self.directory());
             }
             voter
@@ -96,10 +101,10 @@ impl Controller {
         partition.leader_epoch = quorum.epoch();
         partition.high_watermark = quorum.high_watermark();
         partition.current_voters = quorum.voters().iter().map(voter).collect();
-        let observer = |(id, known): (i32, &Replica)| {
-            let mut observer = state(id, Some(other(known)));
+        let observer = |(id, progress): (i32, &Replica)| {
+            let mut observer = state(id, Some(progress_of(progress)));
             if version >= 2 {
-                observer.replica_directory_id = to_wire(known.directory_id);
+                observer.replica_directory_id = to_wire(progress.directory_id);
             }
             observer
         };
@@ -128,7 +133,7 @@ impl Controller {
     }
 }
 
-fn unknown(version: i16, request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
+fn unknown_partition_response(version: i16, request: &DescribeQuorumRequest) -> DescribeQuorumResponse {
     let error = ErrorCode::UnknownTopicOrPartition;
     let mut response = DescribeQuorumResponse::default();
     for requested in &request.topics {

@@ -7,7 +7,7 @@ use shore_wire::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use shore_wire::records::metadata::{ClientQuotaRecord, MetadataRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ApiError, Controller, NOT_STORED, error_message};
+use super::{ApiError, Controller, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::image::QuotaEntity;
 use crate::reply::ReplyTo;
@@ -19,8 +19,8 @@ impl Controller {
         for requested in &request.entries {
             let entity = entity(requested);
             let mut keys = BTreeSet::new();
-            let is_twice = !requested.ops.iter().all(|op| keys.insert(op.key.as_str()));
-            let result = if is_twice || results.contains_key(&entity) {
+            let has_duplicate_keys = !requested.ops.iter().all(|op| keys.insert(op.key.as_str()));
+            let result = if has_duplicate_keys || results.contains_key(&entity) {
                 Err((ErrorCode::InvalidRequest, format!("Ignoring duplicate entity {}", format_entity(&entity))))
             } else {
                 self.quota_records(&entity, requested).map(|mut changed| records.append(&mut changed))
@@ -32,20 +32,20 @@ impl Controller {
         }
         let response = response(&results);
         let failed = response_of(results.iter().map(|(entity, result)| {
-            let not_stored = result.clone().and(Err((NOT_STORED, NOT_STORED.message().to_owned())));
-            (entity, not_stored)
+            let storage_error = result.clone().and(Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned())));
+            (entity, storage_error)
         }));
         self.respond_when_committed(to, &response, &failed);
     }
 
     fn quota_records(&self, entity: &QuotaEntity, requested: &RequestedEntry) -> Result<Vec<MetadataRecord>, ApiError> {
-        let invalid = |why: String| (ErrorCode::InvalidRequest, why);
-        let kinds = check_entity(entity).map_err(invalid)?;
+        let invalid = |message: String| (ErrorCode::InvalidRequest, message);
+        let specs = check_entity(entity).map_err(invalid)?;
         let mut records = Vec::new();
         for op in &requested.ops {
             let value = (!op.remove).then_some(op.value);
             if let Some(value) = value {
-                check_quota(kinds, &op.key, value).map_err(invalid)?;
+                check_quota(specs, &op.key, value).map_err(invalid)?;
             }
             let key = (entity.clone(), op.key.to_string());
             if self.image.quotas.get(&key).map(|current| current.to_bits()) != value.map(f64::to_bits) {
@@ -75,19 +75,19 @@ fn format_entity(entity: &QuotaEntity) -> String {
 }
 
 /// Quotas that an entity can have.
-type Kinds = &'static [(&'static str, f64, bool)];
+type QuotaSpecs = &'static [(&'static str, f64, bool)];
 
 /// Name, largest value, and whether a fraction is allowed.
-const CLIENT_QUOTAS: Kinds = &[
+const CLIENT_QUOTAS: QuotaSpecs = &[
     ("consumer_byte_rate", i64::MAX as f64, false),
     ("controller_mutation_rate", f64::INFINITY, true),
     ("producer_byte_rate", i64::MAX as f64, false),
     ("request_percentage", f64::INFINITY, true),
 ];
-const ADDRESS_QUOTAS: Kinds = &[("connection_creation_rate", i32::MAX as f64, false)];
+const ADDRESS_QUOTAS: QuotaSpecs = &[("connection_creation_rate", i32::MAX as f64, false)];
 
 /// Checks an entity and returns the quotas that it can have. Error messages match Kafka's.
-fn check_entity(entity: &QuotaEntity) -> Result<Kinds, String> {
+fn check_entity(entity: &QuotaEntity) -> Result<QuotaSpecs, String> {
     if entity.is_empty() {
         return Err("Invalid empty client quota entity".to_owned());
     }
@@ -102,8 +102,8 @@ fn check_entity(entity: &QuotaEntity) -> Result<Kinds, String> {
     match entity.iter().find(|(kind, _)| kind == "ip") {
         None => Ok(CLIENT_QUOTAS),
         Some(_) if entity.len() > 1 => {
-            let why = "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId";
-            Err(why.to_owned())
+            let message = "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId";
+            Err(message.to_owned())
         }
         Some((_, Some(name))) if !is_address(name) => Err(format!("{name} is not a valid IP or resolvable host.")),
         Some(_) => Ok(ADDRESS_QUOTAS),
@@ -116,18 +116,18 @@ fn is_address(text: &str) -> bool {
     is_v4 || (text.contains(':') && text.bytes().all(|byte| byte.is_ascii_hexdigit() || matches!(byte, b':' | b'.')))
 }
 
-fn check_quota(kinds: Kinds, key: &str, value: f64) -> Result<(), String> {
-    let Some((_, most, has_fraction)) = kinds.iter().find(|(name, ..)| *name == key) else {
+fn check_quota(specs: QuotaSpecs, key: &str, value: f64) -> Result<(), String> {
+    let Some((_, max, allows_fraction)) = specs.iter().find(|(name, ..)| *name == key) else {
         return Err(format!("Invalid configuration key {key}"));
     };
     if value <= 0.0 {
         return Err(format!("Quota {key} must be greater than 0"));
     }
-    if value > *most {
-        let kind = if *most > i32::MAX as f64 { "a LONG" } else { "an INT" };
+    if value > *max {
+        let kind = if *max > i32::MAX as f64 { "a LONG" } else { "an INT" };
         return Err(format!("Proposed value for {key} is too large for {kind}."));
     }
-    if !has_fraction && value - value.trunc() > 1e-6 {
+    if !allows_fraction && value - value.trunc() > 1e-6 {
         return Err(format!("{key} cannot be a fractional value."));
     }
     Ok(())
@@ -144,9 +144,9 @@ fn response_of<'a>(
     for (entity, result) in results {
         let mut entry = EntryData::default();
         entry.error_message = None;
-        if let Err((error, why)) = result {
+        if let Err((error, message)) = result {
             entry.error_code = error.code();
-            entry.error_message = error_message(&why);
+            entry.error_message = error_message(&message);
         }
         for (kind, name) in entity {
             let mut part = EntityData::default();

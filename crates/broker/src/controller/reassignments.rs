@@ -18,7 +18,7 @@ use shore_wire::messages::{
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, without};
-use super::{ApiError, Controller, NOT_STORED, error_message};
+use super::{ApiError, Controller, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::image::Topic;
 use crate::reply::ReplyTo;
@@ -54,9 +54,9 @@ impl Controller {
                 };
                 match outcome {
                     Ok(record) => records.extend(record),
-                    Err((error, why)) => {
+                    Err((error, message)) => {
                         partition.error_code = error.code();
-                        partition.error_message = error_message(&why);
+                        partition.error_message = error_message(&message);
                     }
                 }
                 result.partitions.push(partition);
@@ -65,8 +65,8 @@ impl Controller {
         }
         self.propose(&records);
         let mut failed = AlterPartitionReassignmentsResponse::default();
-        failed.error_code = NOT_STORED.code();
-        failed.error_message = Some(text(NOT_STORED.message()));
+        failed.error_code = STORAGE_ERROR.code();
+        failed.error_message = Some(text(STORAGE_ERROR.message()));
         self.respond_when_committed(to, &response, &failed);
     }
 
@@ -77,7 +77,7 @@ impl Controller {
         requested: &ReassignablePartition,
         may_change_factor: bool,
     ) -> Result<Option<MetadataRecord>, ApiError> {
-        let unknown = |what: String| (ErrorCode::UnknownTopicOrPartition, what);
+        let unknown = |message: String| (ErrorCode::UnknownTopicOrPartition, message);
         let index = requested.partition_index;
         let (_, topic) =
             self.image.topic(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
@@ -85,19 +85,19 @@ impl Controller {
             .ok()
             .and_then(|index| topic.partitions.get(index))
             .ok_or_else(|| unknown(format!("Unable to find partition {name}:{index}.")))?;
-        let Some(wanted) = &requested.replicas else { return self.cancel_reassignment(topic, old) };
-        self.check_replicas(wanted, None)?;
+        let Some(target) = &requested.replicas else { return self.cancel_reassignment(topic, old) };
+        self.check_replicas(target, None)?;
         // During a reassignment, the target replication factor counts.
-        let (before, after) = (without(&old.replicas, &old.removing_replicas).len(), wanted.len());
+        let (before, after) = (without(&old.replicas, &old.removing_replicas).len(), target.len());
         if !may_change_factor && before != after {
-            let why = format!("The replication factor is changed from {before} to {after}");
-            return Err((ErrorCode::InvalidReplicationFactor, why));
+            let message = format!("The replication factor is changed from {before} to {after}");
+            return Err((ErrorCode::InvalidReplicationFactor, message));
         }
         let mut change = self.partition_change(topic, old);
-        let (mut adding, mut removing) = (without(wanted, &old.replicas), without(&old.replicas, wanted));
+        let (mut adding, mut removing) = (without(target, &old.replicas), without(&old.replicas, target));
         adding.sort();
         removing.sort();
-        change.replicas = [&wanted[..], &removing].concat();
+        change.replicas = [&target[..], &removing].concat();
         // As in Apache Kafka, replicas that an earlier reassignment adds or removes stay if the new one has none.
         if !adding.is_empty() {
             change.adding = adding;
@@ -110,7 +110,7 @@ impl Controller {
 
     /// Restores the replicas that a partition had before the reassignment.
     fn cancel_reassignment(&self, topic: &Topic, old: &PartitionRecord) -> Result<Option<MetadataRecord>, ApiError> {
-        if !is_reassigned(old) {
+        if !is_reassigning(old) {
             return Err((ErrorCode::NoReassignmentInProgress, String::new()));
         }
         let mut change = self.partition_change(topic, old);
@@ -119,11 +119,11 @@ impl Controller {
         let allows_unclean = self.allows_unclean_elections(&topic.name);
         if change.isr.is_empty() {
             if !allows_unclean {
-                let why = format!(
+                let message = format!(
                     "Unable to revert partition assignment for {}:{} because it would require an unclean leader election.",
                     topic.name, old.partition
                 );
-                return Err((ErrorCode::InvalidReplicaAssignment, why));
+                return Err((ErrorCode::InvalidReplicaAssignment, message));
             }
             change.isr.extend(change.replicas.first());
         }
@@ -136,7 +136,7 @@ impl Controller {
     }
 
     pub(super) fn list_reassignments(&mut self, to: ReplyTo, request: ListPartitionReassignmentsRequest) {
-        let wanted = request.topics.map(|topics| {
+        let requested = request.topics.map(|topics| {
             topics.into_iter().map(|topic| (topic.name.to_string(), topic.partition_indexes)).collect::<Vec<_>>()
         });
         let all = || {
@@ -145,11 +145,11 @@ impl Controller {
         };
         let mut response = ListPartitionReassignmentsResponse::default();
         response.error_message = None;
-        for (name, partitions) in wanted.unwrap_or_else(all) {
+        for (name, partitions) in requested.unwrap_or_else(all) {
             let Some(topic_id) = self.image.topic_id(&name) else { continue };
-            let known = partitions.iter().filter_map(|&partition| self.image.partition(topic_id, partition));
+            let existing = partitions.iter().filter_map(|&partition| self.image.partition(topic_id, partition));
             let mut topic = OngoingTopicReassignment::default();
-            topic.partitions = known.filter(|partition| is_reassigned(partition)).map(ongoing).collect();
+            topic.partitions = existing.filter(|partition| is_reassigning(partition)).map(ongoing).collect();
             if !topic.partitions.is_empty() {
                 topic.name = text(&name);
                 response.topics.push(topic);
@@ -159,7 +159,7 @@ impl Controller {
     }
 }
 
-fn is_reassigned(partition: &PartitionRecord) -> bool {
+fn is_reassigning(partition: &PartitionRecord) -> bool {
     !partition.adding_replicas.is_empty() || !partition.removing_replicas.is_empty()
 }
 

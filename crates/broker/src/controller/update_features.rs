@@ -6,7 +6,7 @@ use shore_wire::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use std::collections::BTreeMap;
 
-use super::{Controller, NOT_STORED};
+use super::{Controller, STORAGE_ERROR};
 use crate::api::text;
 use crate::config::ConfigMap;
 use crate::config::alter::BROKER;
@@ -32,10 +32,11 @@ impl Controller {
             .collect();
         let mut response = UpdateFeaturesResponse::default();
         match outcome {
-            Err(why) => {
+            Err(message) => {
                 response.error_code = ErrorCode::InvalidUpdateVersion.code();
-                let why = format!("The update failed for all features since the following feature had an error: {why}");
-                response.error_message = Some(text(&why));
+                let message =
+                    format!("The update failed for all features since the following feature had an error: {message}");
+                response.error_message = Some(text(&message));
             }
             Ok(records) => {
                 if !request.validate_only {
@@ -44,21 +45,23 @@ impl Controller {
                         _ => Vec::new(),
                     };
                     all.extend(records.into_iter().flatten());
-                    let raised = updates.get(KRAFT_VERSION).is_some_and(|&(level, _)| level > self.kraft_version());
-                    if raised {
+                    let raises_kraft_version =
+                        updates.get(KRAFT_VERSION).is_some_and(|&(level, _)| level > self.kraft_version());
+                    if raises_kraft_version {
                         self.raise_kraft_version();
                     }
                     self.propose(&all);
                 }
                 response.error_message = None;
                 if to.version <= 1 {
-                    response.results = request.feature_updates.iter().map(|update| updated(&update.feature)).collect();
+                    response.results =
+                        request.feature_updates.iter().map(|update| success_result(&update.feature)).collect();
                 }
             }
         }
         let mut failed = UpdateFeaturesResponse::default();
-        failed.error_code = NOT_STORED.code();
-        failed.error_message = Some(text(NOT_STORED.message()));
+        failed.error_code = STORAGE_ERROR.code();
+        failed.error_message = Some(text(STORAGE_ERROR.message()));
         self.respond_when_committed(to, &response, &failed);
     }
 
@@ -70,7 +73,7 @@ impl Controller {
         upgrade_type: i8,
         updates: &BTreeMap<&str, (i16, i8)>,
     ) -> Result<Option<MetadataRecord>, String> {
-        let reject = |why: &str| Err(format!("Invalid update version {level} for feature {name}. {why}"));
+        let reject = |message: &str| Err(format!("Invalid update version {level} for feature {name}. {message}"));
         let current = self.image.feature(name);
         if !matches!(upgrade_type, UPGRADE | SAFE_DOWNGRADE | UNSAFE_DOWNGRADE) {
             return reject("The controller does not support the given upgrade type.");
@@ -79,10 +82,10 @@ impl Controller {
             return reject("A feature version cannot be less than 0.");
         }
         let controller = self.node.node_id;
-        let known = FEATURES.iter().find(|feature| feature.name == name);
-        let (min, max) = known.map_or((0, 0), |feature| (feature.min, feature.max));
+        let supported = FEATURES.iter().find(|feature| feature.name == name);
+        let (min, max) = supported.map_or((0, 0), |feature| (feature.min, feature.max));
         if !(min..=max).contains(&level) {
-            return match known {
+            return match supported {
                 Some(_) => reject(&format!("Local controller {controller} only supports versions {min}-{max}")),
                 None => reject(&format!("Local controller {controller} does not support this feature.")),
             };
@@ -116,7 +119,7 @@ impl Controller {
                     ));
                 }
             }
-            _ if known.is_none() => return reject(&format!("Feature {name} not found.")),
+            _ if supported.is_none() => return reject(&format!("Feature {name} not found.")),
             _ => {}
         }
         Ok(Some(MetadataRecord::FeatureLevel { name: name.to_owned(), level }))
@@ -138,10 +141,10 @@ impl Controller {
         };
         let mut records = Vec::new();
         if !is_set("") {
-            records.push(set("", self.settings.text(NAME)));
+            records.push(set("", self.settings.string(NAME)));
         }
-        let own = self.image.configured_resources(BROKER).filter(|broker| !broker.is_empty() && is_set(broker));
-        records.extend(own.map(|broker| set(broker, None)));
+        let overridden = self.image.configured_resources(BROKER).filter(|broker| !broker.is_empty() && is_set(broker));
+        records.extend(overridden.map(|broker| set(broker, None)));
         records
     }
 }
@@ -149,16 +152,16 @@ impl Controller {
 /// Checks a change of `metadata.version`. Downgrades are possible only if no record format changed in between.
 fn check_metadata_version(current: i16, level: i16, upgrade_type: i8) -> Result<(), String> {
     if METADATA_CHANGES.iter().any(|change| (level + 1..=current).contains(change)) {
-        let why = match upgrade_type {
+        let message = match upgrade_type {
             UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
             _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
         };
-        return Err(format!("Unsupported metadata.version downgrade from {current} to {level}. {why}"));
+        return Err(format!("Unsupported metadata.version downgrade from {current} to {level}. {message}"));
     }
     Ok(())
 }
 
-fn updated(feature: &str) -> UpdatableFeatureResult {
+fn success_result(feature: &str) -> UpdatableFeatureResult {
     let mut result = UpdatableFeatureResult::default();
     result.feature = text(feature);
     result.error_message = Some(text("NONE"));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
 use super::effects::Effects;
@@ -11,7 +11,7 @@ use super::event::{GroupEvent, RemovalReason};
 use super::join::join_error;
 use super::member::{Member, MemberUpdate};
 use super::output::WriteId;
-use super::state::{GroupState, StateName, Syncs};
+use super::state::{GroupState, PendingSyncs, StateName};
 use super::sync::sync_error;
 use super::timer::{GroupTimer, Timer, TimerId};
 
@@ -22,7 +22,7 @@ pub(super) struct Group {
     pub partition: i32,
     pub state: GroupState,
     /// When the group entered its state. Unknown if an old broker wrote the record.
-    pub since: Option<Wall>,
+    pub since: Option<WallTime>,
     /// Increases by one with each rebalance.
     pub generation: i32,
     /// Set by the first member. `None` if the group only commits offsets.
@@ -57,7 +57,7 @@ pub(super) enum Creation {
 }
 
 impl Group {
-    pub fn new(id: Arc<str>, partition: i32, now: Wall) -> Self {
+    pub fn new(id: Arc<str>, partition: i32, now: WallTime) -> Self {
         Self {
             id,
             partition,
@@ -90,8 +90,8 @@ impl Group {
         let (from, entered) = (self.state.name(), to.name());
         match self.state.transition(to) {
             GroupState::PreparingRebalance { mut timer, .. } => fx.timers.cancel(&mut timer),
-            GroupState::CompletingRebalance(mut syncs) | GroupState::Stable(mut syncs) => {
-                fx.timers.cancel(&mut syncs.timer);
+            GroupState::CompletingRebalance(mut pending_syncs) | GroupState::Stable(mut pending_syncs) => {
+                fx.timers.cancel(&mut pending_syncs.timer);
             }
             GroupState::Empty | GroupState::Dead => {}
         }
@@ -104,9 +104,9 @@ impl Group {
     }
 
     /// The members of this generation that still have to send SyncGroup.
-    pub const fn syncs(&mut self) -> Option<&mut Syncs> {
+    pub const fn pending_syncs(&mut self) -> Option<&mut PendingSyncs> {
         match &mut self.state {
-            GroupState::CompletingRebalance(syncs) | GroupState::Stable(syncs) => Some(syncs),
+            GroupState::CompletingRebalance(pending_syncs) | GroupState::Stable(pending_syncs) => Some(pending_syncs),
             GroupState::Empty | GroupState::PreparingRebalance { .. } | GroupState::Dead => None,
         }
     }
@@ -166,7 +166,7 @@ impl Group {
 
     /// Removes a member, or a member id that no client has joined with. Waiting requests get UNKNOWN_MEMBER_ID, so that
     /// the client joins again.
-    pub fn remove_member(&mut self, fx: &mut Effects, id: &str, why: RemovalReason) {
+    pub fn remove_member(&mut self, fx: &mut Effects, id: &str, reason: RemovalReason) {
         if let Some(mut timer) = self.pending_joins.remove(id) {
             fx.timers.cancel(&mut timer);
         }
@@ -181,10 +181,10 @@ impl Group {
             self.leader = None;
             self.elect_leader_if_missing();
         }
-        if let Some(syncs) = self.syncs() {
-            syncs.pending.remove(id);
+        if let Some(pending_syncs) = self.pending_syncs() {
+            pending_syncs.pending.remove(id);
         }
-        fx.emit(|| GroupEvent::MemberRemoved { group: self.id.clone(), member: member.id.clone(), why });
+        fx.emit(|| GroupEvent::MemberRemoved { group: self.id.clone(), member: member.id.clone(), reason });
     }
 
     /// Responds to the waiting requests of a member that was taken out of the group. `id` is the member id for the
@@ -236,8 +236,11 @@ impl Group {
         match &self.state {
             GroupState::Empty => assert!(self.members.is_empty(), "an empty group has no members"),
             GroupState::PreparingRebalance { timer, .. } => assert!(timer.is_some(), "a rebalance has a time limit"),
-            GroupState::CompletingRebalance(syncs) | GroupState::Stable(syncs) => {
-                assert!(syncs.pending.is_empty() || syncs.timer.is_some(), "missing syncs have a time limit");
+            GroupState::CompletingRebalance(pending_syncs) | GroupState::Stable(pending_syncs) => {
+                assert!(
+                    pending_syncs.pending.is_empty() || pending_syncs.timer.is_some(),
+                    "missing syncs have a time limit"
+                );
             }
             GroupState::Dead => {}
         }

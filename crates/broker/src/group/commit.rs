@@ -1,6 +1,6 @@
 //! OffsetCommit.
 
-use shore_base::{Instant, Uuid, Wall};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use shore_wire::messages::{OffsetCommitRequest, OffsetCommitResponse, StrBytes};
@@ -8,7 +8,7 @@ use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
-use super::copy_text;
+use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::input::Caller;
@@ -25,7 +25,7 @@ impl GroupCoordinator {
     pub fn commit_offsets(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         request: &OffsetCommitRequest,
         mut response: OffsetCommitResponse,
@@ -67,8 +67,8 @@ impl Shard {
         let records = commit_records(fx, request, &mut response);
         let partitions = records.len() as u32;
         fx.emit(|| GroupEvent::OffsetsCommitted {
-            group: copy_text(&request.group_id),
-            member: copy_text(&request.member_id),
+            group: copy_string(&request.group_id),
+            member: copy_string(&request.member_id),
             partitions,
         });
         let response = group_response(response, caller.version);

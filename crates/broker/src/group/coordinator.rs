@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Instant, Random, Wall};
+use shore_base::{Instant, Random, WallTime};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::group::GroupRecord;
@@ -84,7 +84,7 @@ impl GroupCoordinator {
     }
 
     /// Ends the load of a partition, and starts the sessions of its members.
-    pub fn finish_load(&mut self, now: Instant, wall: Wall, partition: i32) {
+    pub fn finish_load(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         let shard = Arc::make_mut(shard);
@@ -98,7 +98,7 @@ impl GroupCoordinator {
     }
 
     /// Drops a partition that this broker no longer leads. Waiting requests get NOT_COORDINATOR.
-    pub fn unload(&mut self, now: Instant, wall: Wall, partition: i32) {
+    pub fn unload(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.remove(&partition) {
             Arc::unwrap_or_clone(shard).unload(&mut self.fx);
@@ -109,7 +109,7 @@ impl GroupCoordinator {
 
     /// Handles the result of a [`GroupOutput::Append`] or [`GroupOutput::AppendMarker`]. If a write fails, all later
     /// writes of its partition fail too.
-    pub fn finish_write(&mut self, now: Instant, wall: Wall, write: WriteId, result: Result<(), ErrorCode>) {
+    pub fn finish_write(&mut self, now: Instant, wall: WallTime, write: WriteId, result: Result<(), ErrorCode>) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.get_mut(&write.partition) {
             Arc::make_mut(shard).finish_write(&mut self.fx, write, result);
@@ -122,7 +122,7 @@ impl GroupCoordinator {
     }
 
     /// Runs all timers that are due.
-    pub fn wake(&mut self, now: Instant, wall: Wall) {
+    pub fn wake(&mut self, now: Instant, wall: WallTime) {
         self.set_time(now, wall);
         while let Some((id, timer)) = self.fx.timers.pop_due(now) {
             match timer {
@@ -136,7 +136,7 @@ impl GroupCoordinator {
         }
     }
 
-    pub(super) const fn set_time(&mut self, now: Instant, wall: Wall) {
+    pub(super) const fn set_time(&mut self, now: Instant, wall: WallTime) {
         self.fx.now = now;
         self.fx.wall = wall;
     }

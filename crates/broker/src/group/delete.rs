@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_delete_request::OffsetDeleteRequestTopic;
@@ -12,7 +12,7 @@ use shore_wire::records::group::GroupRecord;
 
 use super::classic::Group;
 use super::coordinator::GroupCoordinator;
-use super::copy_text;
+use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::expire::propose_tombstones;
@@ -24,7 +24,7 @@ use super::state::StateName;
 
 impl GroupCoordinator {
     /// Handles DeleteGroups. A group that is named twice gets one result.
-    pub fn delete_groups(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &DeleteGroupsRequest) {
+    pub fn delete_groups(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &DeleteGroupsRequest) {
         self.set_time(now, wall);
         let mut seen = BTreeSet::new();
         let mut results: Vec<DeletableGroupResult> = Vec::new();
@@ -52,7 +52,7 @@ impl GroupCoordinator {
     pub fn delete_offsets(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         request: &OffsetDeleteRequest,
         topics: &dyn Topics,
@@ -120,7 +120,7 @@ impl Shard {
         response.topics = topics;
         if !records.is_empty() {
             let partitions = records.len() as u32;
-            fx.emit(|| GroupEvent::OffsetsDeleted { group: copy_text(&request.group_id), partitions });
+            fx.emit(|| GroupEvent::OffsetsDeleted { group: copy_string(&request.group_id), partitions });
         }
         let follow_up = FollowUp::Respond {
             request: caller.request,

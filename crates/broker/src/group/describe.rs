@@ -1,6 +1,6 @@
 //! DescribeGroups and ListGroups.
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use shore_wire::messages::list_groups_response::ListedGroup;
@@ -18,7 +18,13 @@ use crate::api::{k15_describe_groups, k16_list_groups};
 const CLASSIC: &str = "classic";
 
 impl GroupCoordinator {
-    pub fn describe_groups(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
+    pub fn describe_groups(
+        &mut self,
+        now: Instant,
+        wall: WallTime,
+        caller: &Caller<'_>,
+        request: &DescribeGroupsRequest,
+    ) {
         self.set_time(now, wall);
         let groups = request.groups.iter().map(|id| self.describe(id, caller.version)).collect();
         let response = k15_describe_groups::adapt_to_version(groups, request, caller.version);
@@ -42,7 +48,7 @@ impl GroupCoordinator {
         described
     }
 
-    pub fn list_groups(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &ListGroupsRequest) {
+    pub fn list_groups(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &ListGroupsRequest) {
         self.set_time(now, wall);
         let (states, types) = (&request.states_filter, &request.types_filter);
         let has_state =

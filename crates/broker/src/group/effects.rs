@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use shore_base::{Instant, Random, Wall};
+use shore_base::{Instant, Random, WallTime};
 use shore_wire::messages::{JoinGroupResponse, SyncGroupResponse};
 
 use super::config::GroupConfig;
@@ -19,7 +19,7 @@ use crate::api::{RequestId, k11_join_group, k14_sync_group};
 pub(super) struct Effects {
     pub config: GroupConfig,
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub timers: Timers,
     pub outputs: VecDeque<GroupOutput>,
     /// Whether to emit events.
@@ -35,7 +35,7 @@ impl Effects {
         Self {
             config,
             now: Instant::ZERO,
-            wall: Wall::default(),
+            wall: WallTime::default(),
             timers: Timers::default(),
             outputs: VecDeque::new(),
             observed: false,

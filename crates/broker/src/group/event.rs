@@ -28,7 +28,7 @@ pub enum GroupEvent {
     MemberRemoved {
         group: Arc<str>,
         member: Arc<str>,
-        why: RemovalReason,
+        reason: RemovalReason,
     },
     GenerationStarted {
         group: Arc<str>,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Uuid, Wall};
+use shore_base::{Duration, Instant, Uuid, WallTime};
 use shore_wire::records::group::GroupRecord;
 
 use super::classic::Group;
@@ -34,7 +34,7 @@ impl GroupCoordinator {
     }
 
     /// Deletes all offsets that groups committed for a deleted topic.
-    pub fn delete_topic_offsets(&mut self, now: Instant, wall: Wall, name: &str, id: Uuid) {
+    pub fn delete_topic_offsets(&mut self, now: Instant, wall: WallTime, name: &str, id: Uuid) {
         self.set_time(now, wall);
         for shard in self.shards.values_mut() {
             let keys: BTreeSet<OffsetKey> =
@@ -51,12 +51,12 @@ impl Shard {
         let mut records = Vec::new();
         for group in self.groups.values() {
             let before = records.len();
-            let none_left = self.expired_of_group(fx, group, &mut records);
+            let is_fully_expired = self.add_expired_tombstones(fx, group, &mut records);
             let partitions = (records.len() - before) as u32;
             if partitions > 0 {
                 fx.emit(|| GroupEvent::OffsetsExpired { group: group.id.clone(), partitions });
             }
-            if none_left && group.is(StateName::Empty) {
+            if is_fully_expired && group.is(StateName::Empty) {
                 records.push(group_tombstone(group));
             }
         }
@@ -64,25 +64,25 @@ impl Shard {
     }
 
     /// Adds tombstones for the expired offsets of a group. Returns true if the group has no offsets left.
-    fn expired_of_group(&self, fx: &Effects, group: &Group, records: &mut Vec<GroupRecord>) -> bool {
+    fn add_expired_tombstones(&self, fx: &Effects, group: &Group, records: &mut Vec<GroupRecord>) -> bool {
         // Keep the group while a transaction may still commit offsets for it.
         let is_in_transaction = self.pending.has_group(&group.id);
         let Some(topics) = self.offsets.of_group(&group.id) else { return !is_in_transaction };
         let Some(clock) = RetentionClock::of(group) else { return false };
-        let mut none_left = !is_in_transaction;
+        let mut is_fully_expired = !is_in_transaction;
         for (topic, partitions) in topics {
             let is_subscribed = group.is_subscribed_to(topic);
             for (partition, slot) in partitions {
                 let Some(stored) = slot.latest() else { continue };
                 let is_pending = is_in_transaction && self.pending.has(&group.id, topic, *partition);
-                if is_subscribed || is_pending || !clock.is_over(stored, fx.wall, fx.config.offsets_retention) {
-                    none_left = false;
+                if is_subscribed || is_pending || !clock.is_expired(stored, fx.wall, fx.config.offsets_retention) {
+                    is_fully_expired = false;
                     continue;
                 }
                 records.push(offset_tombstone(&group.id, topic, *partition));
             }
         }
-        none_left
+        is_fully_expired
     }
 }
 
@@ -93,11 +93,11 @@ pub(super) fn propose_tombstones(shard: &mut Arc<Shard>, fx: &mut Effects, tombs
     }
 }
 
-/// When the retention time of an offset begins.
+/// The start of an offset's retention period.
 enum RetentionClock {
     SinceCommit,
-    /// When the group lost its last member, for all its offsets.
-    Since(Wall),
+    /// The time when the group became empty. Applies to all its offsets.
+    Since(WallTime),
 }
 
 impl RetentionClock {
@@ -114,7 +114,7 @@ impl RetentionClock {
         }
     }
 
-    fn is_over(&self, stored: &StoredOffset, now: Wall, retention: Duration) -> bool {
+    fn is_expired(&self, stored: &StoredOffset, now: WallTime, retention: Duration) -> bool {
         if let Some(expires_at) = stored.expires_at {
             return now >= expires_at;
         }

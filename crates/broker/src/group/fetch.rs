@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use shore_wire::messages::offset_fetch_response::{
@@ -26,7 +26,7 @@ impl GroupCoordinator {
     pub fn fetch_offsets(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         request: &OffsetFetchRequest,
         topics: &dyn Topics,

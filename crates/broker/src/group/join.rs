@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::join_group_response::JoinGroupResponseMember;
 use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse, StrBytes};
@@ -26,7 +26,7 @@ const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(300);
 const KNOWN_MEMBER_ID_VERSION: i16 = 4;
 
 impl GroupCoordinator {
-    pub fn join_group(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &JoinGroupRequest) {
+    pub fn join_group(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &JoinGroupRequest) {
         self.set_time(now, wall);
         let waiting = Waiting::of(caller);
         let config = &self.fx.config;
@@ -135,7 +135,7 @@ impl Group {
             return None;
         }
         let unchanged = self.members.get(id).is_some_and(|member| member.has_protocols(&request.protocols));
-        let rebalances = match self.state.name() {
+        let needs_rebalance = match self.state.name() {
             StateName::PreparingRebalance => true,
             // A member with unchanged metadata is retrying because it missed the response.
             StateName::CompletingRebalance => !unchanged,
@@ -143,7 +143,7 @@ impl Group {
             StateName::Stable => !unchanged || self.is_leader(id),
             StateName::Empty | StateName::Dead => unreachable!("a group without members has no valid member"),
         };
-        if rebalances {
+        if needs_rebalance {
             self.update_member(id, MemberUpdate::new(request, waiting));
             return self.rebalance(fx, || format!("member {id} joined again: {}", reason(request)));
         }

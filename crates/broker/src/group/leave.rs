@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::leave_group_response::MemberResponse;
@@ -21,7 +21,7 @@ use crate::api::k13_leave_group;
 impl GroupCoordinator {
     /// Handles LeaveGroup. `request.members` is set in all versions, although clients before version 3 send a single
     /// member in another field.
-    pub fn leave_group(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &LeaveGroupRequest) {
+    pub fn leave_group(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &LeaveGroupRequest) {
         self.set_time(now, wall);
         let reject =
             |error| GroupResponse::LeaveGroup(k13_leave_group::adapt_to_version(leave_error(error), caller.version));

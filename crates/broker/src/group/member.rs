@@ -55,7 +55,7 @@ pub(super) struct Waiting {
 }
 
 impl Member {
-    /// Whether a waiting request keeps the session alive. The first JoinGroup does not.
+    /// Whether a pending request keeps the session alive. The first JoinGroup does not.
     pub const fn has_satisfied_heartbeat(&self) -> bool {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }
@@ -67,12 +67,12 @@ impl Member {
                 .protocols
                 .iter()
                 .zip(protocols)
-                .all(|(mine, theirs)| *mine.name == *theirs.name && mine.metadata == theirs.metadata)
+                .all(|(own, requested)| *own.name == *requested.name && own.metadata == requested.metadata)
     }
 
     /// The member's metadata for a protocol.
     pub fn metadata(&self, protocol: Option<&str>) -> Bytes {
-        let chosen = self.protocols.iter().find(|mine| Some(&*mine.name) == protocol);
+        let chosen = self.protocols.iter().find(|own| Some(&*own.name) == protocol);
         chosen.map(|chosen| chosen.metadata.clone()).unwrap_or_default()
     }
 }
@@ -80,9 +80,9 @@ impl Member {
 impl Protocol {
     /// Copies the protocols, because slices would keep the request's whole frame in memory.
     pub fn copy_all(protocols: &[JoinGroupRequestProtocol]) -> Vec<Self> {
-        let copy = |theirs: &JoinGroupRequestProtocol| Self {
-            name: Arc::from(theirs.name.as_str()),
-            metadata: Bytes::copy_from_slice(&theirs.metadata),
+        let copy = |requested: &JoinGroupRequestProtocol| Self {
+            name: Arc::from(requested.name.as_str()),
+            metadata: Bytes::copy_from_slice(&requested.metadata),
         };
         protocols.iter().map(copy).collect()
     }

@@ -76,6 +76,6 @@ pub use state::StateName;
 pub use view::{GroupView, MemberView, OffsetView};
 
 /// Copies a string, because a slice would keep the request's whole frame in memory.
-fn copy_text(text: &StrBytes) -> Arc<str> {
+fn copy_string(text: &StrBytes) -> Arc<str> {
     Arc::from(text.as_str())
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Uuid, Wall};
+use shore_base::{Uuid, WallTime};
 use shore_wire::messages::StrBytes;
 use shore_wire::records::group::OffsetCommitValue;
 
@@ -32,9 +32,9 @@ pub(super) struct StoredOffset {
     /// -1 if the client did not send one.
     pub leader_epoch: i32,
     pub metadata: Arc<str>,
-    pub committed_at: Wall,
+    pub committed_at: WallTime,
     /// Set if the client requested a retention time.
-    pub expires_at: Option<Wall>,
+    pub expires_at: Option<WallTime>,
     /// Zero in records of old brokers.
     pub topic_id: Uuid,
     /// The position among the offset records of the shard. Of two commits, the later record wins.
@@ -157,8 +157,8 @@ impl From<OffsetCommitValue> for StoredOffset {
             offset: value.offset,
             leader_epoch: value.leader_epoch,
             metadata: Arc::from(value.metadata.as_str()),
-            committed_at: Wall::from_millis(value.commit_timestamp),
-            expires_at: (value.expire_timestamp != -1).then(|| Wall::from_millis(value.expire_timestamp)),
+            committed_at: WallTime::from_millis(value.commit_timestamp),
+            expires_at: (value.expire_timestamp != -1).then(|| WallTime::from_millis(value.expire_timestamp)),
             topic_id: value.topic_id,
             order: 0,
         }

@@ -1,7 +1,7 @@
 //! The coordinator's outputs: responses, writes and events.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{ControlKind, end_transaction_marker};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, EncodeError, Frame};
@@ -37,13 +37,13 @@ pub struct GroupMarker {
 
 impl GroupMarker {
     /// The marker as a batch. Markers of other topics have the same format.
-    pub fn batch(&self, wall: Wall) -> Bytes {
+    pub fn batch(&self, wall: WallTime) -> Bytes {
         let kind = if self.commit { ControlKind::Commit } else { ControlKind::Abort };
         end_transaction_marker(kind, self.producer_id, self.producer_epoch, self.coordinator_epoch, wall.as_millis())
     }
 }
 
-/// Work for the broker.
+/// An output that the broker must handle.
 #[derive(Clone, Debug)]
 pub enum GroupOutput {
     /// Append `records` as one batch to partition `write.partition` of `__consumer_offsets`. Call

@@ -36,8 +36,8 @@ impl Group {
         let size = votes.len();
         votes.sort_by_key(|(name, _)| hash_map_bucket(string_hash(name), size));
         // `max_by_key` would return the last protocol with the most votes, not the first.
-        let most = votes.iter().map(|(_, count)| *count).max()?;
-        votes.iter().find(|(_, count)| *count == most).map(|(name, _)| (*name).clone())
+        let max_votes = votes.iter().map(|(_, count)| *count).max()?;
+        votes.iter().find(|(_, count)| *count == max_votes).map(|(name, _)| (*name).clone())
     }
 
     pub fn count_protocols(&mut self, protocols: &[Protocol], add: bool) {

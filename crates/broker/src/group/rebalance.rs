@@ -11,15 +11,15 @@ use super::effects::Effects;
 use super::event::{GroupEvent, RemovalReason};
 use super::member::Member;
 use super::shard::{FollowUp, Proposal};
-use super::state::{GroupState, InitialDelay, StateName, Syncs};
+use super::state::{GroupState, InitialDelay, PendingSyncs, StateName};
 use super::sync::sync_error;
 use super::timer::{GroupTimer, millis};
 
 impl Group {
     /// Starts a rebalance, or completes the current one if all members have joined.
-    pub fn rebalance(&mut self, fx: &mut Effects, why: impl FnOnce() -> String) -> Option<Proposal> {
-        if self.state.name().may_become(StateName::PreparingRebalance) {
-            self.prepare_rebalance(fx, why)
+    pub fn rebalance(&mut self, fx: &mut Effects, reason: impl FnOnce() -> String) -> Option<Proposal> {
+        if self.state.name().can_transition_to(StateName::PreparingRebalance) {
+            self.prepare_rebalance(fx, reason)
         } else {
             self.complete_joins_if_ready(fx)
         }
@@ -27,7 +27,7 @@ impl Group {
 
     /// Starts a rebalance. Members that wait for their assignment get an error now, the others with their next
     /// heartbeat.
-    pub fn prepare_rebalance(&mut self, fx: &mut Effects, why: impl FnOnce() -> String) -> Option<Proposal> {
+    pub fn prepare_rebalance(&mut self, fx: &mut Effects, reason: impl FnOnce() -> String) -> Option<Proposal> {
         if self.is(StateName::CompletingRebalance) {
             self.reset_assignments(fx, ErrorCode::RebalanceInProgress);
         }
@@ -37,15 +37,15 @@ impl Group {
             let remaining = self.rebalance_timeout().saturating_sub(delay);
             let timer = Some(fx.timers.set(fx.now + delay, timer));
             let initial = Some(InitialDelay { current: delay, remaining, member_added: false });
-            self.transition_to(fx, GroupState::PreparingRebalance { initial, timer }, why);
+            self.transition_to(fx, GroupState::PreparingRebalance { initial, timer }, reason);
             return None;
         }
         if self.all_joined() {
-            self.transition_to(fx, GroupState::PreparingRebalance { initial: None, timer: None }, why);
+            self.transition_to(fx, GroupState::PreparingRebalance { initial: None, timer: None }, reason);
             return self.complete_joins(fx);
         }
         let timer = Some(fx.timers.set(fx.now + self.rebalance_timeout(), timer));
-        self.transition_to(fx, GroupState::PreparingRebalance { initial: None, timer }, why);
+        self.transition_to(fx, GroupState::PreparingRebalance { initial: None, timer }, reason);
         None
     }
 
@@ -108,11 +108,11 @@ impl Group {
         }
         let ids = self.member_ids();
         let timer = self.timer(GroupTimer::Sync);
-        let syncs = Syncs {
+        let pending_syncs = PendingSyncs {
             pending: ids.iter().cloned().collect(),
             timer: Some(fx.timers.set(fx.now + self.rebalance_timeout(), timer)),
         };
-        self.transition_to(fx, GroupState::CompletingRebalance(syncs), || "all members joined".to_owned());
+        self.transition_to(fx, GroupState::CompletingRebalance(pending_syncs), || "all members joined".to_owned());
         self.emit_generation(fx);
         for id in ids {
             let response = self.join_response(&id);

@@ -3,31 +3,32 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::messages::StrBytes;
 use shore_wire::records::group::{GroupMetadataValue, GroupRecord, MemberMetadata};
 
 use super::classic::{Creation, Group};
-use super::copy_text;
+use super::copy_string;
 use super::member::{Member, Protocol};
 use super::state::GroupState;
 
 impl Group {
     /// Restores a group from its record.
     pub fn load(id: Arc<str>, partition: i32, value: &GroupMetadataValue) -> Self {
-        let mut group = Self::new(id, partition, Wall::default());
-        group.since = (value.current_state_timestamp != -1).then(|| Wall::from_millis(value.current_state_timestamp));
+        let mut group = Self::new(id, partition, WallTime::default());
+        group.since =
+            (value.current_state_timestamp != -1).then(|| WallTime::from_millis(value.current_state_timestamp));
         group.creation = Creation::Written;
         group.generation = value.generation;
-        group.protocol_type = Some(copy_text(&value.protocol_type)).filter(|name| !name.is_empty());
-        group.protocol = value.protocol.as_ref().map(copy_text);
+        group.protocol_type = Some(copy_string(&value.protocol_type)).filter(|name| !name.is_empty());
+        group.protocol = value.protocol.as_ref().map(copy_string);
         if !value.members.is_empty() {
             group.state = GroupState::Stable(Default::default());
         }
         for member in &value.members {
             group.insert_member(group.loaded_member(member));
         }
-        group.leader = value.leader.as_ref().map(copy_text).filter(|leader| group.members.contains_key(leader));
+        group.leader = value.leader.as_ref().map(copy_string).filter(|leader| group.members.contains_key(leader));
         group.elect_leader_if_missing();
         group.subscribed = group.subscribed_topics();
         group
@@ -37,10 +38,10 @@ impl Group {
         let rebalance_timeout_ms =
             if member.rebalance_timeout == -1 { member.session_timeout } else { member.rebalance_timeout };
         Member {
-            id: copy_text(&member.member_id),
-            instance: member.group_instance_id.as_ref().map(copy_text),
-            client_id: copy_text(&member.client_id),
-            client_host: copy_text(&member.client_host),
+            id: copy_string(&member.member_id),
+            instance: member.group_instance_id.as_ref().map(copy_string),
+            client_id: copy_string(&member.client_id),
+            client_host: copy_string(&member.client_host),
             rebalance_timeout_ms,
             session_timeout_ms: member.session_timeout,
             protocols: vec![Protocol {
@@ -72,7 +73,7 @@ impl Group {
             generation: self.generation,
             protocol: self.protocol.as_deref().map(StrBytes::from),
             leader: self.leader.as_deref().map(StrBytes::from),
-            current_state_timestamp: self.since.map_or(-1, Wall::as_millis),
+            current_state_timestamp: self.since.map_or(-1, WallTime::as_millis),
             members: self.members.values().map(member).collect(),
         };
         GroupRecord::GroupMetadata { group: (&*self.id).into(), value: Some(value) }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{HeartbeatRequest, HeartbeatResponse};
 
@@ -17,7 +17,7 @@ use super::state::StateName;
 use super::timer::{GroupTimer, TimerId, millis};
 
 impl GroupCoordinator {
-    pub fn heartbeat(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &HeartbeatRequest) {
+    pub fn heartbeat(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &HeartbeatRequest) {
         self.set_time(now, wall);
         if request.group_id.is_empty() {
             return self.fx.respond(caller.request, heartbeat_response(Err(ErrorCode::InvalidGroupId)));

@@ -8,7 +8,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::records::group::{GroupRecord, OffsetCommitValue, TooLong};
 
 use super::classic::{Creation, Group};
-use super::copy_text;
+use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::input::Producer;
@@ -151,7 +151,7 @@ impl Shard {
     pub fn apply(&mut self, fx: &mut Effects, record: GroupRecord, producer_id: Option<i64>, write: Option<WriteId>) {
         match record {
             GroupRecord::OffsetCommit { group, topic, partition, value } => {
-                let (group, topic) = (copy_text(&group), copy_text(&topic));
+                let (group, topic) = (copy_string(&group), copy_string(&topic));
                 if value.is_some() {
                     self.ensure_group(fx, &group, write);
                 }
@@ -169,9 +169,9 @@ impl Shard {
             }
             GroupRecord::GroupMetadata { group, value: Some(value) } => match write {
                 // A live group is already in the state that its record describes.
-                Some(_) => self.ensure_group(fx, &copy_text(&group), write),
+                Some(_) => self.ensure_group(fx, &copy_string(&group), write),
                 None => {
-                    let group = Group::load(copy_text(&group), self.partition, &value);
+                    let group = Group::load(copy_string(&group), self.partition, &value);
                     self.groups.insert(group.id.clone(), group);
                 }
             },
@@ -250,8 +250,8 @@ impl Shard {
                 let first = self.writes.partition_point(|earlier| earlier.id < write);
                 let failed = self.writes.split_off(first);
                 let mut follow_ups = Vec::new();
-                for lost in failed.into_iter().rev() {
-                    follow_ups.push(self.roll_back(fx, lost, error));
+                for failed_write in failed.into_iter().rev() {
+                    follow_ups.push(self.roll_back(fx, failed_write, error));
                 }
                 for follow_up in follow_ups.into_iter().rev().flatten() {
                     self.run_follow_up(fx, follow_up, Err(error));

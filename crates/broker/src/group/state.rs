@@ -26,9 +26,9 @@ pub(super) enum GroupState {
         timer: Option<TimerId>,
     },
     /// A new generation has begun, and its leader has to send the assignment.
-    CompletingRebalance(Syncs),
+    CompletingRebalance(PendingSyncs),
     /// The assignment is stored, and members can fetch it with SyncGroup.
-    Stable(Syncs),
+    Stable(PendingSyncs),
     /// The group was unloaded, or could not be created.
     Dead,
 }
@@ -48,7 +48,7 @@ pub(super) struct InitialDelay {
 /// is replaced before it sent SyncGroup, its old id stays here, as in Kafka, and the group rebalances when the timer
 /// fires.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Syncs {
+pub(super) struct PendingSyncs {
     pub pending: BTreeSet<Arc<str>>,
     pub timer: Option<TimerId>,
 }
@@ -76,13 +76,18 @@ impl GroupState {
 
     /// Changes the state and returns the old one.
     pub fn transition(&mut self, to: Self) -> Self {
-        assert!(self.name().may_become(to.name()), "a group cannot go from {:?} to {:?}", self.name(), to.name());
+        assert!(
+            self.name().can_transition_to(to.name()),
+            "a group cannot go from {:?} to {:?}",
+            self.name(),
+            to.name()
+        );
         std::mem::replace(self, to)
     }
 }
 
 impl StateName {
-    pub const fn may_become(self, to: Self) -> bool {
+    pub const fn can_transition_to(self, to: Self) -> bool {
         match to {
             Self::PreparingRebalance => matches!(self, Self::Stable | Self::CompletingRebalance | Self::Empty),
             Self::CompletingRebalance | Self::Empty => matches!(self, Self::PreparingRebalance),

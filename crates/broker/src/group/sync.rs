@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{StrBytes, SyncGroupRequest, SyncGroupResponse};
 
@@ -18,7 +18,7 @@ use super::shard::{FollowUp, Proposal, Shard, response_error};
 use super::state::{GroupState, StateName};
 
 impl GroupCoordinator {
-    pub fn sync_group(&mut self, now: Instant, wall: Wall, caller: &Caller<'_>, request: &SyncGroupRequest) {
+    pub fn sync_group(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &SyncGroupRequest) {
         self.set_time(now, wall);
         let waiting = Waiting::of(caller);
         if request.group_id.is_empty() {
@@ -69,8 +69,8 @@ impl Shard {
             Err(error) => {
                 let error = response_error(error);
                 group.reset_assignments(fx, error);
-                let why = || format!("the assignment of {leader} could not be stored: {}", error.name());
-                if let Some(proposal) = group.rebalance(fx, why) {
+                let reason = || format!("the assignment of {leader} could not be stored: {}", error.name());
+                if let Some(proposal) = group.rebalance(fx, reason) {
                     self.propose(fx, proposal);
                 }
             }
@@ -109,8 +109,8 @@ impl Group {
 
     fn validate_sync(&self, request: &SyncGroupRequest) -> Result<(), ErrorCode> {
         self.validate_member(&request.member_id, request.group_instance_id.as_deref())?;
-        let differs = |theirs: Option<&StrBytes>, ours: Option<&Arc<str>>| match (theirs, ours) {
-            (Some(theirs), Some(ours)) => **ours != *theirs.as_str(),
+        let differs = |requested: Option<&StrBytes>, current: Option<&Arc<str>>| match (requested, current) {
+            (Some(requested), Some(current)) => **current != *requested.as_str(),
             _ => false,
         };
         if request.generation_id != self.generation {
@@ -126,10 +126,10 @@ impl Group {
 
     /// Records that a member sent SyncGroup, and cancels the timer after the last one.
     fn mark_synced(&mut self, fx: &mut Effects, id: &str) {
-        if let Some(syncs) = self.syncs() {
-            syncs.pending.remove(id);
-            if syncs.pending.is_empty() {
-                fx.timers.cancel(&mut syncs.timer);
+        if let Some(pending_syncs) = self.pending_syncs() {
+            pending_syncs.pending.remove(id);
+            if pending_syncs.pending.is_empty() {
+                fx.timers.cancel(&mut pending_syncs.timer);
             }
         }
     }
@@ -138,9 +138,9 @@ impl Group {
     /// are ignored.
     fn propose_assignment(&self, leader: &str, request: &SyncGroupRequest) -> Proposal {
         let mut assignment: BTreeMap<Arc<str>, Bytes> = BTreeMap::new();
-        for theirs in &request.assignments {
-            if let Some((id, _)) = self.members.get_key_value(theirs.member_id.as_str()) {
-                assignment.insert(id.clone(), Bytes::copy_from_slice(&theirs.assignment));
+        for entry in &request.assignments {
+            if let Some((id, _)) = self.members.get_key_value(entry.member_id.as_str()) {
+                assignment.insert(id.clone(), Bytes::copy_from_slice(&entry.assignment));
             }
         }
         let record = self.record(|member| assignment.get(&member.id).cloned().unwrap_or_default());
@@ -162,8 +162,8 @@ impl Group {
             self.complete_sync(fx, &id, response);
         }
         // The remaining members must still send SyncGroup.
-        let syncs = self.syncs().map(std::mem::take).unwrap_or_default();
-        self.transition_to(fx, GroupState::Stable(syncs), || "the assignment is stored".to_owned());
+        let pending_syncs = self.pending_syncs().map(std::mem::take).unwrap_or_default();
+        self.transition_to(fx, GroupState::Stable(pending_syncs), || "the assignment is stored".to_owned());
         fx.emit(|| GroupEvent::Assigned { group: self.id.clone(), generation: self.generation });
     }
 
@@ -187,9 +187,9 @@ impl Group {
 
     /// Removes members that joined but did not send SyncGroup in time, and starts a rebalance.
     pub fn handle_sync_timeout(&mut self, fx: &mut Effects) -> Option<Proposal> {
-        let syncs = self.syncs()?;
-        syncs.timer = None;
-        let unsynced = std::mem::take(&mut syncs.pending);
+        let pending_syncs = self.pending_syncs()?;
+        pending_syncs.timer = None;
+        let unsynced = std::mem::take(&mut pending_syncs.pending);
         if unsynced.is_empty() {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::{Instant, Uuid, Wall};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
@@ -10,7 +10,7 @@ use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 use super::classic::Group;
 use super::commit::add_record;
 use super::coordinator::GroupCoordinator;
-use super::copy_text;
+use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::input::{Caller, Producer};
@@ -26,7 +26,7 @@ impl GroupCoordinator {
     pub fn commit_offsets_in_transaction(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         caller: &Caller<'_>,
         request: &TxnOffsetCommitRequest,
         producer: Producer,
@@ -49,7 +49,7 @@ impl GroupCoordinator {
     pub fn complete_transaction(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         partition: i32,
         marker: GroupMarker,
         (request, slot): (RequestId, usize),
@@ -89,7 +89,7 @@ impl Shard {
         let records = commit_records(fx, request, &mut response);
         let partitions = records.len() as u32;
         fx.emit(|| GroupEvent::OffsetsPending {
-            group: copy_text(&request.group_id),
+            group: copy_string(&request.group_id),
             producer_id: producer.id,
             partitions,
         });

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 
 use super::classic::Group;
 use super::consumer_protocol;
@@ -18,7 +18,7 @@ pub struct GroupView {
     pub partition: i32,
     pub state: StateName,
     /// When the group entered its state.
-    pub since: Option<Wall>,
+    pub since: Option<WallTime>,
     pub generation: i32,
     pub protocol_type: Option<Arc<str>>,
     pub protocol: Option<Arc<str>>,
@@ -56,7 +56,7 @@ pub struct OffsetView {
     pub offset: i64,
     pub leader_epoch: i32,
     pub metadata: Arc<str>,
-    pub committed_at: Wall,
+    pub committed_at: WallTime,
 }
 
 impl GroupCoordinator {

@@ -68,7 +68,7 @@ impl NodeConfig {
             Role::Controller => "controller",
         };
         let roles = self.static_configs.get("process.roles");
-        roles.is_none_or(|roles| roles.split(',').any(|given| given.trim() == name))
+        roles.is_none_or(|roles| roles.split(',').any(|role_name| role_name.trim() == name))
     }
 
     /// The voters of `controller.quorum.voters`. Empty for a single-node cluster.

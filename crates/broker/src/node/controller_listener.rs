@@ -64,13 +64,13 @@ fn serve_received(
 ) -> Result<Option<End>, DecodeError> {
     let Received { api, body, reply_to: mut to } = received.clone();
     let (_, versions) = APIS.iter().find(|(key, _)| *key == api).ok_or(DecodeError::UnknownApiKey(api.key()))?;
-    let is_known = versions.contains(to.version);
+    let is_supported = versions.contains(to.version);
     match (api, controller) {
-        (ApiKey::ApiVersions, _) if !is_known => {
+        (ApiKey::ApiVersions, _) if !is_supported => {
             to.version = 0;
             return Ok(Some(End::Response(to.frame(&unsupported_version()))));
         }
-        (_, _) if !is_known => {
+        (_, _) if !is_supported => {
             return Err(DecodeError::UnsupportedVersion { api: api.name(), version: to.version });
         }
         (ApiKey::ApiVersions, _) => {

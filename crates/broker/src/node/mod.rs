@@ -2,7 +2,7 @@
 //!
 //! - `config`: the config of a node
 //! - `controller_listener`: the requests to the controllers
-//! - `network`: the requests that a node gets and sends
+//! - `network`: inbound and outbound requests
 //! - `store`: the calls to its store
 
 mod config;
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Uuid, Wall};
+use shore_base::{ConnId, Instant, Uuid, WallTime};
 use shore_log::storage::{StoreCall, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
@@ -54,8 +54,8 @@ pub enum Input {
     /// The reply to a store call.
     Store(StoreReply),
     /// The wall clock has shifted relative to the virtual clock, for example while the host was suspended. `offset` is
-    /// the wall clock's time at [`Instant::ZERO`].
-    WallClock { offset: Wall },
+    /// the wall-clock time at [`Instant::ZERO`].
+    WallClock { offset: WallTime },
     /// Accept no more requests, close the logs, then emit [`Output::Stopped`].
     Stop,
     /// The time of [`Node::next_wake`] has come.
@@ -75,7 +75,7 @@ pub enum Output {
         conn: ConnId,
         reason: String,
     },
-    /// Open a connection to another node. The node chooses `conn`, and uses it in `Send` and `HangUp`.
+    /// Open a connection to another node. The node chooses `conn`, and uses it in `Send` and `Disconnect`.
     Dial {
         conn: ConnId,
         host: String,
@@ -86,7 +86,8 @@ pub enum Output {
         conn: ConnId,
         frame: Bytes,
     },
-    HangUp {
+    /// Close a connection that `Dial` opened.
+    Disconnect {
         conn: ConnId,
     },
     Store(StoreCall),
@@ -112,7 +113,7 @@ pub struct Node {
     config: Arc<NodeConfig>,
     settings: Arc<Settings>,
     now: Instant,
-    wall_offset: Wall,
+    wall_offset: WallTime,
     observed: bool,
     phase: Phase,
     connections: Connections,
@@ -170,7 +171,7 @@ impl Phase {
 
 impl Node {
     /// Creates a node, which starts to boot. Returns an error if Kafka would not start with this config.
-    pub fn new(config: NodeConfig, now: Instant, wall_offset: Wall) -> Result<Self, String> {
+    pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, String> {
         config::refuse_host_configs(&config.static_configs)?;
         let settings = Arc::new(Settings::new(config.server_properties())?);
         let (id, configured) = (config.node_id, settings.int("node.id"));
@@ -259,8 +260,8 @@ impl Node {
         self.view_with(true)
     }
 
-    /// Like [`Self::view`]. Without `internal_partitions`, internal topics have no partitions: together they have a
-    /// hundred, which the UI rarely shows.
+    /// Like [`Self::view`], but omits the partitions of internal topics unless `internal_partitions` is set. There are
+    /// a hundred of them, and the UI rarely shows them.
     pub fn view_with(&self, internal_partitions: bool) -> NodeView {
         let mut view = NodeView {
             node_id: self.config.node_id,
@@ -307,7 +308,7 @@ impl Node {
         [retry, quorum, controller, broker, channels].into_iter().flatten().min_by_key(|(at, _)| *at)
     }
 
-    fn wall(&self) -> Wall {
+    fn wall(&self) -> WallTime {
         self.wall_offset.at(self.now)
     }
 
@@ -364,9 +365,9 @@ impl Node {
 
     /// Routes the outputs of the quorum, the controller, the broker and the channels. Returns whether there were any.
     fn deliver_messages(&mut self) -> bool {
-        let mut is_active = self.apply_election_result();
+        let mut made_progress = self.apply_election_result();
         while let Some(output) = self.phase.machines_mut().and_then(|machines| machines.controller.as_mut()?.poll()) {
-            is_active = true;
+            made_progress = true;
             match output {
                 ControllerOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
                 ControllerOutput::End { request, end } => self.end_request(request, end),
@@ -379,7 +380,7 @@ impl Node {
             }
             if let Some(broker) = broker {
                 while let Some(records) = quorum.committed_from(broker.image_end()) {
-                    is_active = true;
+                    made_progress = true;
                     let before = broker.image_end();
                     broker.apply_metadata(&records);
                     assert!(
@@ -391,31 +392,31 @@ impl Node {
             if let Some(controller) = controller
                 && controller.committed() < quorum.high_watermark()
             {
-                is_active = true;
+                made_progress = true;
                 controller.commit(quorum);
             }
             quorum.send();
         }
         while let Some(output) = self.phase.machines_mut().and_then(|machines| machines.quorum.poll()) {
-            is_active = true;
+            made_progress = true;
             match output {
                 QuorumOutput::Respond { request, frame } => self.end_request(request, End::Response(frame)),
                 QuorumOutput::Send(request) => self.channels.send(self.now, request),
             }
         }
         while let Some(output) = self.phase.machines_mut().and_then(|machines| machines.broker.as_mut()?.poll()) {
-            is_active = true;
+            made_progress = true;
             self.handle_broker_output(output);
         }
         while let Some(output) = self.channels.poll() {
-            is_active = true;
+            made_progress = true;
             self.handle_channel_output(output);
         }
         while let Some(completion) = self.channels.next_completion() {
-            is_active = true;
+            made_progress = true;
             self.handle_completion(completion);
         }
-        is_active
+        made_progress
     }
 
     /// Applies the result of an election: the leader runs the active controller, and the other nodes send their

@@ -1,5 +1,5 @@
-//! The requests that a node gets and sends. A channel to the node itself is an ordinary connection that the host does
-//! not see.
+//! A node's inbound and outbound requests. A channel to the node itself is a loopback connection that the host does not
+//! see.
 
 use shore_base::ConnId;
 
@@ -10,13 +10,13 @@ use crate::channels::{ChannelOutput, Completion, Destination};
 use crate::connection::{End, Next};
 use crate::event::Event;
 
-/// The address of the node's connections to itself.
-const OWN_HOST: &str = "127.0.0.1";
+/// The client host of loopback connections.
+const LOOPBACK_HOST: &str = "127.0.0.1";
 
 /// The resolved address of a destination.
 enum Address {
-    Own(Role),
-    Other(String, u16),
+    Loopback(Role),
+    Remote(String, u16),
     /// The broker is not registered.
     Unknown,
 }
@@ -25,38 +25,38 @@ impl Node {
     pub(super) fn handle_channel_output(&mut self, output: ChannelOutput) {
         match output {
             ChannelOutput::Dial { conn, to } => match self.address(to) {
-                Address::Own(role) => {
-                    self.connections.open(own_connection(conn), role, OWN_HOST, false);
+                Address::Loopback(role) => {
+                    self.connections.open(loopback_connection(conn), role, LOOPBACK_HOST, false);
                     self.channels.opened(self.now, conn);
                 }
-                Address::Other(host, port) => self.outputs.push_back(Output::Dial { conn, host, port }),
+                Address::Remote(host, port) => self.outputs.push_back(Output::Dial { conn, host, port }),
                 Address::Unknown => self.channels.closed(self.now, conn),
             },
-            ChannelOutput::Send { conn, frame } if self.connections.has(own_connection(conn)) => {
-                self.connections.push(own_connection(conn), frame);
+            ChannelOutput::Send { conn, frame } if self.connections.has(loopback_connection(conn)) => {
+                self.connections.push(loopback_connection(conn), frame);
             }
             ChannelOutput::Send { conn, frame } => self.outputs.push_back(Output::Send { conn, frame }),
-            ChannelOutput::Hangup { conn } if self.connections.has(own_connection(conn)) => {
-                self.drop_connection(own_connection(conn));
+            ChannelOutput::Disconnect { conn } if self.connections.has(loopback_connection(conn)) => {
+                self.drop_connection(loopback_connection(conn));
             }
-            ChannelOutput::Hangup { conn } => self.outputs.push_back(Output::HangUp { conn }),
+            ChannelOutput::Disconnect { conn } => self.outputs.push_back(Output::Disconnect { conn }),
         }
     }
 
     fn address(&self, to: Destination) -> Address {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines() else { return Address::Unknown };
         match to {
-            Destination::Controller if quorum.is_leader() => Address::Own(Role::Controller),
+            Destination::Controller if quorum.is_leader() => Address::Loopback(Role::Controller),
             Destination::Controller => match quorum.leader().filter(|&leader| leader != quorum.id()) {
                 Some(leader) => self.address(Destination::Voter(leader)),
                 None => Address::Unknown,
             },
             Destination::Voter(id) => {
-                quorum.address(id).map_or(Address::Unknown, |voter| Address::Other(voter.host.clone(), voter.port))
+                quorum.address(id).map_or(Address::Unknown, |voter| Address::Remote(voter.host.clone(), voter.port))
             }
-            Destination::Node(id) if id == self.config.node_id.0 => Address::Own(Role::Broker),
+            Destination::Node(id) if id == self.config.node_id.0 => Address::Loopback(Role::Broker),
             Destination::Node(id) => match broker.as_ref().and_then(|broker| broker.image.end_point(id)) {
-                Some(end_point) => Address::Other(end_point.host.clone(), end_point.port),
+                Some(end_point) => Address::Remote(end_point.host.clone(), end_point.port),
                 None => Address::Unknown,
             },
         }
@@ -91,7 +91,7 @@ impl Node {
             }
             (Role::Broker, Some(broker)) => {
                 let ctx = broker.serve(id, conn, &client_host, &frame);
-                if let Some(ctx) = ctx.filter(|_| self.observed && !is_own(conn)) {
+                if let Some(ctx) = ctx.filter(|_| self.observed && !is_loopback(conn)) {
                     self.outputs.push_back(Output::Event(request_event(&ctx, frame.len())));
                     self.connections.set_context(id, ctx);
                 }
@@ -107,10 +107,10 @@ impl Node {
         let Some(conn) = self.connections.end(request, end) else { return };
         while let Some((end, ctx)) = self.connections.next_ended(conn) {
             match end {
-                End::Response(frame) if is_own(conn) => {
+                End::Response(frame) if is_loopback(conn) => {
                     self.channels.handle_response(self.now, channel_of(conn), frame.body())
                 }
-                End::Close(_) if is_own(conn) => {
+                End::Close(_) if is_loopback(conn) => {
                     self.drop_connection(conn);
                     self.channels.closed(self.now, channel_of(conn));
                 }
@@ -140,20 +140,20 @@ impl Node {
     }
 }
 
-/// Marks the ids of the node's connections to itself.
-const OWN: u64 = 1 << 63;
+/// The bit that marks the ids of loopback connections.
+const LOOPBACK_BIT: u64 = 1 << 63;
 
-/// The connection at the other end of a channel that leads to this node itself.
-fn own_connection(channel: ConnId) -> ConnId {
-    ConnId(channel.0 | OWN)
+/// The inbound end of a channel from this node to itself.
+fn loopback_connection(channel: ConnId) -> ConnId {
+    ConnId(channel.0 | LOOPBACK_BIT)
 }
 
-fn channel_of(own_connection: ConnId) -> ConnId {
-    ConnId(own_connection.0 & !OWN)
+fn channel_of(loopback_connection: ConnId) -> ConnId {
+    ConnId(loopback_connection.0 & !LOOPBACK_BIT)
 }
 
-fn is_own(conn: ConnId) -> bool {
-    conn.0 & OWN != 0
+fn is_loopback(conn: ConnId) -> bool {
+    conn.0 & LOOPBACK_BIT != 0
 }
 
 fn response_event(ctx: &RequestContext, bytes: usize) -> Event {

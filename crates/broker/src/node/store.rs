@@ -1,4 +1,4 @@
-//! The calls of a node to its store.
+//! A node's store calls.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ pub(super) struct Write {
     /// The end of the metadata log that this write stores.
     metadata_end: i64,
     /// The ends of the other logs that this write stores.
-    covered: Vec<Extent>,
+    extents: Vec<Extent>,
     other_ops: Vec<StoreOp>,
     cleaner_call: Option<u64>,
 }
@@ -63,9 +63,10 @@ impl Node {
     /// Starts a write, unless one is in flight. Returns whether this changed anything.
     pub(super) fn flush(&mut self) -> bool {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() else { return false };
-        let is_active = self.config.durability == Durability::Memory && broker.as_mut().is_some_and(mark_all_durable);
+        let made_progress =
+            self.config.durability == Durability::Memory && broker.as_mut().is_some_and(mark_all_durable);
         if self.store.in_flight.is_some() || self.store.retry_at.is_some() {
-            return is_active;
+            return made_progress;
         }
         let other_ops = std::mem::take(&mut self.store.other_ops);
         let mut ops = other_ops.clone();
@@ -77,19 +78,19 @@ impl Node {
             self.config.durability == Durability::Synced || (quorum.has_other_nodes() && !metadata_ops.is_empty());
         ops.append(&mut metadata_ops);
         let metadata_end = quorum.log.end_offset();
-        let covered = broker.as_mut().map(|broker| broker.replicas.take_ops(&mut ops)).unwrap_or_default();
+        let extents = broker.as_mut().map(|broker| broker.replicas.take_ops(&mut ops)).unwrap_or_default();
         if ops.is_empty() {
             // There is nothing to write if all batches were duplicates.
-            broker.iter_mut().for_each(|broker| broker.mark_stored(&covered));
-            return is_active || !covered.is_empty();
+            broker.iter_mut().for_each(|broker| broker.mark_stored(&extents));
+            return made_progress || !extents.is_empty();
         }
         if must_sync {
             ops.push(StoreOp::Sync);
         }
         let (token, cleaner_call) = (self.store.new_token(), self.store.cleaner_call.take());
-        self.store.in_flight = Some(Write { election, token, metadata_end, covered, other_ops, cleaner_call });
+        self.store.in_flight = Some(Write { election, token, metadata_end, extents, other_ops, cleaner_call });
         self.outputs.push_back(Output::Store(StoreCall::Store { token, ops }));
-        is_active
+        made_progress
     }
 
     pub(super) fn handle_store_reply(&mut self, reply: StoreReply) {
@@ -138,7 +139,7 @@ impl Node {
             quorum.mark_stored(write.metadata_end);
             if let Some(broker) = broker {
                 broker.set_store_failing(false);
-                broker.mark_stored(&write.covered);
+                broker.mark_stored(&write.extents);
                 write.cleaner_call.into_iter().for_each(|call| broker.handle_cleaner_write(call));
             }
         }
@@ -156,11 +157,11 @@ impl Node {
         quorum.roll_back();
         controller.iter_mut().for_each(|controller| controller.roll_back(quorum));
         if let Some(broker) = broker {
-            let mut covered: Vec<PartitionId> = write.covered.iter().map(|stored| stored.id).collect();
-            covered.extend(broker.replicas.dirty_ids());
-            covered.sort();
-            covered.dedup();
-            broker.roll_back(&covered);
+            let mut extents: Vec<PartitionId> = write.extents.iter().map(|stored| stored.id).collect();
+            extents.extend(broker.replicas.dirty_ids());
+            extents.sort();
+            extents.dedup();
+            broker.roll_back(&extents);
             broker.set_store_failing(true);
         }
     }
@@ -194,10 +195,10 @@ impl Node {
         };
         let mut recovery = match loaded {
             Ok(Ok(recovery)) => recovery,
-            Ok(Err(reason)) => return self.refuse_files(reason),
-            Err(why) => {
+            Ok(Err(reason)) => return self.fail_boot(reason),
+            Err(error) => {
                 // The truncation is retried after the backoff.
-                self.report_store_failure(why);
+                self.report_store_failure(error);
                 self.store.retry_at = Some(self.now + BACKOFF);
                 return;
             }
@@ -213,11 +214,11 @@ impl Node {
                 self.store.truncation = Some(Truncation { token, recovery: Some(recovery) });
                 self.outputs.push_back(Output::Store(StoreCall::Load { token, reads }));
             }
-            Err(reason) => self.refuse_files(reason),
+            Err(reason) => self.fail_boot(reason),
         }
     }
 
-    fn refuse_files(&mut self, reason: String) {
+    fn fail_boot(&mut self, reason: String) {
         self.phase = Phase::Stopped;
         self.outputs.push_back(Output::BootFailed { reason });
     }
@@ -245,10 +246,10 @@ impl Node {
 
 /// Marks the appended records of clients as durable, for [`Durability::Memory`]. Returns whether this changed anything.
 fn mark_all_durable(broker: &mut Broker) -> bool {
-    let covered = broker.replicas.dirty_extents();
-    let logs_move = covered.iter().any(|extent| broker.replicas.is_behind(extent));
-    if logs_move {
-        broker.mark_durable(&covered);
+    let extents = broker.replicas.dirty_extents();
+    let has_advanced = extents.iter().any(|extent| broker.replicas.is_behind(extent));
+    if has_advanced {
+        broker.mark_durable(&extents);
     }
-    logs_move
+    has_advanced
 }

@@ -55,7 +55,7 @@ pub(super) struct Votes {
 }
 
 impl Quorum {
-    /// Returns the write of the file `quorum-state`, unless the store has the current state.
+    /// Returns the op that writes `quorum-state`, unless the stored file is up to date.
     pub fn unstored_election(&self) -> Option<(Election, StoreOp)> {
         if self.stored_election == Some(self.election) {
             return None;
@@ -159,7 +159,7 @@ impl Quorum {
     fn count_votes(&mut self) {
         match &self.state {
             State::Prospective(votes) if self.has_won(votes) => self.become_candidate(),
-            State::Prospective(votes) if self.has_lost(votes) => self.give_up_election(),
+            State::Prospective(votes) if self.has_lost(votes) => self.abandon_election(),
             State::Candidate(votes) if self.has_won(votes) => {
                 let granted = votes.granted.clone();
                 self.become_leader(&granted);
@@ -173,13 +173,13 @@ impl Quorum {
         votes.granted.len() > self.voters.len() / 2
     }
 
-    /// Whether a majority is out of reach.
+    /// Whether too many voters have rejected the vote for a majority.
     fn has_lost(&self, votes: &Votes) -> bool {
         votes.rejected.len() >= self.voters.len() - self.voters.len() / 2
     }
 
     /// Returns to the known leader, or waits for another one.
-    fn give_up_election(&mut self) {
+    fn abandon_election(&mut self) {
         match self.election.leader {
             Some(leader) => self.become_follower(self.election.epoch, leader),
             None => self.become_unattached(self.election.epoch),
@@ -187,7 +187,7 @@ impl Quorum {
     }
 
     /// Takes the next step if a timeout has expired.
-    pub(super) fn expire_election(&mut self) {
+    pub(super) fn handle_election_timeout(&mut self) {
         if self.truncation.is_some() {
             return;
         }
@@ -195,7 +195,7 @@ impl Quorum {
         match &self.state {
             State::Unattached { until } | State::Follower { until, .. } if *until <= now => self.become_prospective(),
             State::Candidate(votes) if votes.until <= now => self.become_prospective(),
-            State::Prospective(votes) if votes.until <= now => self.give_up_election(),
+            State::Prospective(votes) if votes.until <= now => self.abandon_election(),
             // In the same epoch, other nodes would still consider this node the leader.
             State::Resigned { until } if *until <= now => self.become_unattached(self.election.epoch + 1),
             State::Leader(leader) if leader.check_quorum_at <= now && self.voters.len() > 1 => self.resign(),
@@ -218,21 +218,21 @@ impl Quorum {
     /// Returns whether the caller should process the rest of the message.
     pub(super) fn observe_epoch(&mut self, error: i16, leader: i32, epoch: i32) -> bool {
         let leader = Some(leader).filter(|leader| *leader >= 0 && *leader != self.id());
-        let known = self.election;
-        if epoch > known.epoch {
+        let current = self.election;
+        if epoch > current.epoch {
             match leader {
                 Some(leader) => self.become_follower(epoch, leader),
                 None => self.become_unattached(epoch),
             }
             return false;
         }
-        if epoch == known.epoch
-            && known.leader.is_none()
+        if epoch == current.epoch
+            && current.leader.is_none()
             && let Some(leader) = leader
         {
             self.become_follower(epoch, leader);
         }
-        epoch == known.epoch && error == ErrorCode::None.code()
+        epoch == current.epoch && error == ErrorCode::None.code()
     }
 
     pub(super) fn vote_request(&self, voter: i32) -> VoteRequest {

@@ -26,8 +26,8 @@ pub(super) struct ParkedFetch {
 impl Quorum {
     pub(super) fn fetch(&mut self, reply_to: ReplyTo, request: FetchRequest) {
         // Versions without topic ids fail, as in Apache Kafka.
-        let is_ours = |topic: &&FetchTopic| from_wire(topic.topic_id) == METADATA_TOPIC_ID;
-        let partition = single(&request.topics).filter(is_ours).and_then(|topic| single(&topic.partitions));
+        let is_metadata_topic = |topic: &&FetchTopic| from_wire(topic.topic_id) == METADATA_TOPIC_ID;
+        let partition = single(&request.topics).filter(is_metadata_topic).and_then(|topic| single(&topic.partitions));
         let partition = partition.filter(|partition| partition.partition == 0).ok_or(ErrorCode::InvalidRequest);
         let partition = match self.check_cluster(request.cluster_id.as_ref()).and(partition) {
             Ok(partition) => partition,
@@ -36,7 +36,7 @@ impl Quorum {
                 return self.respond_to_fetch(reply_to, refusal);
             }
         };
-        if let Some(refused) = self.refuse_fetch(request.max_wait_ms, partition) {
+        if let Some(refused) = self.fetch_error(request.max_wait_ms, partition) {
             return self.respond_with_partition(reply_to, refused);
         }
         let replica = if reply_to.version >= 15 { request.replica_state.replica_id } else { request.replica_id };
@@ -85,35 +85,38 @@ impl Quorum {
     /// Fails all waiting fetches, because this node no longer leads.
     pub(super) fn refuse_parked_fetches(&mut self) {
         for fetch in std::mem::take(&mut self.fetches) {
-            let refused = FetchedPartition { error: ErrorCode::NotLeaderOrFollower, ..self.fetched() };
+            let refused = FetchedPartition { error: ErrorCode::NotLeaderOrFollower, ..self.empty_partition() };
             self.respond_with_partition(fetch.reply_to, refused);
         }
     }
 
     /// Checks the epochs in a fetch. Returns the response if the fetching node has to find another leader, or to
     /// truncate its log.
-    fn refuse_fetch(&self, max_wait_ms: i32, requested: &FetchPartition) -> Option<FetchedPartition> {
-        let (known, last) = (requested.current_leader_epoch, requested.last_fetched_epoch);
-        let refuse = |error| Some(FetchedPartition { error, high_watermark: -1, ..self.fetched() });
-        if max_wait_ms < 0 || requested.fetch_offset < 0 || last < 0 || last > known {
+    fn fetch_error(&self, max_wait_ms: i32, requested: &FetchPartition) -> Option<FetchedPartition> {
+        let (leader_epoch, last_epoch) = (requested.current_leader_epoch, requested.last_fetched_epoch);
+        let refuse = |error| Some(FetchedPartition { error, high_watermark: -1, ..self.empty_partition() });
+        if max_wait_ms < 0 || requested.fetch_offset < 0 || last_epoch < 0 || last_epoch > leader_epoch {
             return refuse(ErrorCode::InvalidRequest);
         }
-        if known != self.epoch() {
-            let is_old = known < self.epoch();
-            return refuse(if is_old { ErrorCode::FencedLeaderEpoch } else { ErrorCode::UnknownLeaderEpoch });
+        if leader_epoch != self.epoch() {
+            let is_stale = leader_epoch < self.epoch();
+            return refuse(if is_stale { ErrorCode::FencedLeaderEpoch } else { ErrorCode::UnknownLeaderEpoch });
         }
         if !self.is_leader() {
             return refuse(ErrorCode::NotLeaderOrFollower);
         }
-        if requested.fetch_offset == 0 && last == 0 {
+        if requested.fetch_offset == 0 && last_epoch == 0 {
             return None;
         }
-        let (epoch, end_offset) = self.log.end_offset_for_epoch(last);
-        let diverges = epoch != last || end_offset < requested.fetch_offset;
-        diverges.then(|| FetchedPartition { diverging_epoch: Some(EpochEnd { epoch, end_offset }), ..self.fetched() })
+        let (epoch, end_offset) = self.log.end_offset_for_epoch(last_epoch);
+        let diverges = epoch != last_epoch || end_offset < requested.fetch_offset;
+        diverges.then(|| FetchedPartition {
+            diverging_epoch: Some(EpochEnd { epoch, end_offset }),
+            ..self.empty_partition()
+        })
     }
 
-    fn fetched(&self) -> FetchedPartition {
+    fn empty_partition(&self) -> FetchedPartition {
         FetchedPartition {
             high_watermark: self.known_high_watermark(),
             log_start_offset: self.log.start_offset(),
@@ -124,7 +127,7 @@ impl Quorum {
     }
 
     fn complete_fetch(&mut self, fetch: &ParkedFetch) {
-        let mut partition = self.fetched();
+        let mut partition = self.empty_partition();
         match self.log.read(fetch.from, self.log.durable_end(), fetch.max_bytes, true) {
             Ok(Read::Ready { slices, .. }) => partition.records = slices,
             // The metadata log is never evicted from memory.

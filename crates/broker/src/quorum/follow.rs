@@ -44,10 +44,10 @@ impl Quorum {
     /// stores all its records. Observers keep fetching even if their store fails: a broker must know when it is
     /// replaced.
     pub(super) fn next_fetch(&self) -> Option<Instant> {
-        let fetches = matches!(self.state, State::Unattached { .. } | State::Follower { .. });
+        let should_fetch = matches!(self.state, State::Unattached { .. } | State::Follower { .. });
         let is_stored = !self.is_voter() || self.log.durable_end() == self.log.end_offset();
         match self.fetcher.request_state {
-            RequestState::Waiting { until } if fetches && is_stored && self.truncation.is_none() => Some(until),
+            RequestState::Waiting { until } if should_fetch && is_stored && self.truncation.is_none() => Some(until),
             _ => None,
         }
     }
@@ -145,9 +145,9 @@ impl Quorum {
     fn truncate_to(&mut self, epoch: i32, end: i64) -> Result<(), String> {
         let common_end = match self.log.end_offset_for_epoch(epoch) {
             (-1, _) => end,
-            (own, own_end) if own == epoch => own_end.min(end),
+            (local_epoch, local_end) if local_epoch == epoch => local_end.min(end),
             // The next fetch finds the common end, with an older epoch.
-            (_, own_end) => own_end,
+            (_, local_end) => local_end,
         };
         if common_end < self.high_watermark() {
             return Err(format!(

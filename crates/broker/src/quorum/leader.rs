@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Uuid, Wall};
+use shore_base::{Duration, Instant, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
 use shore_wire::messages::{
@@ -19,7 +19,7 @@ use crate::api::text;
 pub(super) struct Leader {
     /// The end of the log when the epoch began. Older records are only committed together with one of this epoch.
     start: i64,
-    /// The voters that have fetched since a majority last did.
+    /// The voters that have fetched since the check quorum timer was last reset.
     fetched: BTreeSet<i32>,
     /// The leader resigns unless a majority fetches before this time (check quorum).
     pub check_quorum_at: Instant,
@@ -32,12 +32,12 @@ pub(super) struct Leader {
 pub(crate) struct Replica {
     pub directory_id: Uuid,
     pub end_offset: i64,
-    pub fetched_at: Wall,
+    pub fetched_at: WallTime,
     /// When the node was last caught up with the leader.
-    pub caught_up_at: Option<Wall>,
+    pub caught_up_at: Option<WallTime>,
 }
 
-/// Observers that have not fetched for this time are forgotten.
+/// Observers that have not fetched for this long are no longer listed.
 const OBSERVER_TIMEOUT_MS: i64 = 300_000;
 
 impl Leader {
@@ -47,7 +47,7 @@ impl Leader {
 }
 
 impl Quorum {
-    /// How long a leader stays in office without fetches from a majority of the voters.
+    /// How long a leader keeps its leadership without fetches from a majority of the voters.
     pub(super) fn check_quorum_interval(&self) -> Duration {
         self.fetch_timeout().saturating_mul(3) / 2
     }
@@ -64,7 +64,7 @@ impl Quorum {
                 leader.check_quorum_at = check_quorum_at;
             }
         }
-        let before = self.replicas.get(&replica).and_then(|known| known.caught_up_at);
+        let before = self.replicas.get(&replica).and_then(|progress| progress.caught_up_at);
         let caught_up_at = if end_offset >= self.log.end_offset() { Some(self.wall) } else { before };
         self.replicas.insert(replica, Replica { directory_id, end_offset, fetched_at: self.wall, caught_up_at });
         self.commit();
@@ -169,13 +169,14 @@ impl Quorum {
     ) -> Result<(), ErrorCode> {
         self.check_sender(requested.leader_id, requested.leader_epoch)?;
         self.observe_epoch(0, requested.leader_id, requested.leader_epoch);
-        let is_for_other = voter_id >= 0 && voter_id != self.id();
-        if is_for_other { Err(ErrorCode::InvalidVoterKey) } else { Ok(()) }
+        let is_for_other_voter = voter_id >= 0 && voter_id != self.id();
+        if is_for_other_voter { Err(ErrorCode::InvalidVoterKey) } else { Ok(()) }
     }
 
     pub(super) fn end_quorum_epoch_request(&self) -> EndQuorumEpochRequest {
         let mut successors: Vec<i32> = self.other_voters().collect();
-        successors.sort_by_key(|voter| std::cmp::Reverse(self.replicas.get(voter).map_or(0, |known| known.end_offset)));
+        successors
+            .sort_by_key(|voter| std::cmp::Reverse(self.replicas.get(voter).map_or(0, |progress| progress.end_offset)));
         let mut partition = end_quorum_epoch_request::PartitionData::default();
         partition.leader_id = self.id();
         partition.leader_epoch = self.election.epoch;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Uuid, Wall};
+use shore_base::{Duration, Instant, Random, Uuid, WallTime};
 use shore_log::{Log, Origin, Read};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
@@ -50,7 +50,7 @@ pub(crate) struct Quorum {
     settings: Arc<Settings>,
     directory_id: shore_wire::messages::Uuid,
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub log: Log,
     /// The state before the first record of the log.
     base: MetadataReplay,
@@ -59,7 +59,7 @@ pub(crate) struct Quorum {
     /// The listeners of the voters. Empty if there are no other nodes.
     addresses: Vec<NodeAddress>,
     election: Election,
-    /// The state that the file `quorum-state` has.
+    /// The stored contents of `quorum-state`.
     stored_election: Option<Election>,
     state: State,
     /// The voters that have not yet responded to the current state's Vote, BeginQuorumEpoch or EndQuorumEpoch request.
@@ -105,7 +105,7 @@ impl Quorum {
         log: Log,
         base: MetadataReplay,
         election: Election,
-        (now, wall): (Instant, Wall),
+        (now, wall): (Instant, WallTime),
     ) -> Self {
         let id = node.node_id.0;
         let addresses = node.voters();
@@ -162,7 +162,7 @@ impl Quorum {
         self.voters.contains(&self.id())
     }
 
-    /// Whether there are other nodes.
+    /// Whether the cluster has more than one node.
     pub fn has_other_nodes(&self) -> bool {
         !self.addresses.is_empty()
     }
@@ -369,7 +369,7 @@ impl Quorum {
 
     pub fn wake(&mut self) {
         self.expire_fetches();
-        self.expire_election();
+        self.handle_election_timeout();
         self.resend_begin_quorum_epoch();
     }
 
@@ -390,7 +390,7 @@ impl Quorum {
 
     /// A voter's controller listener.
     pub fn address(&self, voter: i32) -> Option<&NodeAddress> {
-        self.addresses.iter().find(|known| known.id.0 == voter)
+        self.addresses.iter().find(|address| address.id.0 == voter)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Recovers the metadata log, loads it into memory, and builds an image of the cluster from it.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_log::storage::{FileEntry, FileName, ReadRange};
 use shore_log::{Log, LogConfig, Read, Recovery};
 use shore_wire::batch::batches;
@@ -58,12 +58,12 @@ const SNAPSHOT_BYTES: u64 = 256 << 20;
 impl MetadataRecovery {
     /// Begins to open the log in `dir`, or creates it. `files` are all files of the node. Removes the records from
     /// `end` on.
-    pub fn start(dir: FileName, files: &[FileEntry], end: i64, wall: Wall) -> Self {
-        let own: Vec<FileEntry> = files.iter().filter(|entry| entry.file.is_below(&dir)).cloned().collect();
+    pub fn start(dir: FileName, files: &[FileEntry], end: i64, wall: WallTime) -> Self {
+        let log_files: Vec<FileEntry> = files.iter().filter(|entry| entry.file.is_below(&dir)).cloned().collect();
         let snapshot = |entry: &FileEntry| Some((snapshot_end(&dir, &entry.file)?, entry.file.clone()));
-        let snapshots = own.iter().filter_map(snapshot).collect();
-        let stage = if own.iter().any(|entry| entry.file.as_str().ends_with(".log")) {
-            Stage::Recovering(Box::new(Recovery::truncate(dir, log_config(), 0..end, &own, wall)))
+        let snapshots = log_files.iter().filter_map(snapshot).collect();
+        let stage = if log_files.iter().any(|entry| entry.file.as_str().ends_with(".log")) {
+            Stage::Recovering(Box::new(Recovery::truncate(dir, log_config(), 0..end, &log_files, wall)))
         } else {
             let mut log = Log::create(dir, log_config(), wall);
             log.set_topic_id(METADATA_TOPIC_ID);
@@ -114,7 +114,7 @@ impl MetadataRecovery {
             }
             Stage::Snapshot { log, file, end } => {
                 let snapshot = loaded.first().map_or(&[][..], |bytes| bytes);
-                self.base = MetadataReplay::from_snapshot(snapshot, end).map_err(|why| format!("{file}: {why}"))?;
+                self.base = MetadataReplay::from_snapshot(snapshot, end).map_err(|error| format!("{file}: {error}"))?;
                 self.replay(log)
             }
             Stage::Replaying { mut log, replay, loading } => {
@@ -182,7 +182,7 @@ impl MetadataReplay {
         match replay.step(log) {
             Ok(None) => replay.image,
             Ok(Some(_)) => panic!("the metadata log is never evicted from memory"),
-            Err(why) => panic!("{why}"),
+            Err(error) => panic!("{error}"),
         }
     }
 

@@ -43,14 +43,14 @@ struct Follower {
 
 /// The time, config and metadata that decide which followers are in sync.
 #[derive(Clone, Copy)]
-pub(crate) struct Conditions<'a> {
+pub(crate) struct IsrContext<'a> {
     pub now: Instant,
     /// `replica.lag.time.max.ms`.
     pub max_lag: Duration,
     pub image: &'a MetadataImage,
 }
 
-impl Conditions<'_> {
+impl IsrContext<'_> {
     /// Whether a follower can be an in-sync replica.
     fn is_eligible(&self, id: i32, follower: &Follower) -> bool {
         let is_current =
@@ -190,7 +190,7 @@ impl Leadership {
     }
 
     /// Returns the offset to which the high watermark can advance. `None` while there are too few in-sync replicas.
-    pub fn next_high_watermark(&self, leader_end: i64, min_isr: usize, conditions: &Conditions<'_>) -> Option<i64> {
+    pub fn next_high_watermark(&self, leader_end: i64, min_isr: usize, conditions: &IsrContext<'_>) -> Option<i64> {
         if self.isr.len() < min_isr {
             return None;
         }
@@ -206,7 +206,7 @@ impl Leadership {
 
     /// Adds a follower to the in-sync replicas if it has all committed records. Returns whether the controller has to
     /// confirm a change.
-    pub fn maybe_expand_isr(&mut self, replica: i32, high_watermark: i64, conditions: &Conditions<'_>) -> bool {
+    pub fn maybe_expand_isr(&mut self, replica: i32, high_watermark: i64, conditions: &IsrContext<'_>) -> bool {
         let Some(follower) = self.followers.get(&replica) else { return false };
         let is_in_sync = follower.end_offset >= high_watermark.max(self.epoch_start);
         let can_join = self.pending.is_none() && !self.isr.contains(&replica);
@@ -219,7 +219,7 @@ impl Leadership {
 
     /// Removes the followers that are no longer caught up from the in-sync replicas. Returns whether the controller has
     /// to confirm a change.
-    pub fn maybe_shrink_isr(&mut self, leader_end: i64, conditions: &Conditions<'_>) -> bool {
+    pub fn maybe_shrink_isr(&mut self, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
         let is_lagging =
             |id: &i32| self.followers.get(id).is_some_and(|follower| !follower.is_caught_up(leader_end, conditions));
         if self.pending.is_some() || !self.isr.iter().any(is_lagging) {
@@ -231,7 +231,7 @@ impl Leadership {
 }
 
 impl Follower {
-    fn is_caught_up(&self, leader_end: i64, conditions: &Conditions<'_>) -> bool {
+    fn is_caught_up(&self, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
         self.end_offset == leader_end || self.caught_up_at.is_some_and(|at| at + conditions.max_lag >= conditions.now)
     }
 }
@@ -278,7 +278,7 @@ mod tests {
                 let number = || step.split(['=', '@']).nth(1).expect("a number").parse::<i64>().expect("a number");
                 let now = Instant::ZERO + Duration::from_secs(self.now);
                 let max_lag = Duration::from_secs(30);
-                let conditions = Conditions { now, max_lag, image: &self.image };
+                let conditions = IsrContext { now, max_lag, image: &self.image };
                 match step.split(['=', '@']).next().expect("a step") {
                     "end" => self.end = number(),
                     "wait" => self.now += number() as u64,

@@ -22,18 +22,18 @@ pub(crate) struct Replicas {
     partitions: BTreeMap<Uuid, BTreeMap<i32, Arc<Partition>>>,
     /// Partitions with changes that are not yet part of a store call.
     dirty: BTreeSet<PartitionId>,
-    /// The high watermarks of partitions with several replicas, as the file `replication-offset-checkpoint` has them.
+    /// The high watermarks of partitions with several replicas, as stored in `replication-offset-checkpoint`.
     high_watermarks: OffsetCheckpoint,
     /// The start offsets of logs that start within a segment, for the file `log-start-offset-checkpoint`.
-    starts: OffsetCheckpoint,
-    /// Whether `starts` differs from the file.
-    has_unsaved_starts: bool,
+    start_offsets: OffsetCheckpoint,
+    /// Whether `start_offsets` differs from the file.
+    has_unsaved_start_offsets: bool,
 }
 
 impl Replicas {
-    pub fn new(directory: FileName, starts: OffsetCheckpoint, high_watermarks: OffsetCheckpoint) -> Self {
+    pub fn new(directory: FileName, start_offsets: OffsetCheckpoint, high_watermarks: OffsetCheckpoint) -> Self {
         let (partitions, dirty) = (BTreeMap::new(), BTreeSet::new());
-        Self { directory, partitions, dirty, high_watermarks, starts, has_unsaved_starts: false }
+        Self { directory, partitions, dirty, high_watermarks, start_offsets, has_unsaved_start_offsets: false }
     }
 
     /// Returns the last known high watermark of a partition.
@@ -45,7 +45,7 @@ impl Replicas {
         self.high_watermarks.set(name, Some(offset));
     }
 
-    /// Returns the write of the high watermarks if they have changed.
+    /// Returns the op that writes the high watermark checkpoint, if it has changed.
     pub fn save_high_watermarks(&mut self) -> Option<StoreOp> {
         let mut has_changed = false;
         for partition in self.partitions.values().flat_map(BTreeMap::values).filter(|partition| partition.is_replicated)
@@ -57,14 +57,14 @@ impl Replicas {
         has_changed.then(|| StoreOp::Replace { file, bytes: self.high_watermarks.encode() })
     }
 
-    /// Returns the start offset of a log as the checkpoint has it.
-    pub fn recorded_start(&self, name: &str) -> i64 {
-        self.starts.get(name).unwrap_or(0)
+    /// Returns the checkpointed start offset of a log.
+    pub fn recorded_start_offset(&self, name: &str) -> i64 {
+        self.start_offsets.get(name).unwrap_or(0)
     }
 
     /// Writes the checkpoint again with the next store call, because a store call failed.
-    pub fn mark_starts_unsaved(&mut self) {
-        self.has_unsaved_starts = true;
+    pub fn mark_start_offsets_unsaved(&mut self) {
+        self.has_unsaved_start_offsets = true;
     }
 
     pub fn get(&self, id: PartitionId) -> Option<&Partition> {
@@ -97,7 +97,7 @@ impl Replicas {
             self.partitions.remove(&id.topic);
         }
         let name = removed.log.directory().base_name();
-        self.has_unsaved_starts |= self.starts.set(name, None);
+        self.has_unsaved_start_offsets |= self.start_offsets.set(name, None);
         self.high_watermarks.set(name, None);
         Some(removed)
     }
@@ -106,7 +106,7 @@ impl Replicas {
         self.partitions.values().flat_map(BTreeMap::values).map(Arc::as_ref)
     }
 
-    /// Returns the ids after `after`, or all. For work that is done in steps.
+    /// Returns the ids after `after`, or all ids, so that a scan can resume where it stopped.
     pub fn ids_after(&self, after: Option<PartitionId>) -> impl Iterator<Item = PartitionId> {
         use std::ops::Bound::{Included, Unbounded};
         let from = after.map_or(Unbounded, |after| Included(after.topic));
@@ -124,33 +124,33 @@ impl Replicas {
 
     /// Moves all pending writes to `ops`. Returns the extent of each partition that they store.
     pub fn take_ops(&mut self, ops: &mut Vec<StoreOp>) -> Vec<Extent> {
-        let mut covered = Vec::with_capacity(self.dirty.len());
+        let mut extents = Vec::with_capacity(self.dirty.len());
         // The checkpoint is written twice. Before the logs: a log that starts at offset 0 is new, and must not get the
         // start offset of a deleted topic with the same name. After the logs: all other start offsets. Otherwise
         // deleted records could come back after a crash between the two writes.
         for id in &self.dirty {
             let log = &self.partitions[&id.topic][&id.partition].log;
-            if log.start_offset() == 0 && self.starts.set(log.directory().base_name(), None) {
-                self.has_unsaved_starts = true;
+            if log.start_offset() == 0 && self.start_offsets.set(log.directory().base_name(), None) {
+                self.has_unsaved_start_offsets = true;
             }
         }
-        self.save_starts(ops);
+        self.save_start_offsets(ops);
         while let Some(id) = self.dirty.pop_first() {
             let partition = self.partitions.get_mut(&id.topic).and_then(|topic| topic.get_mut(&id.partition));
             let partition = Arc::make_mut(partition.expect("dirty partitions exist"));
             ops.append(&mut partition.log.take_ops());
-            covered.push(partition.extent());
+            extents.push(partition.extent());
             let (name, start) = (partition.log.directory().base_name(), partition.log.start_within_segment());
-            self.has_unsaved_starts |= self.starts.set(name, start);
+            self.has_unsaved_start_offsets |= self.start_offsets.set(name, start);
         }
-        self.save_starts(ops);
-        covered
+        self.save_start_offsets(ops);
+        extents
     }
 
-    fn save_starts(&mut self, ops: &mut Vec<StoreOp>) {
-        if std::mem::take(&mut self.has_unsaved_starts) {
+    fn save_start_offsets(&mut self, ops: &mut Vec<StoreOp>) {
+        if std::mem::take(&mut self.has_unsaved_start_offsets) {
             let file = self.directory.join(START_OFFSET_CHECKPOINT);
-            ops.push(StoreOp::Replace { file, bytes: self.starts.encode() });
+            ops.push(StoreOp::Replace { file, bytes: self.start_offsets.encode() });
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use shore_base::{Instant, Uuid, Wall};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_log::storage::FileName;
 use shore_log::{AppendError, Appended, BatchHeader, Log, LogConfig, Origin, VerificationGuard};
 use shore_wire::error::ErrorCode;
@@ -84,7 +84,7 @@ impl Waiters {
 
     fn drop_request(&mut self, request: RequestId) {
         self.0.retain(|(_, waiter)| match waiter {
-            Waiter::Produce { request: by, .. } | Waiter::Marker { request: by, .. } => *by != request,
+            Waiter::Produce { request: owner, .. } | Waiter::Marker { request: owner, .. } => *owner != request,
             Waiter::Group { .. } | Waiter::Transaction { .. } => true,
         });
     }
@@ -99,7 +99,7 @@ pub(crate) struct Extent {
 }
 
 impl Partition {
-    pub fn create(topic: Arc<str>, id: PartitionId, dir: FileName, config: LogConfig, wall: Wall) -> Self {
+    pub fn create(topic: Arc<str>, id: PartitionId, dir: FileName, config: LogConfig, wall: WallTime) -> Self {
         let mut log = Log::create(dir, config, wall);
         log.set_topic_id(id.topic);
         Self::new(topic, id, log)
@@ -185,7 +185,7 @@ impl Partition {
         &mut self,
         records: &[u8],
         guard: Option<VerificationGuard>,
-        wall: Wall,
+        wall: WallTime,
     ) -> Result<Appended, AppendError> {
         self.append(records, Origin::Client { leader_epoch: self.leader_epoch, guard }, wall)
     }
@@ -195,7 +195,7 @@ impl Partition {
         &mut self,
         records: &[u8],
         guard: Option<VerificationGuard>,
-        wall: Wall,
+        wall: WallTime,
     ) -> Result<Appended, AppendError> {
         self.append(records, Origin::Coordinator { leader_epoch: self.leader_epoch, guard }, wall)
     }
@@ -205,12 +205,12 @@ impl Partition {
         &mut self,
         marker: &[u8],
         transaction_version: i16,
-        wall: Wall,
+        wall: WallTime,
     ) -> Result<Appended, AppendError> {
         self.append(marker, Origin::Marker { leader_epoch: self.leader_epoch, transaction_version }, wall)
     }
 
-    fn append(&mut self, records: &[u8], origin: Origin, wall: Wall) -> Result<Appended, AppendError> {
+    fn append(&mut self, records: &[u8], origin: Origin, wall: WallTime) -> Result<Appended, AppendError> {
         if self.log.unstored_bytes() >= MAX_UNSTORED_BYTES {
             let message = format!("The store of partition {} fails.", self.log.directory().base_name());
             return Err(AppendError::new(ErrorCode::KafkaStorageError, message));
@@ -291,7 +291,7 @@ impl Partition {
     }
 
     /// Appends records of the leader.
-    pub fn append_fetched(&mut self, records: &[u8], wall: Wall) -> Result<Appended, AppendError> {
+    pub fn append_fetched(&mut self, records: &[u8], wall: WallTime) -> Result<Appended, AppendError> {
         self.append(records, Origin::Replica, wall)
     }
 }

@@ -295,8 +295,8 @@ impl FetchSessions {
             let is_old = now.since(session.created) > STALE_AFTER;
             is_old || (new.0 && !session.from_follower)
         };
-        let least = self.by_priority.iter().find(|(_, _, id)| self.sessions.get(id).is_some_and(is_evictable));
-        match least {
+        let victim = self.by_priority.iter().find(|(_, _, id)| self.sessions.get(id).is_some_and(is_evictable));
+        match victim {
             Some(&priority) if new >= priority => {
                 self.remove(priority.2);
                 true
@@ -520,10 +520,10 @@ mod tests {
         let context = sessions.begin(Instant::ZERO, &by_id, FIRST_VERSION_WITH_TOPIC_IDS, &|_| None);
         assert_eq!(context.requested()[0].topic.name, None);
         let id = finish_fetch(&mut sessions, &context, |_| (0, false)).0.session_id;
-        for (epoch, known) in [(1, "t"), (2, "renamed")] {
+        for (epoch, name) in [(1, "t"), (2, "renamed")] {
             let later = request(id, epoch, &[], &[]);
             let context =
-                sessions.begin(Instant::ZERO, &later, FIRST_VERSION_WITH_TOPIC_IDS, &|_| Some(Arc::from(known)));
+                sessions.begin(Instant::ZERO, &later, FIRST_VERSION_WITH_TOPIC_IDS, &|_| Some(Arc::from(name)));
             assert_eq!(context.requested()[0].topic.name.as_deref(), Some("t"));
         }
     }
@@ -590,7 +590,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_cache_evicts_only_idle_or_less_important_sessions() {
+    fn a_full_cache_evicts_only_stale_or_lower_priority_sessions() {
         let young = Instant::from_millis(1_000);
         let old = Instant::from_millis(121_000);
         // Time of the new session, whether it is a follower's, its number of partitions, whether it is opened.

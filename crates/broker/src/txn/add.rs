@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use shore_wire::messages::add_partitions_to_txn_response::{
@@ -49,7 +49,7 @@ impl TxnCoordinator {
     pub fn add_partitions(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         (request, version): (RequestId, i16),
         transactions: &[AddPartitionsToTxnTransaction],
         results: Vec<Option<AddPartitionsToTxnResult>>,
@@ -84,7 +84,7 @@ impl TxnCoordinator {
     pub fn add_offsets(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         (request, version): (RequestId, i16),
         transactional_id: &str,
         producer: (i64, i16),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::transaction::TransactionRecord;
@@ -76,7 +76,7 @@ impl TxnCoordinator {
     }
 
     /// Ends the load of a partition and sends the markers of transactions that were in a Prepare state.
-    pub fn finish_load(&mut self, now: Instant, wall: Wall, partition: i32) {
+    pub fn finish_load(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.get_mut(&partition) {
             Arc::make_mut(shard).resume(&mut self.fx);
@@ -84,7 +84,7 @@ impl TxnCoordinator {
     }
 
     /// Drops a partition that this broker no longer leads. Waiting requests get NOT_COORDINATOR.
-    pub fn unload(&mut self, now: Instant, wall: Wall, partition: i32) {
+    pub fn unload(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.remove(&partition) {
             Arc::unwrap_or_clone(shard).unload(&mut self.fx);
@@ -94,7 +94,7 @@ impl TxnCoordinator {
     // Writes and time
 
     /// Handles the result of a [`TxnOutput::Append`]. If a write fails, all later writes of its partition fail too.
-    pub fn finish_write(&mut self, now: Instant, wall: Wall, write: WriteId, result: Result<(), ErrorCode>) {
+    pub fn finish_write(&mut self, now: Instant, wall: WallTime, write: WriteId, result: Result<(), ErrorCode>) {
         self.set_time(now, wall);
         if let Some(shard) = self.shards.get_mut(&write.partition) {
             Arc::make_mut(shard).finish_write(&mut self.fx, write, result);
@@ -113,7 +113,7 @@ impl TxnCoordinator {
     }
 
     /// Runs all timers that are due. `ids` are unused producer ids.
-    pub fn wake(&mut self, now: Instant, wall: Wall, ids: &mut std::ops::Range<i64>) {
+    pub fn wake(&mut self, now: Instant, wall: WallTime, ids: &mut std::ops::Range<i64>) {
         self.set_time(now, wall);
         while self.fx.timers.first().is_some_and(|(at, _)| *at <= now) {
             let Some((_, timer)) = self.fx.timers.pop_first() else { break };
@@ -129,7 +129,7 @@ impl TxnCoordinator {
         }
     }
 
-    pub(super) const fn set_time(&mut self, now: Instant, wall: Wall) {
+    pub(super) const fn set_time(&mut self, now: Instant, wall: WallTime) {
         self.fx.now = now;
         self.fx.wall = wall;
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_transactions_response::{TopicData, TransactionState as Described};
 use shore_wire::messages::list_transactions_response::TransactionState as Listed;
@@ -44,7 +44,7 @@ impl TxnCoordinator {
     }
 
     /// Lists the transactional ids that match the request's filters, by partition and id.
-    pub fn list(&self, wall: Wall, request: &ListTransactionsRequest) -> ListTransactionsResponse {
+    pub fn list(&self, wall: WallTime, request: &ListTransactionsRequest) -> ListTransactionsResponse {
         let mut response = ListTransactionsResponse::default();
         if self.shards.values().any(|shard| shard.loading) {
             response.error_code = ErrorCode::CoordinatorLoadInProgress.code();

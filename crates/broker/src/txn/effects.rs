@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 
 use super::add::GatheredAdd;
 use super::config::TxnConfig;
@@ -17,7 +17,7 @@ use crate::group::WriteId;
 pub(super) struct Effects {
     pub config: TxnConfig,
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
     pub outputs: VecDeque<TxnOutput>,
     /// Whether to emit events.
     pub observed: bool,
@@ -45,7 +45,7 @@ impl Effects {
         Self {
             config,
             now: Instant::ZERO,
-            wall: Wall::default(),
+            wall: WallTime::default(),
             outputs: VecDeque::new(),
             observed: false,
             timers: BTreeSet::new(),

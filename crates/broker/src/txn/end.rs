@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{EndTxnRequest, EndTxnResponse};
 
@@ -54,7 +54,7 @@ impl TxnCoordinator {
     pub fn end_txn(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         (request_id, version): (RequestId, i16),
         request: &EndTxnRequest,
         ids: &mut Range<i64>,

@@ -59,15 +59,15 @@ impl Shard {
 
     fn expired(&self, fx: &Effects) -> Vec<Arc<str>> {
         let age = i64::try_from(fx.config.id_expiration.as_millis()).unwrap_or(i64::MAX);
-        let oldest = fx.now_ms().saturating_sub(age);
+        let cutoff = fx.now_ms().saturating_sub(age);
         self.find(|transaction| {
-            transaction.metadata.state.is_idle() && transaction.metadata.last_update_timestamp <= oldest
+            transaction.metadata.state.is_idle() && transaction.metadata.last_update_timestamp <= cutoff
         })
     }
 
     /// Transactional ids that match and have no pending transition.
     fn find(&self, is_match: impl Fn(&Transaction) -> bool) -> Vec<Arc<str>> {
-        let settled = self.transactions.iter().filter(|(_, transaction)| transaction.pending.is_none());
-        settled.filter(|(_, transaction)| is_match(transaction)).map(|(id, _)| id.clone()).collect()
+        let unchanged = self.transactions.iter().filter(|(_, transaction)| transaction.pending.is_none());
+        unchanged.filter(|(_, transaction)| is_match(transaction)).map(|(id, _)| id.clone()).collect()
     }
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
 
@@ -24,7 +24,7 @@ impl TxnCoordinator {
     pub fn init_producer_id(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         (request_id, version): (RequestId, i16),
         request: &InitProducerIdRequest,
         ids: &mut Range<i64>,
@@ -126,6 +126,6 @@ pub(super) fn init_response(version: i16, result: Result<(i64, i16), ErrorCode>)
 }
 
 /// Clients before version `since` get INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED, and handle it in the same way.
-pub(super) fn error_for_version(error: ErrorCode, version: i16, since: i16) -> ErrorCode {
-    if error == ErrorCode::ProducerFenced && version < since { ErrorCode::InvalidProducerEpoch } else { error }
+pub(super) fn error_for_version(error: ErrorCode, version: i16, min_version: i16) -> ErrorCode {
+    if error == ErrorCode::ProducerFenced && version < min_version { ErrorCode::InvalidProducerEpoch } else { error }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 
 use super::coordinator::TxnCoordinator;
@@ -18,7 +18,7 @@ impl TxnCoordinator {
     pub fn handle_marker_results(
         &mut self,
         now: Instant,
-        wall: Wall,
+        wall: WallTime,
         markers: &Markers,
         results: impl IntoIterator<Item = (Arc<str>, i32, ErrorCode)>,
     ) {

@@ -166,11 +166,11 @@ impl TransactionMetadata {
     }
 
     pub fn has_partitions(&self, partitions: &Partitions) -> bool {
-        partitions.iter().all(|(topic, wanted)| wanted.iter().all(|partition| self.has_partition(topic, *partition)))
+        partitions.iter().all(|(topic, indexes)| indexes.iter().all(|partition| self.has_partition(topic, *partition)))
     }
 
     pub fn has_partition(&self, topic: &str, partition: i32) -> bool {
-        self.partitions.get(topic).is_some_and(|known| known.contains(&partition))
+        self.partitions.get(topic).is_some_and(|existing| existing.contains(&partition))
     }
 
     /// Topic and partition of everything in `partitions`.
@@ -182,9 +182,9 @@ impl TransactionMetadata {
     }
 
     pub fn remove_partition(&mut self, topic: &str, partition: i32) {
-        let Some(known) = self.partitions.get_mut(topic) else { return };
-        known.remove(&partition);
-        if known.is_empty() {
+        let Some(existing) = self.partitions.get_mut(topic) else { return };
+        existing.remove(&partition);
+        if existing.is_empty() {
             self.partitions.remove(topic);
         }
     }

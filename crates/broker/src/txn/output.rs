@@ -12,7 +12,7 @@ use super::metadata::TransactionVersion;
 use crate::api::RequestId;
 use crate::group::{Records, WriteId};
 
-/// Work for the broker.
+/// An output that the broker must handle.
 #[derive(Clone, Debug)]
 pub enum TxnOutput {
     /// Append `records` as one batch to partition `write.partition` of `__transaction_state`. Call

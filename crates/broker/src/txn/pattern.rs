@@ -34,7 +34,7 @@ impl Pattern {
         build_regex(&format!(r"\A(?:{text})\z")).map(Self)
     }
 
-    /// Whether the whole text matches.
+    /// Whether the whole string matches.
     pub fn matches(&self, text: &str) -> bool {
         self.0.is_match(text)
     }
@@ -50,10 +50,10 @@ fn has_invalid_repetition(text: &str) -> bool {
         \\[xuU]\{\w*\} | \\.                                     # Skip escapes.
         | \[ \^? \]? (?: \[:\^?\w+:\] | \\. | [^\]] )* \]        # Skip character classes.
         | (?: [*+?] | \{ (?<counts>[^}]*) \} ) \?? (?<second_operator>[*+?{])?";
-    let is_too_large = |count: &str| count.trim().parse::<u32>().is_ok_and(|count| count > MAX_REPETITION_COUNT);
+    let exceeds_max_count = |count: &str| count.trim().parse::<u32>().is_ok_and(|count| count > MAX_REPETITION_COUNT);
     Regex::new(TOKEN).expect("TOKEN is a valid regular expression").captures_iter(text).any(|token| {
         token.name("second_operator").is_some()
-            || token.name("counts").is_some_and(|counts| counts.as_str().split(',').any(is_too_large))
+            || token.name("counts").is_some_and(|counts| counts.as_str().split(',').any(exceeds_max_count))
     })
 }
 
@@ -81,7 +81,7 @@ mod tests {
     ];
     /// Patterns that RE2/J rejects and [`Pattern`] accepts.
     const ACCEPTED_ONLY_HERE: &[&str] = &["(?x)a"];
-    /// Patterns that both accept, each with the texts that only one of them matches.
+    /// Patterns that both accept, each with the strings that only one of them matches.
     const DIFFERENT_MATCHES: &[(&str, &[&str])] = &[
         // `(?i)` only applies to ASCII letters. U+017F is the long s, U+212A the Kelvin sign.
         ("(?i)É", &["é"]),
@@ -96,7 +96,7 @@ mod tests {
         ("a{01}", &["a", "a{01}"]),
     ];
 
-    /// Decodes a text in hexadecimal digits after a one-letter prefix.
+    /// Decodes a hex string that has a one-character prefix.
     fn decode_hex(hexadecimal: &str) -> String {
         let digits = &hexadecimal[1..];
         let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).expect("two digits");
@@ -107,10 +107,10 @@ mod tests {
     fn patterns_match_as_in_re2j_except_for_the_known_differences() {
         let table = include_str!("../../../../tests/wire/re2j.txt");
         let mut lines: Vec<&str> = table.lines().skip(1).collect();
-        let texts: Vec<String> = lines.pop().expect("a last line").split(' ').skip(1).map(decode_hex).collect();
+        let inputs: Vec<String> = lines.pop().expect("a last line").split(' ').skip(1).map(decode_hex).collect();
         let rows = lines.iter().map(|line| line.split_once(' ').expect("a pattern and a result"));
         let rows: Vec<(String, &str)> = rows.map(|(pattern, expected)| (decode_hex(pattern), expected)).collect();
-        assert!(rows.len() > 150 && texts.len() > 60);
+        assert!(rows.len() > 150 && inputs.len() > 60);
 
         let mut rejected = BTreeSet::new();
         let mut accepted = BTreeSet::new();
@@ -125,7 +125,7 @@ mod tests {
                     accepted.insert(source.as_str());
                 }
                 (Ok(pattern), _) => {
-                    for (text, expected) in texts.iter().zip(expected.chars()) {
+                    for (text, expected) in inputs.iter().zip(expected.chars()) {
                         if pattern.matches(text) != (expected == '1') {
                             different.insert((source.as_str(), text.as_str()));
                         }
@@ -135,8 +135,9 @@ mod tests {
         }
         assert_eq!(rejected, REJECTED_ONLY_HERE.iter().copied().collect());
         assert_eq!(accepted, ACCEPTED_ONLY_HERE.iter().copied().collect());
-        let known = DIFFERENT_MATCHES.iter().flat_map(|&(source, texts)| texts.iter().map(move |&text| (source, text)));
-        assert_eq!(different, known.collect());
+        let expected_differences =
+            DIFFERENT_MATCHES.iter().flat_map(|&(source, inputs)| inputs.iter().map(move |&text| (source, text)));
+        assert_eq!(different, expected_differences.collect());
     }
 
     #[test]

@@ -88,7 +88,7 @@ impl Shard {
     pub fn propose(&mut self, fx: &mut Effects, id: &Arc<str>, next: TransactionMetadata, follow_up: FollowUp) {
         let transaction = self.transactions.get_mut(id).expect("a transition of a known transactional id");
         let state = transaction.metadata.state;
-        assert!(state.may_become(next.state), "{id}: {state:?} cannot become {:?}", next.state);
+        assert!(state.can_transition_to(next.state), "{id}: {state:?} cannot become {:?}", next.state);
         transaction.pending = Some(next.state);
         let record = next.record(id);
         self.write(fx, &[record], vec![(id.clone(), Some(next))], follow_up);
@@ -147,8 +147,8 @@ impl Shard {
             }
             Err(error) => {
                 let first = self.writes.partition_point(|earlier| earlier.id < write);
-                for lost in self.writes.split_off(first) {
-                    self.fail_write(fx, lost, error);
+                for failed_write in self.writes.split_off(first) {
+                    self.fail_write(fx, failed_write, error);
                 }
             }
         }
@@ -199,7 +199,10 @@ impl Shard {
     /// Fails all writes in flight, because this broker no longer leads the partition.
     pub fn unload(mut self, fx: &mut Effects) {
         let partition = self.partition;
-        fx.timers.retain(|(_, timer)| !matches!(timer, Timer::RetryMarkers { partition: of, .. } if *of == partition));
+        fx.timers.retain(|(_, timer)| match timer {
+            Timer::RetryMarkers { partition: owner, .. } => *owner != partition,
+            Timer::AbortTimedOut | Timer::ExpireIds => true,
+        });
         self.transactions.clear();
         for write in std::mem::take(&mut self.writes) {
             self.fail_write(fx, write, ErrorCode::NotLeaderOrFollower);
@@ -207,11 +210,11 @@ impl Shard {
     }
 
     fn emit_change(&self, fx: &mut Effects, id: &Arc<str>, metadata: Option<&TransactionMetadata>) {
-        let known = self.transactions.get(id).map(|transaction| &transaction.metadata);
+        let previous = self.transactions.get(id).map(|transaction| &transaction.metadata);
         fx.emit(|| match metadata {
             Some(next) => TxnEvent::StateChanged {
                 transactional_id: id.clone(),
-                from: known.filter(|known| known.producer_epoch >= 0).map(|known| known.state),
+                from: previous.filter(|previous| previous.producer_epoch >= 0).map(|previous| previous.state),
                 to: next.state,
                 producer_id: next.producer_id,
                 producer_epoch: next.producer_epoch,

@@ -56,7 +56,7 @@ impl TransactionState {
         Self::ALL.into_iter().find(|state| state.name() == name)
     }
 
-    pub fn may_become(self, next: Self) -> bool {
+    pub fn can_transition_to(self, next: Self) -> bool {
         let is_idle = self.is_idle();
         match next {
             Empty | Dead => is_idle,

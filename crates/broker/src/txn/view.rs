@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 
 use super::coordinator::TxnCoordinator;
 use super::shard::{Shard, Transaction};
@@ -20,8 +20,8 @@ pub struct TransactionView {
     pub producer_epoch: i16,
     pub timeout_ms: i32,
     /// When the last transaction began.
-    pub started: Option<Wall>,
-    pub last_update: Wall,
+    pub started: Option<WallTime>,
+    pub last_update: WallTime,
     /// Topic and partition. While the transaction ends, only those that still need a marker.
     pub partitions: Vec<(Arc<str>, i32)>,
 }
@@ -48,8 +48,8 @@ impl Transaction {
             producer_id: metadata.producer_id,
             producer_epoch: metadata.producer_epoch,
             timeout_ms: metadata.timeout_ms,
-            started: (metadata.start_timestamp >= 0).then(|| Wall::from_millis(metadata.start_timestamp)),
-            last_update: Wall::from_millis(metadata.last_update_timestamp),
+            started: (metadata.start_timestamp >= 0).then(|| WallTime::from_millis(metadata.start_timestamp)),
+            last_update: WallTime::from_millis(metadata.last_update_timestamp),
             partitions: metadata.topic_partitions(),
         }
     }

@@ -23,7 +23,8 @@ fn call_minimal(server: &mut Server, api: ApiKey, version: i16) {
         }};
     }
     if version < oldest_message(api) {
-        // These messages cannot be encoded here: dropped.rs tests the versions that Apache Kafka 4 dropped.
+        // These messages cannot be encoded here: removed_api_versions.rs tests the versions that Apache Kafka 4
+        // removed.
         return;
     }
     match api {

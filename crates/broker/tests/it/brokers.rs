@@ -203,7 +203,7 @@ fn a_broker_hands_over_its_partitions_before_it_stops() {
 }
 
 #[test]
-fn a_broker_without_heartbeats_is_replaced() {
+fn a_broker_without_heartbeats_loses_its_leaderships() {
     let mut cluster = Cluster::start(&[2, 3]);
     cluster.server.advance(Duration::from_secs(5));
     cluster.heartbeat(3, false);

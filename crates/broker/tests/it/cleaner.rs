@@ -44,7 +44,7 @@ fn contents(server: &mut Server) -> Vec<(i64, String, String)> {
     }
 }
 
-fn filled() -> Server {
+fn server_with_records() -> Server {
     let mut server = Server::start();
     server.node.observe(true);
     server.create_topic("t", 1, &COMPACT);
@@ -54,7 +54,7 @@ fn filled() -> Server {
     server
 }
 
-fn newest() -> Vec<(i64, String, String)> {
+fn compacted_records() -> Vec<(i64, String, String)> {
     (15..20).map(|n| (n, format!("k{}", n % 4), format!("v{n}"))).collect()
 }
 
@@ -65,11 +65,11 @@ fn file(server: &Server, name: &str) -> String {
 
 #[test]
 fn a_compacted_topic_stays_compacted_after_a_kill() {
-    let mut server = filled();
+    let mut server = server_with_records();
     assert_eq!(contents(&mut server).len(), 20);
     server.advance(Duration::from_secs(16));
     // The cleaner skips the active segment.
-    assert_eq!(contents(&mut server), newest());
+    assert_eq!(contents(&mut server), compacted_records());
     let cleaned: Vec<_> = server.events.iter().filter(|event| matches!(event, Event::LogCleaned { .. })).collect();
     let [Event::LogCleaned { cleaned, .. }] = cleaned[..] else { panic!("{cleaned:?}") };
     assert_eq!((cleaned.to, cleaned.records_before, cleaned.records_after, cleaned.segments_after), (19, 19, 4, 1));
@@ -80,7 +80,7 @@ fn a_compacted_topic_stays_compacted_after_a_kill() {
     assert!(list.iter().all(|entry| !entry.file.as_str().ends_with(".deleted")), "{list:?}");
 
     let mut server = server.crash();
-    assert_eq!(contents(&mut server), newest());
+    assert_eq!(contents(&mut server), compacted_records());
     server.node.observe(true);
     server.advance(Duration::from_secs(60));
     let rounds = server.events.iter().filter(|event| matches!(event, Event::CleaningBegan { .. })).count();
@@ -93,7 +93,7 @@ fn a_compacted_topic_stays_compacted_after_a_kill() {
 #[test]
 fn a_read_waits_while_segments_are_swapped() {
     // After a kill, closed segments are not in memory.
-    let mut server = filled().crash();
+    let mut server = server_with_records().crash();
     server.disk = Disk::Hangs;
     server.advance(Duration::from_secs(15));
     let is_swap = |op: &StoreOp| matches!(op, StoreOp::Rename { to, .. } if to.as_str().ends_with(".swap"));
@@ -120,13 +120,13 @@ fn a_read_waits_while_segments_are_swapped() {
         let first = batches(&records).next().expect("a batch").expect("whole");
         assert!(first.crc_matches() && first.base_offset() == offset.max(15), "{first:?}");
     }
-    assert_eq!(contents(&mut server), newest());
+    assert_eq!(contents(&mut server), compacted_records());
 }
 
 #[test]
 fn cleaning_continues_after_a_disk_failure() {
     for failing_from in 0..12 {
-        let mut server = filled().crash();
+        let mut server = server_with_records().crash();
         server.advance(Duration::from_millis(14_999));
         for tick in 0..30 {
             if tick == failing_from {
@@ -137,16 +137,16 @@ fn cleaning_continues_after_a_disk_failure() {
         server.advance(Duration::from_secs(2));
         server.set_disk(Disk::Works);
         server.advance(Duration::from_secs(2));
-        assert_eq!(contents(&mut server), newest(), "failing from tick {failing_from}");
+        assert_eq!(contents(&mut server), compacted_records(), "failing from tick {failing_from}");
         let mut server = server.crash();
-        assert_eq!(contents(&mut server), newest(), "failing from tick {failing_from}");
+        assert_eq!(contents(&mut server), compacted_records(), "failing from tick {failing_from}");
     }
 }
 
 #[test]
 fn deleting_a_topic_during_cleaning_removes_all_its_files() {
     for ticks in 0..8 {
-        let mut server = filled().crash();
+        let mut server = server_with_records().crash();
         server.advance(Duration::from_millis(14_999));
         server.disk = Disk::Hangs;
         for _ in 0..ticks {

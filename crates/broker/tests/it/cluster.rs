@@ -36,9 +36,9 @@ fn update(
         0 => Ok(response.results.len()),
         code => {
             assert_eq!(code, ErrorCode::InvalidUpdateVersion.code());
-            let why = response.error_message.expect("a reason").to_string();
+            let message = response.error_message.expect("a reason").to_string();
             let head = "The update failed for all features since the following feature had an error: ";
-            Err(why.strip_prefix(head).expect("Kafka's message").to_owned())
+            Err(message.strip_prefix(head).expect("Kafka's message").to_owned())
         }
     }
 }
@@ -75,7 +75,7 @@ fn features_can_be_downgraded_and_upgraded() {
 #[test]
 fn one_invalid_feature_fails_the_whole_request() {
     let mut server = Server::start();
-    for (feature, to, upgrade_type, why) in [
+    for (feature, to, upgrade_type, message) in [
         (
             "no.such",
             1,
@@ -130,7 +130,7 @@ fn one_invalid_feature_fails_the_whole_request() {
         ),
     ] {
         let updates = [("share.version", 0, SAFE), (feature, to, upgrade_type)];
-        assert_eq!(update(&mut server, 2, false, &updates), Err(why.to_owned()));
+        assert_eq!(update(&mut server, 2, false, &updates), Err(message.to_owned()));
         assert_eq!(level(&mut server, "share.version"), Some(1), "{feature}");
     }
 }

@@ -8,7 +8,7 @@ use shore_wire::messages::{
     ListConfigResourcesRequest, alter_configs_request, incremental_alter_configs_request,
 };
 
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_broker::Node;
 
 use crate::harness::{Server, config};
@@ -41,7 +41,11 @@ fn alter(server: &mut Server, version: i16, resources: &[Resource]) -> Vec<(i16,
         request.resources.push(resource);
     }
     let response = server.call(version, &request);
-    response.responses.iter().map(|it| (it.error_code, it.error_message.as_ref().map(ToString::to_string))).collect()
+    response
+        .responses
+        .iter()
+        .map(|item| (item.error_code, item.error_message.as_ref().map(ToString::to_string)))
+        .collect()
 }
 
 /// Returns the value of a config and its source.
@@ -58,10 +62,10 @@ fn describe(server: &mut Server, kind: i8, name: &str, config: &str) -> (String,
 }
 
 #[test]
-fn a_config_in_another_unit_is_a_synonym_only_if_the_described_one_is_set() {
-    let synonyms = |given: &str| {
+fn coarser_unit_configs_are_synonyms_only_if_the_described_config_is_set() {
+    let synonyms = |name: &str| {
         let mut config = config();
-        config.static_configs.insert(given.to_owned(), "5".to_owned());
+        config.static_configs.insert(name.to_owned(), "5".to_owned());
         let mut server = Server::with(config);
         let mut resource = DescribeConfigsResource::default();
         resource.resource_type = BROKER;
@@ -79,11 +83,11 @@ fn a_config_in_another_unit_is_a_synonym_only_if_the_described_one_is_set() {
 
 #[test]
 fn the_identity_of_a_node_is_described_as_static_configs() {
-    let mut given = config();
-    given.advertised_host = "::1".to_owned();
-    given.advertised_port = 19092;
-    given.static_configs.insert("broker.id".to_owned(), "1".to_owned());
-    let mut server = Server::with(given);
+    let mut node_config = config();
+    node_config.advertised_host = "::1".to_owned();
+    node_config.advertised_port = 19092;
+    node_config.static_configs.insert("broker.id".to_owned(), "1".to_owned());
+    let mut server = Server::with(node_config);
     for (name, value) in [
         ("advertised.listeners", "PLAINTEXT://[::1]:19092"),
         ("broker.id", "1"),
@@ -97,7 +101,7 @@ fn the_identity_of_a_node_is_described_as_static_configs() {
 
 #[test]
 fn a_node_does_not_start_with_invalid_or_unsupported_configs() {
-    for (name, value, why) in [
+    for (name, value, message) in [
         ("node.id", "7", "node.id cannot be 7: this node's id is 1"),
         ("broker.id", "7", "node.id cannot be 7: this node's id is 1"),
         (
@@ -107,10 +111,10 @@ fn a_node_does_not_start_with_invalid_or_unsupported_configs() {
         ),
         ("num.partitions", "0", "Invalid value 0 for configuration num.partitions: Value must be at least 1"),
     ] {
-        let mut given = config();
-        given.static_configs.insert(name.to_owned(), value.to_owned());
-        let refusal = Node::new(given, Instant::ZERO, Wall::default()).err();
-        assert_eq!(refusal.as_deref(), Some(why), "{name}");
+        let mut node_config = config();
+        node_config.static_configs.insert(name.to_owned(), value.to_owned());
+        let refusal = Node::new(node_config, Instant::ZERO, WallTime::default()).err();
+        assert_eq!(refusal.as_deref(), Some(message), "{name}");
     }
 }
 
@@ -137,7 +141,7 @@ fn topic_configs_apply_at_once_and_survive_a_restart() {
 fn invalid_config_changes_fail_only_their_own_resource() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
-    let refused = |code: ErrorCode, why: &str| (code.code(), Some(why.to_owned()));
+    let refused = |code: ErrorCode, message: &str| (code.code(), Some(message.to_owned()));
     use ErrorCode::{InvalidConfig, InvalidRequest, UnknownTopicOrPartition};
     let cases: &[(Resource, (i16, Option<String>))] = &[
         (
@@ -232,7 +236,7 @@ fn alter_configs_removes_configs_that_it_does_not_name() {
 }
 
 #[test]
-fn a_brokers_own_dynamic_configs_override_those_of_all_brokers() {
+fn per_broker_configs_override_cluster_wide_configs() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
     let name = "message.max.bytes";
@@ -241,7 +245,7 @@ fn a_brokers_own_dynamic_configs_override_those_of_all_brokers() {
         assert_eq!(describe(&mut server, BROKER, "1", name), (expected.0.to_owned(), expected.1));
         let (value, source) = describe(&mut server, TOPIC, "orders", "max.message.bytes");
         assert_eq!((value.as_str(), source), expected);
-        // The configs of all brokers do not change.
+        // The cluster-wide configs do not change.
         assert_eq!(describe(&mut server, BROKER, "", name), ("2000".to_owned(), 3));
     }
     assert_eq!(server.produce("orders", 0, &["longer than ten bytes"]).1, ErrorCode::MessageTooLarge.code());
@@ -253,9 +257,9 @@ fn a_brokers_own_dynamic_configs_override_those_of_all_brokers() {
 fn a_throttle_is_described_only_while_it_is_set() {
     let mut server = Server::start();
     let name = "leader.replication.throttled.rate";
-    let wrong = alter(&mut server, 1, &[(BROKER, "1", &[(name, SET, Some("fast"))])]);
-    let why = format!("Invalid value fast for configuration {name}: Not a number of type LONG");
-    assert_eq!(wrong, [(ErrorCode::InvalidRequest.code(), Some(why))]);
+    let result = alter(&mut server, 1, &[(BROKER, "1", &[(name, SET, Some("fast"))])]);
+    let message = format!("Invalid value fast for configuration {name}: Not a number of type LONG");
+    assert_eq!(result, [(ErrorCode::InvalidRequest.code(), Some(message))]);
     assert_eq!(alter(&mut server, 1, &[(BROKER, "1", &[(name, SET, Some("1000"))])]), [(0, None)]);
     assert_eq!(describe(&mut server, BROKER, "1", name), ("1000".to_owned(), 2));
     assert_eq!(alter(&mut server, 1, &[(BROKER, "1", &[(name, DELETE, None)])]), [(0, None)]);
@@ -285,13 +289,19 @@ fn groups_and_client_metrics_have_configs_and_are_listed() {
     assert_eq!(describe(&mut server, CLIENT_METRICS, "m", "match"), ("client_id=a.*".to_owned(), 7));
     let listed = server.call(1, &ListConfigResourcesRequest::default());
     let names: Vec<(i8, &str)> =
-        listed.config_resources.iter().map(|it| (it.resource_type, it.resource_name.as_str())).collect();
+        listed.config_resources.iter().map(|item| (item.resource_type, item.resource_name.as_str())).collect();
     assert_eq!(names, [(GROUP, "g"), (CLIENT_METRICS, "m"), (8, "1"), (BROKER, "1"), (TOPIC, "orders")]);
     let old = server.call(0, &ListConfigResourcesRequest::default());
     assert_eq!(old.config_resources.len(), 1);
 }
 
-fn grow(server: &mut Server, version: i16, name: &str, count: i32, assigned: Option<&[&[i32]]>) -> (i16, String) {
+fn create_partitions(
+    server: &mut Server,
+    version: i16,
+    name: &str,
+    count: i32,
+    assigned: Option<&[&[i32]]>,
+) -> (i16, String) {
     let mut topic = CreatePartitionsTopic::default();
     topic.name = name.into();
     topic.count = count;
@@ -316,12 +326,12 @@ fn partitions_can_be_added_but_not_removed() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
     for version in 0..=3 {
-        let wanted = 2 + i32::from(version);
-        assert_eq!(grow(&mut server, version, "orders", wanted, None), (0, String::new()));
-        assert_eq!(server.produce("orders", wanted - 1, &["a"]), (0, 0));
+        let count = 2 + i32::from(version);
+        assert_eq!(create_partitions(&mut server, version, "orders", count, None), (0, String::new()));
+        assert_eq!(server.produce("orders", count - 1, &["a"]), (0, 0));
     }
     use ErrorCode::{InvalidPartitions, InvalidReplicaAssignment, UnknownTopicOrPartition};
-    for (name, count, assigned, code, why) in [
+    for (name, count, assigned, code, message) in [
         ("orders", 5, None, InvalidPartitions, "Topic already has 5 partition(s)."),
         (
             "orders",
@@ -346,9 +356,12 @@ fn partitions_can_be_added_but_not_removed() {
             "The manual partition assignment includes broker 9, but no such broker is registered.",
         ),
     ] {
-        assert_eq!(grow(&mut server, 3, name, count, assigned), (code.code(), why.to_owned()));
+        assert_eq!(create_partitions(&mut server, 3, name, count, assigned), (code.code(), message.to_owned()));
     }
-    assert_eq!(grow(&mut server, 3, "orders", 20_000, None), (ErrorCode::UnknownServerError.code(), String::new()));
+    assert_eq!(
+        create_partitions(&mut server, 3, "orders", 20_000, None),
+        (ErrorCode::UnknownServerError.code(), String::new())
+    );
     let mut zero_timeout = CreatePartitionsRequest::default();
     let mut topic = CreatePartitionsTopic::default();
     topic.name = "orders".into();
@@ -356,7 +369,7 @@ fn partitions_can_be_added_but_not_removed() {
     zero_timeout.topics = vec![topic];
     zero_timeout.timeout_ms = 0;
     assert_eq!(server.call(3, &zero_timeout).results[0].error_code, ErrorCode::RequestTimedOut.code());
-    assert_eq!(grow(&mut server, 3, "orders", 6, Some(&[&[1]])), (0, String::new()));
+    assert_eq!(create_partitions(&mut server, 3, "orders", 6, Some(&[&[1]])), (0, String::new()));
     let mut server = server.restart();
     assert_eq!(server.metadata(12, Some(&["orders"])).topics[0].partitions.len(), 6);
 }

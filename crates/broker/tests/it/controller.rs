@@ -16,12 +16,12 @@ use crate::harness::Server;
 fn a_partition_with_its_preferred_leader_needs_no_election() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
-    let mut wanted = TopicPartitions::default();
-    wanted.topic = "orders".into();
-    wanted.partitions = vec![0, 1];
+    let mut requested_topic = TopicPartitions::default();
+    requested_topic.topic = "orders".into();
+    requested_topic.partitions = vec![0, 1];
     for version in 0..=2 {
         let mut request = ElectLeadersRequest::default();
-        request.topic_partitions = Some(vec![wanted.clone()]);
+        request.topic_partitions = Some(vec![requested_topic.clone()]);
         let response = server.call(version, &request);
         let codes: Vec<i16> =
             response.replica_election_results[0].partition_result.iter().map(|result| result.error_code).collect();
@@ -45,11 +45,11 @@ fn a_partition_with_its_preferred_leader_needs_no_election() {
 fn an_election_with_a_timeout_of_zero_times_out() {
     let mut server = Server::start();
     server.create_topic("orders", 1, &[]);
-    let mut wanted = TopicPartitions::default();
-    wanted.topic = "orders".into();
-    wanted.partitions = vec![0];
+    let mut requested_topic = TopicPartitions::default();
+    requested_topic.topic = "orders".into();
+    requested_topic.partitions = vec![0];
     let mut request = ElectLeadersRequest::default();
-    request.topic_partitions = Some(vec![wanted]);
+    request.topic_partitions = Some(vec![requested_topic]);
     request.timeout_ms = 0;
     for version in 0..=2 {
         let response = server.call(version, &request);
@@ -75,18 +75,18 @@ fn the_only_valid_reassignment_is_the_current_one() {
             let mut requested = ReassignablePartition::default();
             requested.partition_index = partition;
             requested.replicas = replicas.clone();
-            let mut wanted = ReassignableTopic::default();
-            wanted.name = topic.into();
-            wanted.partitions = vec![requested];
+            let mut requested_topic = ReassignableTopic::default();
+            requested_topic.name = topic.into();
+            requested_topic.partitions = vec![requested];
             let mut request = AlterPartitionReassignmentsRequest::default();
-            request.topics = vec![wanted];
+            request.topics = vec![requested_topic];
             let response = server.call(version, &request);
             assert_eq!(response.responses[0].partitions[0].error_code, code, "{topic}-{partition} {replicas:?}");
         }
     }
-    let mut nothing = AlterPartitionReassignmentsRequest::default();
-    nothing.allow_replication_factor_change = false;
-    assert!(server.call(1, &nothing).allow_replication_factor_change);
+    let mut empty_request = AlterPartitionReassignmentsRequest::default();
+    empty_request.allow_replication_factor_change = false;
+    assert!(server.call(1, &empty_request).allow_replication_factor_change);
     let mut request = ListPartitionReassignmentsRequest::default();
     request.topics = None;
     assert_eq!(server.call(0, &request).topics, []);

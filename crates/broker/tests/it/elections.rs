@@ -38,14 +38,14 @@ impl Recording {
 
     /// Whether a controller sent a fetch before it had handled another message. Our quorum handles messages at once,
     /// and can send another fetch.
-    fn has_crossed(&self, fetch: &Exchange) -> bool {
+    fn raced_with_other_request(&self, fetch: &Exchange) -> bool {
         let mut others = self.exchanges.iter().filter(|other| other.to == fetch.from && other.api != "Fetch");
         fetch.api == "Fetch"
             && others.any(|other| other.requested_at <= fetch.requested_at && fetch.requested_at <= other.responded_at)
     }
 
     /// Whether a controller fetched the same records again, because another message came before the response.
-    fn is_repeated(&self, fetch: &Exchange) -> bool {
+    fn is_refetched(&self, fetch: &Exchange) -> bool {
         let mut later =
             self.exchanges.iter().filter(|other| other.from == fetch.from && other.requested_at > fetch.requested_at);
         let next = later.find(|other| other.api == "Fetch");
@@ -56,7 +56,7 @@ impl Recording {
     /// messages were compared.
     fn replay(&self, id: i32) -> usize {
         let of_node = self.exchanges.iter().filter(|exchange| (exchange.from == id) != (exchange.to == id));
-        let of_node = of_node.filter(|exchange| exchange.to == id || !self.is_repeated(exchange));
+        let of_node = of_node.filter(|exchange| exchange.to == id || !self.is_refetched(exchange));
         let requests = of_node.clone().map(|exchange| (exchange.requested_at, false, exchange));
         let responses =
             of_node.filter(|exchange| exchange.from == id).map(|exchange| (exchange.responded_at, true, exchange));
@@ -87,13 +87,15 @@ impl Recording {
                 continue;
             }
             let sent = controller.next_request(exchange, self.port(exchange.to));
-            let (ours, theirs) =
+            let (actual, expected) =
                 (sent.as_ref().map(|(_, sent)| exchange.request_text(sent)), exchange.request_text(&exchange.request));
             // Without a leader, each controller fetches from the others in an arbitrary order.
-            if ours.as_ref() != Some(&theirs) && (exchange.is_refused_fetch() || self.has_crossed(exchange)) {
+            if actual.as_ref() != Some(&expected)
+                && (exchange.is_refused_fetch() || self.raced_with_other_request(exchange))
+            {
                 continue;
             }
-            assert_eq!(ours, Some(theirs), "controller {id} at {:?}", exchange.requested_at);
+            assert_eq!(actual, Some(expected), "controller {id} at {:?}", exchange.requested_at);
             waiting.extend(sent.map(|sent| (exchange.requested_at, sent)));
             compared += 1;
             if exchange.api == "BeginQuorumEpoch" {
@@ -183,8 +185,8 @@ impl ReplayNode {
     fn next_request(&mut self, exchange: &Exchange, port: u16) -> Option<(ConnId, Bytes)> {
         let is_same_api = |frame: &Bytes| frame[..2] == exchange.request[..2];
         // Elections begin at random times, fetches at once.
-        let longest = Duration::from_millis(if exchange.api == "Fetch" { 100 } else { 5_000 });
-        let end = self.now + longest;
+        let max_wait = Duration::from_millis(if exchange.api == "Fetch" { 100 } else { 5_000 });
+        let end = self.now + max_wait;
         while self.now <= end {
             let ports = &self.ports;
             let found = self.sent.iter().position(|(conn, frame)| ports[conn] == port && is_same_api(frame));

@@ -18,15 +18,15 @@ pub fn fetch_request(topic: &str, partition: i32, offset: i64) -> FetchRequest {
     requested.current_leader_epoch = -1;
     requested.last_fetched_epoch = -1;
     requested.log_start_offset = -1;
-    let mut wanted = FetchTopic::default();
-    wanted.topic = topic.into();
-    wanted.partitions = vec![requested];
+    let mut requested_topic = FetchTopic::default();
+    requested_topic.topic = topic.into();
+    requested_topic.partitions = vec![requested];
     let mut request = FetchRequest::default();
     request.replica_id = -1;
     request.max_bytes = 50 << 20;
     request.min_bytes = 1;
     request.session_epoch = -1;
-    request.topics = vec![wanted];
+    request.topics = vec![requested_topic];
     request
 }
 
@@ -100,10 +100,10 @@ fn a_fetch_without_records_completes_after_its_maximum_wait() {
 fn min_bytes_counts_several_appends() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
-    let one = batch(&["aaaa"]).len() as i32;
+    let batch_bytes = batch(&["aaaa"]).len() as i32;
     let mut request = fetch_request("t", 0, 0);
     request.max_wait_ms = 60_000;
-    request.min_bytes = 3 * one;
+    request.min_bytes = 3 * batch_bytes;
     let conn = server.connect();
     server.send(conn, 12, &request);
     server.produce("t", 0, &["aaaa"]);
@@ -153,10 +153,10 @@ fn invalid_fetches_are_rejected() {
     let mut follower = fetch_request("t", 0, 0);
     follower.replica_id = 7;
     assert_eq!(error_of(&server.call(12, &follower)), ErrorCode::NotLeaderOrFollower.code());
-    let mut isolated = fetch_request("t", 0, 0);
-    isolated.isolation_level = 2;
+    let mut invalid_isolation = fetch_request("t", 0, 0);
+    invalid_isolation.isolation_level = 2;
     for (version, partitions) in [(12, 1), (13, 0)] {
-        let response = server.call(version, &isolated);
+        let response = server.call(version, &invalid_isolation);
         assert_eq!(response.error_code, ErrorCode::UnknownServerError.code());
         assert_eq!(response.responses.len(), partitions, "v{version}");
     }
@@ -240,7 +240,7 @@ fn a_disconnect_cancels_a_waiting_fetch() {
 }
 
 /// Starts a node with the smallest cache and a topic with this many batches in each partition.
-fn uncached(partitions: i32, batches: usize, value: &str) -> Server {
+fn server_without_cache(partitions: i32, batches: usize, value: &str) -> Server {
     let mut config = crate::harness::config();
     config.cache_bytes = 0;
     let mut server = Server::with(config);
@@ -261,7 +261,7 @@ fn cached_bytes(server: &Server) -> u64 {
 #[test]
 fn evicted_records_are_loaded_from_the_store() {
     let value = "x".repeat(100_000);
-    let mut server = uncached(1, 30, &value);
+    let mut server = server_without_cache(1, 30, &value);
     assert!(cached_bytes(&server) < 2 << 20, "{}", cached_bytes(&server));
     assert_eq!(fetch_values(&mut server, "t", 0, 0)[0], value);
     assert_eq!(list_offset(&mut server, 7, "t", WALL), (0, WALL, 0));
@@ -270,7 +270,7 @@ fn evicted_records_are_loaded_from_the_store() {
 #[test]
 fn loaded_records_do_not_stay_in_memory() {
     let value = "x".repeat(100_000);
-    let mut server = uncached(1, 60, &value);
+    let mut server = server_without_cache(1, 60, &value);
     let before = cached_bytes(&server);
     let mut offset = 0;
     while offset < 60 {
@@ -283,7 +283,7 @@ fn loaded_records_do_not_stay_in_memory() {
 
 #[test]
 fn a_fetch_loads_no_more_than_it_can_return() {
-    let mut server = uncached(20, 2, &"x".repeat(100_000));
+    let mut server = server_without_cache(20, 2, &"x".repeat(100_000));
     let mut request = fetch_request("t", 0, 0);
     let first = request.topics[0].partitions[0].clone();
     for partition in 1..20 {
@@ -326,12 +326,12 @@ fn list_offset(server: &mut Server, version: i16, topic: &str, timestamp: i64) -
     let mut requested = ListOffsetsPartition::default();
     requested.timestamp = timestamp;
     requested.current_leader_epoch = -1;
-    let mut wanted = ListOffsetsTopic::default();
-    wanted.name = topic.into();
-    wanted.partitions = vec![requested];
+    let mut requested_topic = ListOffsetsTopic::default();
+    requested_topic.name = topic.into();
+    requested_topic.partitions = vec![requested];
     let mut request = ListOffsetsRequest::default();
     request.replica_id = -1;
-    request.topics = vec![wanted];
+    request.topics = vec![requested_topic];
     let response = server.call(version, &request);
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.timestamp, found.offset)

@@ -16,7 +16,7 @@ use shore_wire::messages::{
 
 use crate::harness::{Disk, Server};
 
-fn find(server: &mut Server) -> (i16, i32) {
+fn find_coordinator(server: &mut Server) -> (i16, i32) {
     let mut request = FindCoordinatorRequest::default();
     request.key = "g".into();
     let response = server.call(2, &request);
@@ -26,7 +26,7 @@ fn find(server: &mut Server) -> (i16, i32) {
 fn server_with_coordinator() -> Server {
     let mut server = Server::start();
     server.create_topic("t", 2, &[]);
-    assert_eq!(find(&mut server), (0, 1));
+    assert_eq!(find_coordinator(&mut server), (0, 1));
     server
 }
 
@@ -91,20 +91,20 @@ fn commit_results_are_grouped_by_topic() {
     let mut request = OffsetCommitRequest::default();
     request.group_id = "g".into();
     request.generation_id_or_member_epoch = -1;
-    let mut named = vec![commit_topic("t", &[0, 9]), commit_topic("gone", &[0]), commit_topic("u", &[0])];
-    named.extend((0..30_000).map(|n| commit_topic(&format!("gone-{n}"), &[0])));
-    named.extend([commit_topic("gone", &[1]), commit_topic("t", &[8])]);
-    request.topics = named;
+    let mut topics = vec![commit_topic("t", &[0, 9]), commit_topic("gone", &[0]), commit_topic("u", &[0])];
+    topics.extend((0..30_000).map(|n| commit_topic(&format!("gone-{n}"), &[0])));
+    topics.extend([commit_topic("gone", &[1]), commit_topic("t", &[8])]);
+    request.topics = topics;
     let response = server.call(6, &request);
     let results = |at: usize| {
         let topic: &OffsetCommitResponseTopic = &response.topics[at];
         let partitions = topic.partitions.iter().map(|partition| (partition.partition_index, partition.error_code));
         (topic.name.to_string(), partitions.collect::<Vec<_>>())
     };
-    let gone = ErrorCode::UnknownTopicOrPartition.code();
-    assert_eq!(results(0), ("t".to_owned(), vec![(9, gone), (8, gone), (0, 0)]));
-    assert_eq!(results(1), ("gone".to_owned(), vec![(0, gone), (1, gone)]));
-    assert_eq!(results(2), ("gone-0".to_owned(), vec![(0, gone)]));
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    assert_eq!(results(0), ("t".to_owned(), vec![(9, unknown), (8, unknown), (0, 0)]));
+    assert_eq!(results(1), ("gone".to_owned(), vec![(0, unknown), (1, unknown)]));
+    assert_eq!(results(2), ("gone-0".to_owned(), vec![(0, unknown)]));
     assert_eq!(results(30_002), ("u".to_owned(), vec![(0, 0)]));
     assert_eq!(response.topics.len(), 30_003);
 }

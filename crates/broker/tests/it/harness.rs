@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, NodeId, Uuid, Wall};
+use shore_base::{ConnId, Duration, Instant, NodeId, Uuid, WallTime};
 use shore_broker::{Durability, Input, Node, NodeConfig, Output, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{ReadRange, StoreCall, StoreError, StoreOp, StoreReply};
@@ -87,7 +87,7 @@ impl Server {
 
     pub fn boot(config: NodeConfig, store: MemoryStore, disk: Disk) -> Self {
         let now = Instant::from_millis(1_000);
-        let node = Node::new(config, now, Wall::from_millis(WALL)).expect("a valid config");
+        let node = Node::new(config, now, WallTime::from_millis(WALL)).expect("a valid config");
         let mut server = Self {
             node,
             store,
@@ -125,7 +125,7 @@ impl Server {
                 }
                 // The brokers that tests register do not listen.
                 Output::Dial { conn, .. } => self.node.handle(self.now, Input::ChannelClosed { conn }),
-                Output::Send { .. } | Output::HangUp { .. } => {}
+                Output::Send { .. } | Output::Disconnect { .. } => {}
                 Output::Store(request) => {
                     self.pending_calls.push_back(request);
                     if self.disk != Disk::Hangs {
@@ -146,8 +146,8 @@ impl Server {
         self.drain();
     }
 
-    /// Lets the disk hang after this many writes since the start.
-    pub fn stop_disk_after(&mut self, writes: usize) {
+    /// Makes the disk hang after this many writes in total.
+    pub fn hang_disk_after(&mut self, writes: usize) {
         self.max_writes = writes;
     }
 
@@ -187,7 +187,7 @@ impl Server {
     }
 
     /// Executes the oldest pending store call.
-    pub fn store_once(&mut self) {
+    pub fn execute_next_store_call(&mut self) {
         let request = self.pending_calls.pop_front().expect("a pending store call");
         let reply = self.store.execute(request);
         self.node.handle(self.now, Input::Store(reply));
@@ -326,7 +326,7 @@ impl Server {
     }
 }
 
-/// Returns a request for these topics that may create them.
+/// Returns a Metadata request for these topics, with auto-creation allowed.
 pub fn metadata_request(topics: &[&str]) -> MetadataRequest {
     let named = |name: &&str| {
         let mut topic = MetadataRequestTopic::default();

@@ -1,4 +1,4 @@
-//! A waiting request does not keep its frame: a frame can have a megabyte, and many requests can wait.
+//! A parked request must not retain its frame: a frame can be a megabyte, and many requests can wait.
 
 use bytes::Bytes;
 use shore_broker::Input;
@@ -26,7 +26,7 @@ fn requests_that_wait_for_the_store_release_their_frames() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     // Creates the offsets topic.
-    server.call(2, &find());
+    server.call(2, &find_coordinator());
     server.set_disk(Disk::Hangs);
     for version in [3, 8, 9, 12] {
         assert!(!keeps_frame(&mut server, version, &produce_request("t", 0, -1, batch(&["a"]))), "Produce {version}");
@@ -64,14 +64,14 @@ fn requests_that_wait_for_the_store_release_their_frames() {
 fn requests_that_wait_for_new_topics_release_their_frames() {
     let mut server = Server::start();
     server.set_disk(Disk::Hangs);
-    assert!(!keeps_frame(&mut server, 2, &find()), "FindCoordinator");
+    assert!(!keeps_frame(&mut server, 2, &find_coordinator()), "FindCoordinator");
     assert!(!keeps_frame(&mut server, 9, &metadata_request(&["t"])), "Metadata");
 }
 
 #[test]
-fn members_that_wait_for_others_release_their_frames() {
+fn waiting_join_group_requests_release_their_frames() {
     let mut server = Server::start();
-    server.call(2, &find());
+    server.call(2, &find_coordinator());
     server.set_disk(Disk::Hangs);
     let mut protocol = JoinGroupRequestProtocol::default();
     protocol.name = "range".into();
@@ -85,7 +85,7 @@ fn members_that_wait_for_others_release_their_frames() {
     assert!(!keeps_frame(&mut server, 3, &join), "JoinGroup");
 }
 
-fn find() -> shore_wire::messages::FindCoordinatorRequest {
+fn find_coordinator() -> shore_wire::messages::FindCoordinatorRequest {
     let mut request = shore_wire::messages::FindCoordinatorRequest::default();
     request.key = "g".into();
     request

@@ -229,7 +229,7 @@ fn a_disk_failure_is_a_storage_error_until_the_disk_works_again() {
 }
 
 #[test]
-fn a_retry_of_an_idempotent_producer_gets_its_old_offset_and_a_gap_is_rejected() {
+fn idempotent_retries_are_deduplicated_and_sequence_gaps_are_rejected() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     let mut init = InitProducerIdRequest::default();

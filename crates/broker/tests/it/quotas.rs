@@ -51,8 +51,11 @@ fn describe(server: &mut Server, version: i16, strict: bool, filter: &[(&str, i8
     };
     let entry = |entry: &shore_wire::messages::describe_client_quotas_response::EntryData| {
         let part = |name: Option<&str>| name.unwrap_or("<default>").to_owned();
-        let entity: Vec<String> =
-            entry.entity.iter().map(|of| format!("{}={}", of.entity_type, part(of.entity_name.as_deref()))).collect();
+        let entity: Vec<String> = entry
+            .entity
+            .iter()
+            .map(|item| format!("{}={}", item.entity_type, part(item.entity_name.as_deref())))
+            .collect();
         let values: Vec<String> = entry.values.iter().map(|value| format!("{}={}", value.key, value.value)).collect();
         format!("{}: {}", entity.join(","), values.join(","))
     };
@@ -60,7 +63,7 @@ fn describe(server: &mut Server, version: i16, strict: bool, filter: &[(&str, i8
 }
 
 const ALICE: Entity = &[("user", Some("alice"))];
-const DONE: (i16, String) = (0, String::new());
+const SUCCESS: (i16, String) = (0, String::new());
 
 #[test]
 fn quotas_are_set_described_and_removed() {
@@ -76,7 +79,7 @@ fn quotas_are_set_described_and_removed() {
                 (&[("ip", Some("127.0.0.1"))], &[("connection_creation_rate", Some(3.0))]),
             ],
         );
-        assert_eq!(altered, [DONE, DONE, DONE, DONE]);
+        assert_eq!(altered, [SUCCESS, SUCCESS, SUCCESS, SUCCESS]);
         let both = "client-id=c,user=alice: producer_byte_rate=7";
         let ip = "ip=127.0.0.1: connection_creation_rate=3";
         let default = "user=<default>: consumer_byte_rate=5";
@@ -105,7 +108,7 @@ fn quotas_are_set_described_and_removed() {
                 (&[("ip", Some("127.0.0.1"))], &[("connection_creation_rate", None)]),
             ],
         );
-        assert_eq!(removed, [DONE, DONE, DONE, DONE]);
+        assert_eq!(removed, [SUCCESS, SUCCESS, SUCCESS, SUCCESS]);
         assert!(describe(&mut server, version, false, &[]).is_empty());
     }
 }
@@ -114,7 +117,7 @@ fn quotas_are_set_described_and_removed() {
 fn invalid_quotas_are_rejected_with_kafkas_messages() {
     let mut server = Server::start();
     let rate: (&str, Option<f64>) = ("producer_byte_rate", Some(10.0));
-    for (entity, ops, why) in [
+    for (entity, ops, message) in [
         (&[][..], &[rate][..], "Invalid empty client quota entity"),
         (&[("group", Some("g"))], &[rate], "Unhandled client quota entity type: group"),
         (&[("user", Some(""))], &[rate], "Empty user not supported"),
@@ -143,16 +146,16 @@ fn invalid_quotas_are_rejected_with_kafkas_messages() {
             "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId",
         ),
     ] {
-        let refusal = (ErrorCode::InvalidRequest.code(), why.to_owned());
+        let refusal = (ErrorCode::InvalidRequest.code(), message.to_owned());
         assert_eq!(alter(&mut server, 1, &[(entity, ops)]), [refusal], "{entity:?} {ops:?}");
     }
     assert!(describe(&mut server, 1, false, &[]).is_empty());
-    for (filter, why) in [
+    for (filter, message) in [
         (&[("", 2, None)][..], "42 Invalid empty entity type."),
         (&[("group", 2, None)], "35 Unsupported entity type group"),
         (&[("user", 2, None), ("user", 2, None)], "42 Entity type user cannot appear more than once in the filter."),
         (&[("user", 9, None)], "42 Unknown match type 9"),
     ] {
-        assert_eq!(describe(&mut server, 1, false, filter), [why]);
+        assert_eq!(describe(&mut server, 1, false, filter), [message]);
     }
 }

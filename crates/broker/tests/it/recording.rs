@@ -1,9 +1,9 @@
-//! Apache Kafka traffic that tests/oracle has recorded, and a node of ours that replaces one of the recorded nodes.
+//! Apache Kafka traffic that tests/oracle has recorded, and one of our nodes, which replaces one of the recorded nodes.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Wall};
+use shore_base::{ConnId, Instant, WallTime};
 use shore_broker::{Input, Node, NodeConfig, Output};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp, Token};
@@ -47,15 +47,15 @@ impl Recording {
                 to: to.parse().unwrap(),
                 api,
                 version: version.parse().unwrap(),
-                request: bytes(lines.next().unwrap()),
-                response: bytes(lines.next().unwrap()),
+                request: decode_hex(lines.next().unwrap()),
+                response: decode_hex(lines.next().unwrap()),
             });
         }
         Self { voters, directories, exchanges }
     }
 }
 
-fn bytes(hex: &str) -> Bytes {
+fn decode_hex(hex: &str) -> Bytes {
     let hex = hex.trim();
     (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
 }
@@ -65,7 +65,7 @@ pub fn decode_request<M: KafkaRequest>(version: i16, request: &Bytes) -> M {
     frame::decode_request(body, version).unwrap()
 }
 
-/// A node of ours that replaces a recorded node.
+/// One of our nodes, which replaces a recorded node.
 pub struct ReplayNode {
     pub node: Node,
     store: MemoryStore,
@@ -85,7 +85,7 @@ impl ReplayNode {
         let op = StoreOp::Replace { file: config.directory.join("meta.properties"), bytes: text.into() };
         let mut store = MemoryStore::default();
         store.execute(StoreCall::Store { token: Token(0), ops: vec![op] });
-        let node = Node::new(config, now, Wall::from_millis(WALL)).unwrap();
+        let node = Node::new(config, now, WallTime::from_millis(WALL)).unwrap();
         Self { node, store, now, ports: BTreeMap::new(), sent: Vec::new(), responses: Vec::new() }
     }
 
@@ -99,7 +99,7 @@ impl ReplayNode {
                     self.node.handle(self.now, Input::ChannelOpened { conn });
                 }
                 Output::Send { conn, frame } => self.sent.push((conn, frame)),
-                Output::HangUp { conn } => self.sent.retain(|(sent, _)| *sent != conn),
+                Output::Disconnect { conn } => self.sent.retain(|(sent, _)| *sent != conn),
                 Output::Store(call) => {
                     let reply = self.store.execute(call);
                     self.node.handle(self.now, Input::Store(reply));

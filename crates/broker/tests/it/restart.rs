@@ -35,7 +35,7 @@ fn topics_and_records_survive_restarts_and_kills() {
 }
 
 #[test]
-fn leader_epochs_rise_with_each_start() {
+fn leader_epochs_increase_with_each_start() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     let epoch = |server: &Server| server.node.view().topics[0].partitions[0].leader_epoch;
@@ -47,7 +47,7 @@ fn leader_epochs_rise_with_each_start() {
 }
 
 #[test]
-fn the_last_leader_stays_eligible_and_leads_again() {
+fn the_last_leader_stays_eligible_and_is_reelected() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);
     server.node.observe(true);
@@ -169,8 +169,8 @@ fn kraft_version(server: &mut Server) -> i16 {
     request.client_software_name = "it".into();
     request.client_software_version = "1".into();
     let response = server.call(4, &request);
-    let known = response.finalized_features.iter().find(|feature| feature.name.as_str() == "kraft.version");
-    known.map_or(0, |feature| feature.max_version_level)
+    let finalized = response.finalized_features.iter().find(|feature| feature.name.as_str() == "kraft.version");
+    finalized.map_or(0, |feature| feature.max_version_level)
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn find_coordinator_waits_one_second_for_a_disk_that_hangs() {
 }
 
 #[test]
-fn a_closed_connection_ends_the_wait_for_a_topic() {
+fn a_disconnect_cancels_a_request_that_waits_for_a_topic() {
     let mut server = Server::start();
     server.set_disk(Disk::Hangs);
     let conn = server.connect();

@@ -69,10 +69,10 @@ fn assigned(name: &str, replicas: &[&[i32]]) -> CreatableTopic {
 }
 
 fn configured(name: &str, config: &str, value: Option<&str>) -> CreatableTopic {
-    also_configured(topic(name, 1, 1), config, value)
+    with_config(topic(name, 1, 1), config, value)
 }
 
-fn also_configured(mut topic: CreatableTopic, config: &str, value: Option<&str>) -> CreatableTopic {
+fn with_config(mut topic: CreatableTopic, config: &str, value: Option<&str>) -> CreatableTopic {
     let mut entry = CreatableTopicConfig::default();
     entry.name = config.into();
     entry.value = value.map(Into::into);
@@ -100,7 +100,7 @@ fn invalid_topics_are_rejected_with_kafkas_codes_and_messages() {
              only 1 broker(s) are registered or some brokers have all their log directories cordoned.",
         ),
         (
-            also_configured(configured("t", "max.compaction.lag.ms", Some("5")), "min.compaction.lag.ms", Some("10")),
+            with_config(configured("t", "max.compaction.lag.ms", Some("5")), "min.compaction.lag.ms", Some("10")),
             40,
             "conflict topic config setting min.compaction.lag.ms (10) > max.compaction.lag.ms (5)",
         ),
@@ -295,7 +295,7 @@ fn the_end_offset_of_an_epoch_is_found() {
     let mut server = server.restart();
     server.produce("orders", 0, &["c"]);
     let epoch = server.metadata(12, Some(&["orders"])).topics[0].partitions[0].leader_epoch;
-    for (topic, known, requested, expected) in [
+    for (topic, current_epoch, requested, expected) in [
         ("orders", -1, 0, (0, 0, 2)),
         ("orders", epoch, epoch, (0, epoch, 3)),
         ("orders", -1, epoch + 1, (0, -1, -1)),
@@ -305,16 +305,20 @@ fn the_end_offset_of_an_epoch_is_found() {
     ] {
         for version in 2..=4 {
             let mut partition = offset_for_leader_epoch_request::OffsetForLeaderPartition::default();
-            partition.current_leader_epoch = known;
+            partition.current_leader_epoch = current_epoch;
             partition.leader_epoch = requested;
-            let mut wanted = offset_for_leader_epoch_request::OffsetForLeaderTopic::default();
-            wanted.topic = topic.into();
-            wanted.partitions = vec![partition];
+            let mut requested_topic = offset_for_leader_epoch_request::OffsetForLeaderTopic::default();
+            requested_topic.topic = topic.into();
+            requested_topic.partitions = vec![partition];
             let mut request = OffsetForLeaderEpochRequest::default();
-            request.topics = vec![wanted];
+            request.topics = vec![requested_topic];
             let response = server.call(version, &request);
             let end = &response.topics[0].partitions[0];
-            assert_eq!((end.error_code, end.leader_epoch, end.end_offset), expected, "{topic} {known} {requested}");
+            assert_eq!(
+                (end.error_code, end.leader_epoch, end.end_offset),
+                expected,
+                "{topic} {current_epoch} {requested}"
+            );
         }
     }
 }
@@ -324,11 +328,11 @@ fn delete_records(server: &mut Server, version: i16, topic: &str, partition: i32
     let mut requested = delete_records_request::DeleteRecordsPartition::default();
     requested.partition_index = partition;
     requested.offset = offset;
-    let mut wanted = delete_records_request::DeleteRecordsTopic::default();
-    wanted.name = topic.into();
-    wanted.partitions = vec![requested];
+    let mut requested_topic = delete_records_request::DeleteRecordsTopic::default();
+    requested_topic.name = topic.into();
+    requested_topic.partitions = vec![requested];
     let mut request = DeleteRecordsRequest::default();
-    request.topics = vec![wanted];
+    request.topics = vec![requested_topic];
     let response = server.call(version, &request);
     let partition = &response.topics[0].partitions[0];
     (partition.low_watermark, partition.error_code)
@@ -357,9 +361,9 @@ fn records_are_deleted_up_to_an_offset() {
             assert_eq!(result, expected, "{topic}-{partition} before {offset}");
         }
     }
-    let mut nothing = DeleteRecordsRequest::default();
-    nothing.topics = vec![delete_records_request::DeleteRecordsTopic::default()];
-    assert_eq!(server.call(2, &nothing).topics, []);
+    let mut empty_request = DeleteRecordsRequest::default();
+    empty_request.topics = vec![delete_records_request::DeleteRecordsTopic::default()];
+    assert_eq!(server.call(2, &empty_request).topics, []);
     let mut server = server.restart();
     assert_eq!(delete_records(&mut server, 2, "orders", 0, 0), (2, 0));
     assert_eq!(delete_records(&mut server, 2, "orders", 0, -1), (3, 0));

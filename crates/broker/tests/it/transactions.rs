@@ -32,7 +32,7 @@ struct Producer {
     epoch: i16,
 }
 
-fn find(server: &mut Server, key: &str, key_type: i8) -> i16 {
+fn find_coordinator(server: &mut Server, key: &str, key_type: i8) -> i16 {
     let mut request = FindCoordinatorRequest::default();
     request.key = key.into();
     request.key_type = key_type;
@@ -47,7 +47,7 @@ fn server() -> Server {
 fn with_coordinators(mut server: Server) -> Server {
     server.create_topic("t", 2, &[]);
     for key_type in [0, 1] {
-        assert_eq!(find(&mut server, "g", key_type), 0);
+        assert_eq!(find_coordinator(&mut server, "g", key_type), 0);
     }
     server
 }
@@ -80,7 +80,7 @@ fn transactional(producer: Producer, sequence: i32, values: &[&str]) -> Bytes {
     batch_with(options, values)
 }
 
-fn produce_in(partition: i32, producer: Producer, sequence: i32, values: &[&str]) -> ProduceRequest {
+fn transactional_produce_request(partition: i32, producer: Producer, sequence: i32, values: &[&str]) -> ProduceRequest {
     let mut request = produce_request("t", partition, -1, transactional(producer, sequence, values));
     request.transactional_id = Some("x".into());
     request
@@ -88,7 +88,7 @@ fn produce_in(partition: i32, producer: Producer, sequence: i32, values: &[&str]
 
 /// Produces like a client with KIP-890, which does not add the partition first.
 fn produce(server: &mut Server, partition: i32, producer: Producer, sequence: i32, values: &[&str]) -> (i64, i16) {
-    produced(&server.call(12, &produce_in(partition, producer, sequence, values)))
+    produced(&server.call(12, &transactional_produce_request(partition, producer, sequence, values)))
 }
 
 fn add(server: &mut Server, version: i16, producer: Producer, partition: i32) -> i16 {
@@ -120,17 +120,17 @@ fn end(server: &mut Server, producer: Producer, commit: bool) -> Result<Producer
     }
 }
 
-/// Reads with read_committed. Returns values, aborted transactions and the last stable offset.
-type Seen = (Vec<String>, Vec<(i64, i64)>, i64);
+/// The result of a read_committed fetch: values, aborted transactions and the last stable offset.
+type CommittedRead = (Vec<String>, Vec<(i64, i64)>, i64);
 
-fn read(server: &mut Server, partition: i32, offset: i64) -> Seen {
+fn read(server: &mut Server, partition: i32, offset: i64) -> CommittedRead {
     let mut request = fetch_request("t", partition, offset);
     request.max_wait_ms = 0;
     request.isolation_level = 1;
-    seen(&server.call(12, &request))
+    committed_read(&server.call(12, &request))
 }
 
-fn seen(response: &FetchResponse) -> Seen {
+fn committed_read(response: &FetchResponse) -> CommittedRead {
     let partition = &response.responses[0].partitions[0];
     let aborted = partition.aborted_transactions.as_deref().unwrap_or_default();
     let aborted: Vec<(i64, i64)> = aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset)).collect();
@@ -223,7 +223,7 @@ fn clients_of_the_old_protocol_add_their_partitions_first() {
     let producer = init(&mut server, "x").expect("a producer");
     // A partition that was not added is rejected. Old clients get INVALID_TXN_STATE.
     for (version, error) in [(9, ErrorCode::InvalidTxnState), (11, ErrorCode::TransactionAbortable)] {
-        let response = server.call(version, &produce_in(0, producer, 0, &["a"]));
+        let response = server.call(version, &transactional_produce_request(0, producer, 0, &["a"]));
         assert_eq!(produced(&response).1, error.code(), "v{version}");
         let message = response.responses[0].partition_responses[0].error_message.clone();
         let expected = (version == 9).then_some("Partition was not added to the transaction");
@@ -241,17 +241,20 @@ fn clients_of_the_old_protocol_add_their_partitions_first() {
     let result = server.call(3, &request).results_by_topic_v3_and_below.remove(0);
     let error = result.results_by_partition[0].partition_error_code;
     assert_eq!(error, ErrorCode::TopicAuthorizationFailed.code());
-    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 0, &["a"]))), (0, 0));
+    assert_eq!(produced(&server.call(9, &transactional_produce_request(0, producer, 0, &["a"]))), (0, 0));
     // The transaction is verified before acks is checked.
-    let mut invalid_acks = produce_in(1, producer, 0, &["a"]);
+    let mut invalid_acks = transactional_produce_request(1, producer, 0, &["a"]);
     invalid_acks.acks = 2;
     assert_eq!(produced(&server.call(9, &invalid_acks)).1, ErrorCode::InvalidTxnState.code());
     assert_eq!(server.call(4, &end_request(producer, true)).error_code, 0);
     assert_eq!(read(&mut server, 0, 0), (vec!["a".into()], vec![], 2));
     // The epoch does not change, and the next transaction begins without partitions.
-    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 1, &["b"]))).1, ErrorCode::InvalidTxnState.code());
+    assert_eq!(
+        produced(&server.call(9, &transactional_produce_request(0, producer, 1, &["b"]))).1,
+        ErrorCode::InvalidTxnState.code()
+    );
     assert_eq!(add(&mut server, 0, producer, 0), 0);
-    assert_eq!(produced(&server.call(9, &produce_in(0, producer, 1, &["b"]))), (2, 0));
+    assert_eq!(produced(&server.call(9, &transactional_produce_request(0, producer, 1, &["b"]))), (2, 0));
     assert_eq!(server.call(0, &end_request(producer, false)).error_code, 0);
     assert_eq!(read(&mut server, 0, 0), (vec!["a".into()], vec![(producer.id, 2)], 4));
 }
@@ -296,8 +299,9 @@ fn batches_outside_the_producers_transaction_are_rejected() {
     // A transactional batch needs a transactional id, and all batches of a request need the same producer.
     let response = server.call(12, &produce_request("t", 0, -1, transactional(producer, 1, &["b"])));
     assert_eq!(produced(&response).1, ErrorCode::TransactionalIdAuthorizationFailed.code());
-    let mut both = produce_in(0, producer, 1, &["b"]);
-    let other = produce_in(1, unknown_producer, 0, &["b"]).topic_data.remove(0).partition_data.remove(0);
+    let mut both = transactional_produce_request(0, producer, 1, &["b"]);
+    let other =
+        transactional_produce_request(1, unknown_producer, 0, &["b"]).topic_data.remove(0).partition_data.remove(0);
     both.topic_data[0].partition_data.push(other);
     let response = server.call(12, &both);
     let errors: Vec<i16> =
@@ -314,7 +318,7 @@ fn a_request_does_not_overtake_one_that_is_being_verified() {
     server.set_disk(Disk::Hangs);
     let conn = server.connect();
     for sequence in 0..4 {
-        server.send(conn, 12, &produce_in(0, producer, sequence, &["a"]));
+        server.send(conn, 12, &transactional_produce_request(0, producer, sequence, &["a"]));
     }
     assert!(server.take_response::<ProduceResponse>(conn, 12).is_none());
     server.set_disk(Disk::Works);
@@ -335,7 +339,7 @@ fn the_broker_waits_briefly_for_the_previous_transaction() {
     server.send(ending, 5, &end_request(producer, true));
     let next = Producer { epoch: producer.epoch + 1, ..producer };
     let producing = server.connect();
-    server.send(producing, 12, &produce_in(0, next, 0, &["b"]));
+    server.send(producing, 12, &transactional_produce_request(0, next, 0, &["b"]));
     server.advance(Duration::from_millis(60));
     assert!(server.take_response::<ProduceResponse>(producing, 12).is_none());
     server.set_disk(Disk::Works);
@@ -346,14 +350,14 @@ fn the_broker_waits_briefly_for_the_previous_transaction() {
     server.set_disk(Disk::Hangs);
     server.send(ending, 5, &end_request(next, true));
     let last = Producer { epoch: next.epoch + 1, ..next };
-    server.send(producing, 12, &produce_in(0, last, 0, &["c"]));
+    server.send(producing, 12, &transactional_produce_request(0, last, 0, &["c"]));
     server.advance(Duration::from_millis(120));
     let (_, response) = server.take_response::<ProduceResponse>(producing, 12).expect("a response");
     assert_eq!(produced(&response).1, ErrorCode::ConcurrentTransactions.code());
 }
 
-fn waiting(server: &mut Server, conn: ConnId) -> Option<Seen> {
-    server.take_response::<FetchResponse>(conn, 12).map(|(_, response)| seen(&response))
+fn take_committed_read(server: &mut Server, conn: ConnId) -> Option<CommittedRead> {
+    server.take_response::<FetchResponse>(conn, 12).map(|(_, response)| committed_read(&response))
 }
 
 #[test]
@@ -366,14 +370,14 @@ fn a_read_committed_fetch_waits_for_the_marker() {
     request.isolation_level = 1;
     let conn = server.connect();
     server.send(conn, 12, &request);
-    assert_eq!(waiting(&mut server, conn), None);
+    assert_eq!(take_committed_read(&mut server, conn), None);
     // More records change nothing, whether they belong to the transaction or not.
     assert_eq!(produce(&mut server, 0, producer, 1, &["b"]), (1, 0));
     assert_eq!(server.produce("t", 0, &["plain"]), (2, 0));
-    assert_eq!(waiting(&mut server, conn), None);
+    assert_eq!(take_committed_read(&mut server, conn), None);
     end(&mut server, producer, true).expect("a commit");
     let expected = ["a", "b", "plain"].map(String::from).to_vec();
-    assert_eq!(waiting(&mut server, conn), Some((expected, vec![], 4)));
+    assert_eq!(take_committed_read(&mut server, conn), Some((expected, vec![], 4)));
     // With read_committed, the latest offset is the last stable offset.
     let next = Producer { epoch: producer.epoch + 1, ..producer };
     assert_eq!(produce(&mut server, 0, next, 0, &["c"]), (4, 0));
@@ -392,7 +396,7 @@ fn a_read_committed_fetch_waits_for_the_marker() {
     }
 }
 
-fn offsets(producer: Producer, offset: i64) -> TxnOffsetCommitRequest {
+fn offset_commit_request(producer: Producer, offset: i64) -> TxnOffsetCommitRequest {
     let mut partition = TxnOffsetCommitRequestPartition::default();
     partition.committed_offset = offset;
     let mut topic = TxnOffsetCommitRequestTopic::default();
@@ -411,17 +415,17 @@ fn offsets(producer: Producer, offset: i64) -> TxnOffsetCommitRequest {
 fn transactional_commit_results_are_grouped_by_topic() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
-    let mut request = offsets(producer, 7);
+    let mut request = offset_commit_request(producer, 7);
     let existing = request.topics.remove(0);
-    let gone = |name: String| {
+    let unknown_topic = |name: String| {
         let mut topic = existing.clone();
         topic.name = name.into();
         topic
     };
-    request.topics.push(gone("gone".to_owned()));
+    request.topics.push(unknown_topic("gone".to_owned()));
     request.topics.push(existing.clone());
-    request.topics.extend((0..30_000).map(|n| gone(format!("gone-{n}"))));
-    request.topics.push(gone("gone".to_owned()));
+    request.topics.extend((0..30_000).map(|n| unknown_topic(format!("gone-{n}"))));
+    request.topics.push(unknown_topic("gone".to_owned()));
     let response = server.call(5, &request);
     let results = |at: usize| {
         let topic: &TxnOffsetCommitResponseTopic = &response.topics[at];
@@ -435,10 +439,10 @@ fn transactional_commit_results_are_grouped_by_topic() {
 }
 
 #[test]
-fn topics_without_partitions_are_in_the_same_responses_as_in_kafka() {
+fn responses_include_topics_without_partitions_as_in_kafka() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
-    let mut request = offsets(producer, 7);
+    let mut request = offset_commit_request(producer, 7);
     for (name, topic_count) in [("t", 0), ("nowhere", 1)] {
         request.topics[0].name = name.into();
         request.topics[0].partitions.clear();
@@ -469,7 +473,7 @@ fn topics_without_partitions_are_in_the_same_responses_as_in_kafka() {
 }
 
 fn commit_offsets(server: &mut Server, version: i16, producer: Producer, offset: i64) -> i16 {
-    server.call(version, &offsets(producer, offset)).topics[0].partitions[0].error_code
+    server.call(version, &offset_commit_request(producer, offset)).topics[0].partitions[0].error_code
 }
 
 /// Returns the error code and the stable committed offset of the group.
@@ -543,26 +547,26 @@ fn old_clients_add_the_group_first() {
     assert_eq!(server.call(3, &end_request(producer, true)).error_code, 0);
     assert_eq!(committed(&mut server), (0, 7));
     // Without a group, there is no offsets topic.
-    let mut nowhere = offsets(producer, 1);
+    let mut nowhere = offset_commit_request(producer, 1);
     nowhere.topics[0].name = "nowhere".into();
     let error = server.call(3, &nowhere).topics[0].partitions[0].error_code;
     assert_eq!(error, ErrorCode::UnknownTopicOrPartition.code());
-    let mut without_group = offsets(producer, 1);
+    let mut without_group = offset_commit_request(producer, 1);
     without_group.group_id = Default::default();
     assert_eq!(server.call(3, &without_group).topics[0].partitions[0].error_code, ErrorCode::InvalidGroupId.code());
 }
 
 #[test]
-fn after_a_kill_a_transaction_is_complete_or_absent() {
+fn a_transaction_is_atomic_across_a_kill() {
     // The disk hangs after this many writes. Everything that was acknowledged before must hold.
     for stored in 0..14 {
         let mut server = server();
         let producer = init(&mut server, "x").expect("a producer");
         let before = server.writes;
-        server.stop_disk_after(before + stored);
+        server.hang_disk_after(before + stored);
         let conn = server.connect();
-        server.send(conn, 12, &produce_in(0, producer, 0, &["a"]));
-        server.send(conn, 12, &produce_in(1, producer, 0, &["b"]));
+        server.send(conn, 12, &transactional_produce_request(0, producer, 0, &["a"]));
+        server.send(conn, 12, &transactional_produce_request(1, producer, 0, &["b"]));
         server.send(conn, 5, &end_request(producer, true));
         server.advance(Duration::from_millis(200));
         let is_produced = (0..2).all(|_| {
@@ -607,7 +611,7 @@ fn transactions_survive_a_disk_failure() {
     server.set_disk(Disk::Hangs);
     let conn = server.connect();
     server.send(conn, 5, &end_request(producer, true));
-    server.store_once();
+    server.execute_next_store_call();
     server.set_disk(Disk::Fails);
     let (_, response) = server.take_response::<EndTxnResponse>(conn, 5).expect("a response");
     assert_eq!(response.error_code, 0);
@@ -641,7 +645,7 @@ fn a_deleted_topic_does_not_block_a_transaction() {
     server.create_topic("u", 1, &[]);
     let producer = init(&mut server, "x").expect("a producer");
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
-    let mut request = produce_in(0, producer, 0, &["b"]);
+    let mut request = transactional_produce_request(0, producer, 0, &["b"]);
     request.topic_data[0].name = "u".into();
     assert_eq!(produced(&server.call(12, &request)), (0, 0));
     let mut delete = shore_wire::messages::DeleteTopicsRequest::default();
@@ -707,19 +711,19 @@ fn markers_of_transaction_version_2_have_a_larger_epoch() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
-    let of = |epoch: i16, version: i8| {
+    let markers_with = |epoch: i16, version: i8| {
         let mut marker = marker(Producer { epoch, ..producer }, true, &[("t", &[0])]);
         marker.transaction_version = version;
         vec![marker]
     };
-    let write = |server: &mut Server, epoch, version| write_markers(server, 2, of(epoch, version))[0].3;
+    let write = |server: &mut Server, epoch, version| write_markers(server, 2, markers_with(epoch, version))[0].3;
     assert_eq!(write(&mut server, producer.epoch, 2), ErrorCode::InvalidProducerEpoch.code());
     assert_eq!(write(&mut server, producer.epoch + 1, 2), 0);
     // A retried marker finds no transaction and is written again.
     assert_eq!(write(&mut server, producer.epoch + 1, 2), 0);
     assert_eq!(write(&mut server, producer.epoch, 0), ErrorCode::InvalidProducerEpoch.code());
     // A marker of an older coordinator is rejected.
-    let mut newer = of(producer.epoch + 2, 0);
+    let mut newer = markers_with(producer.epoch + 2, 0);
     newer[0].coordinator_epoch = 7;
     assert_eq!(write_markers(&mut server, 2, newer)[0].3, 0);
     assert_eq!(write(&mut server, producer.epoch + 3, 0), ErrorCode::TransactionCoordinatorFenced.code());
@@ -778,7 +782,7 @@ fn a_transaction_survives_a_clean_restart() {
 }
 
 /// Writes another epoch for `x` into the coordinator's log and restarts the server.
-fn forge(mut server: Server, producer: Producer) -> Server {
+fn forge_epoch(mut server: Server, producer: Producer) -> Server {
     let value = TransactionValue {
         producer_id: producer.id,
         previous_producer_id: producer.id,
@@ -809,15 +813,15 @@ fn a_producer_with_the_largest_epoch_gets_a_new_id() {
     let mut server = server();
     let producer = init(&mut server, "x").expect("a producer");
     let producer = Producer { epoch: i16::MAX - 1, ..producer };
-    let mut server = forge(server, producer);
+    let mut server = forge_epoch(server, producer);
     assert_eq!(produce(&mut server, 0, producer, 0, &["a"]), (0, 0));
     // All ids of the block are used: the client has to retry until the next block arrives.
     let mut plain = InitProducerIdRequest::default();
     plain.transactional_id = None;
     plain.producer_id = -1;
     plain.producer_epoch = -1;
-    let given = (0..1_000).map(|_| server.call(5, &plain).producer_id).find(|id| id % 1_000 == 999);
-    assert!(given.is_some(), "the last id of a block");
+    let last_id = (0..1_000).map(|_| server.call(5, &plain).producer_id).find(|id| id % 1_000 == 999);
+    assert!(last_id.is_some(), "the last id of a block");
     assert_eq!(end(&mut server, producer, true), Err(ErrorCode::CoordinatorLoadInProgress.code()));
     let next = end(&mut server, producer, true).expect("a commit");
     assert_eq!((next.epoch, next.id % 1_000), (0, 0));

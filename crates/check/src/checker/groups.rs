@@ -1,7 +1,7 @@
 //! Rules about consumer groups: when members are removed, who owns which partition, and how long offsets are kept.
 
 use core::time::Duration;
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_broker::NodeView;
 use shore_broker::group::{GroupEvent, GroupView, MemberView, RemovalReason, StateName};
 use shore_client::TopicPartition;
@@ -30,9 +30,9 @@ pub(crate) struct GroupChecker {
     incomplete: BTreeMap<String, (i32, Instant)>,
     /// Groups in which a new client replaced a static member during the current generation.
     replaced: BTreeSet<String>,
-    /// Those groups of `replaced` whose assignment stays incomplete.
+    /// The subset of `replaced` whose assignment stays incomplete.
     stuck: BTreeSet<String>,
-    /// What the members said they own when they joined the group's newest generation.
+    /// The owned partitions that each member reported when it joined the group's newest generation.
     claims: BTreeMap<String, (i32, BTreeMap<String, Claim>)>,
 }
 
@@ -58,12 +58,12 @@ struct Offset {
     /// The group is stable and subscribes to the topic, so the offset must not expire.
     is_in_use: bool,
     /// The earliest time at which the retention can have started.
-    retention_start: Wall,
+    retention_start: WallTime,
 }
 
 /// Allows for the time between two checks, and for the store's latency.
 const TOLERANCE: Duration = Duration::from_secs(2);
-/// Within this time a cooperative member that gave up partitions has joined again, or was removed.
+/// Within this time a cooperative member that revoked partitions has rejoined, or was removed.
 const COOPERATIVE_REBALANCE_TIME: Duration = Duration::from_secs(60);
 
 impl Default for GroupChecker {
@@ -90,20 +90,20 @@ impl GroupChecker {
         self.check_interval = check_interval;
     }
 
-    pub fn note_request(&mut self, at: Instant, group: &str, member: &str) {
+    pub fn on_request(&mut self, at: Instant, group: &str, member: &str) {
         if let Some(session) = self.members.get_mut(&(group.to_owned(), member.to_owned())) {
             session.last_request = at;
         }
     }
 
-    /// A heartbeat that arrived at this time was successful.
-    pub fn note_heartbeat(&mut self, arrived: Instant, group: &str, member: &str) {
+    /// Records the arrival time of a successful heartbeat.
+    pub fn on_heartbeat(&mut self, arrived: Instant, group: &str, member: &str) {
         if let Some(session) = self.members.get_mut(&(group.to_owned(), member.to_owned())) {
             session.last_heartbeat = Some(arrived);
         }
     }
 
-    pub fn note_join(
+    pub fn on_join(
         &mut self,
         at: Instant,
         group: &str,
@@ -115,15 +115,15 @@ impl GroupChecker {
         self.members.insert((group.to_owned(), member.to_owned()), session);
     }
 
-    pub fn note_claim(&mut self, group: &str, generation: i32, member: &str, claim: Claim) {
-        let (known, claims) = self.claims.entry(group.to_owned()).or_insert_with(|| (generation, BTreeMap::new()));
-        if core::mem::replace(known, generation) != generation {
+    pub fn record_claim(&mut self, group: &str, generation: i32, member: &str, claim: Claim) {
+        let (previous, claims) = self.claims.entry(group.to_owned()).or_insert_with(|| (generation, BTreeMap::new()));
+        if core::mem::replace(previous, generation) != generation {
             *claims = BTreeMap::new();
         }
         claims.insert(member.to_owned(), claim);
     }
 
-    pub fn note_leave_request(&mut self, group: &str, member: &str) {
+    pub fn on_leave_request(&mut self, group: &str, member: &str) {
         self.leaving.insert((group.to_owned(), member.to_owned()));
     }
 
@@ -146,35 +146,35 @@ impl GroupChecker {
             if let (Some(owner), None) = (owners.next(), owners.next())
                 && owner != member
             {
-                let what = format!(
+                let details = format!(
                     "{member} gets {partition} of {group} in generation {generation}, while {owner} still owns it"
                 );
-                return Some(("33: a partition is given up before another member gets it", what));
+                return Some(("33: a partition is given up before another member gets it", details));
             }
         }
         None
     }
 
-    /// The node stopped, and its members' sessions start again.
-    pub fn forget_node_state(&mut self) {
+    /// Called when the node stops. All sessions restart with it.
+    pub fn clear_node_state(&mut self) {
         self.members.clear();
         self.leaving.clear();
         self.state_since.clear();
         self.offsets.clear();
     }
 
-    /// The node may remove commits that it could not store.
-    pub fn forget_offsets(&mut self) {
+    /// Called after a store failure, because the node may roll back commits that it could not store.
+    pub fn clear_offsets(&mut self) {
         self.offsets.clear();
     }
 
-    /// The topic was deleted, and the offsets that groups committed for it too.
-    pub fn forget_topic(&mut self, topic: &str) {
+    /// Called when a topic is deleted, which also deletes its committed offsets.
+    pub fn remove_topic(&mut self, topic: &str) {
         self.partition_counts.retain(|(_, name), _| name != topic);
         self.offsets.retain(|(_, name, _), _| name != topic);
     }
 
-    /// Groups whose partitions stay without an owner until the next rebalance. A cooperative member gave them up, and a
+    /// Groups whose partitions stay without an owner until the next rebalance. A cooperative member revoked them, and a
     /// new client with the same instance id replaced it before it joined again. The coordinator gives the new client
     /// the old assignment without a rebalance, and the new client has no reason to ask for one. Apache Kafka 4.3.1
     /// behaves the same.
@@ -187,10 +187,12 @@ impl GroupChecker {
             GroupEvent::StateChanged { group, .. } => {
                 self.state_since.insert(group.to_string(), at);
             }
-            GroupEvent::MemberRemoved { group, member, why } => return self.check_removal(at, group, member, *why),
+            GroupEvent::MemberRemoved { group, member, reason } => {
+                return self.check_removal(at, group, member, *reason);
+            }
             // If the store fails, the coordinator brings the old member back, and its session starts again.
             GroupEvent::MemberReplaced { group, new, .. } => {
-                self.note_request(at, group, new);
+                self.on_request(at, group, new);
                 self.replaced.insert(group.to_string());
             }
             GroupEvent::GenerationStarted { group, .. } => {
@@ -204,11 +206,11 @@ impl GroupChecker {
     }
 
     /// Rule 34: the coordinator removes a member only after its timeout, or if it asked to leave.
-    fn check_removal(&mut self, at: Instant, group: &str, member: &str, why: RemovalReason) -> Option<BrokenRule> {
+    fn check_removal(&mut self, at: Instant, group: &str, member: &str, reason: RemovalReason) -> Option<BrokenRule> {
         const RULE: &str = "34: members are not removed before their timeout";
         let key = (group.to_owned(), member.to_owned());
         let session = self.members.remove(&key);
-        let (elapsed, timeout) = match why {
+        let (elapsed, timeout) = match reason {
             RemovalReason::SessionTimeout => {
                 let session = session?;
                 (at.since(session.last_heartbeat?), session.session_timeout)
@@ -217,18 +219,19 @@ impl GroupChecker {
                 (at.since(*self.state_since.get(group)?), session?.rebalance_timeout)
             }
             RemovalReason::Left => {
-                let has_asked = self.leaving.contains(&key) || self.leaving.contains(&(key.0, String::new()));
-                return (!has_asked).then(|| (RULE, format!("{member} of {group} left without a request")));
+                let has_requested = self.leaving.contains(&key) || self.leaving.contains(&(key.0, String::new()));
+                return (!has_requested).then(|| (RULE, format!("{member} of {group} left without a request")));
             }
             RemovalReason::GroupTooLarge => return None,
         };
         (elapsed < timeout).then(|| {
-            let what = format!("{member} of {group} was removed ({why:?}) after {elapsed:?} instead of {timeout:?}");
-            (RULE, what)
+            let details =
+                format!("{member} of {group} was removed ({reason:?}) after {elapsed:?} instead of {timeout:?}");
+            (RULE, details)
         })
     }
 
-    pub fn check_groups(&mut self, now: Instant, wall: Wall, node: &NodeView, topics: &Topics) -> Vec<BrokenRule> {
+    pub fn check_groups(&mut self, now: Instant, wall: WallTime, node: &NodeView, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         // A node that starts or stops does not have its groups in memory.
         if !node.is_ready {
@@ -260,17 +263,17 @@ impl GroupChecker {
         if member.awaits_join || member.awaits_sync {
             session.last_request = now;
         }
-        let silent = now.since(session.last_request);
-        (silent > session_timeout + TOLERANCE).then(|| {
-            let what = format!(
-                "{} is still in {group} after {silent:?} of silence; its session timeout is {session_timeout:?}",
+        let silence = now.since(session.last_request);
+        (silence > session_timeout + TOLERANCE).then(|| {
+            let details = format!(
+                "{} is still in {group} after {silence:?} of silence; its session timeout is {session_timeout:?}",
                 member.member
             );
-            ("34: silent members are removed", what)
+            ("34: silent members are removed", details)
         })
     }
 
-    /// Rule 32: each partition has one owner, and the assignors that balance do so.
+    /// Rule 32: each partition has one owner, and the round-robin and sticky assignors spread partitions evenly.
     fn check_assignment(&mut self, now: Instant, group: &GroupView, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let (name, generation) = (&*group.group, group.generation);
@@ -278,8 +281,8 @@ impl GroupChecker {
         for member in &group.members {
             for (topic, partition) in &member.assignment {
                 if let Some(other) = owners.insert((topic, *partition), &member.member) {
-                    let what = format!("{topic}-{partition} of {name} belongs to {other} and {}", member.member);
-                    broken.push(("32: each partition has one owner", what));
+                    let details = format!("{topic}-{partition} of {name} belongs to {other} and {}", member.member);
+                    broken.push(("32: each partition has one owner", details));
                 }
                 let count = self.partition_counts.entry((name.to_owned(), topic.to_string())).or_default();
                 *count = (partition + 1).max(*count);
@@ -291,17 +294,18 @@ impl GroupChecker {
         for topic in subscribed.into_iter().filter(|topic| !topics.changes(topic).deleted) {
             let count = self.partition_counts.get(&(name.to_owned(), topic.to_owned())).copied().unwrap_or(0);
             for partition in (0..count).filter(|partition| !owners.contains_key(&(topic, *partition))) {
-                let what = format!("{topic}-{partition} has no owner in generation {generation} of {name}");
-                unbalanced.push(("32: all subscribed partitions are assigned", what));
+                let details = format!("{topic}-{partition} has no owner in generation {generation} of {name}");
+                unbalanced.push(("32: all subscribed partitions are assigned", details));
             }
         }
-        let balances = matches!(group.protocol.as_deref(), Some("roundrobin" | "sticky" | "cooperative-sticky"));
+        let is_balancing_assignor =
+            matches!(group.protocol.as_deref(), Some("roundrobin" | "sticky" | "cooperative-sticky"));
         let have_same_topics = group.members.windows(2).all(|pair| pair[0].subscribed == pair[1].subscribed);
         let counts = group.members.iter().map(|member| member.assignment.len());
         let (least, most) = (counts.clone().min().unwrap_or(0), counts.max().unwrap_or(0));
-        if balances && have_same_topics && most > least + 1 {
-            let what = format!("members of {name} have {least} to {most} partitions in generation {generation}");
-            unbalanced.push(("32: partitions are spread evenly", what));
+        if is_balancing_assignor && have_same_topics && most > least + 1 {
+            let details = format!("members of {name} have {least} to {most} partitions in generation {generation}");
+            unbalanced.push(("32: partitions are spread evenly", details));
         }
         let is_cooperative = group.protocol.as_deref() == Some("cooperative-sticky");
         if !self.is_rebalancing(now, group, is_cooperative && !unbalanced.is_empty()) {
@@ -317,12 +321,12 @@ impl GroupChecker {
     /// A cooperative rebalance takes two generations. In the first one, the partitions that move have no owner.
     fn is_rebalancing(&mut self, now: Instant, group: &GroupView, is_incomplete: bool) -> bool {
         let name = &*group.group;
-        let known = self.incomplete.remove(name).filter(|(generation, _)| *generation == group.generation);
+        let previous = self.incomplete.remove(name).filter(|(generation, _)| *generation == group.generation);
         self.stuck.remove(name);
         if !is_incomplete {
             return false;
         }
-        let (generation, since) = known.unwrap_or((group.generation, now));
+        let (generation, since) = previous.unwrap_or((group.generation, now));
         self.incomplete.insert(name.to_owned(), (generation, since));
         if now.since(since) < COOPERATIVE_REBALANCE_TIME {
             return true;
@@ -337,15 +341,15 @@ impl GroupChecker {
     /// Rule 37: the offsets of a stable group stay. Those of an empty group expire after their retention.
     fn check_retention(
         &mut self,
-        wall: Wall,
+        wall: WallTime,
         groups: &[GroupView],
         is_deleted: impl Fn(&str) -> bool,
-        store_works: bool,
+        is_store_healthy: bool,
     ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let mut offsets = BTreeMap::new();
-        let age = |from: Wall| Duration::from_millis((wall.as_millis() - from.as_millis()).max(0) as u64);
-        let longest = self.retention + self.check_interval + TOLERANCE;
+        let age = |from: WallTime| Duration::from_millis((wall.as_millis() - from.as_millis()).max(0) as u64);
+        let max_age = self.retention + self.check_interval + TOLERANCE;
         for group in groups {
             let is_empty = group.state == StateName::Empty;
             for offset in &group.offsets {
@@ -354,10 +358,10 @@ impl GroupChecker {
                 let retention_start = group.since.filter(|_| is_empty).unwrap_or(offset.committed_at);
                 let key = (group.group.to_string(), offset.topic.to_string(), offset.partition);
                 // Offsets do not expire while the store rejects the records that delete them.
-                if is_empty && store_works && age(retention_start) > longest {
+                if is_empty && is_store_healthy && age(retention_start) > max_age {
                     let age = age(retention_start);
-                    let what = format!("{} still has its offset for {}-{} after {age:?}", key.0, key.1, key.2);
-                    broken.push(("37: the offsets of empty groups expire", what));
+                    let details = format!("{} still has its offset for {}-{} after {age:?}", key.0, key.1, key.2);
+                    broken.push(("37: the offsets of empty groups expire", details));
                 }
                 offsets.insert(key, Offset { is_in_use, retention_start });
             }
@@ -368,8 +372,8 @@ impl GroupChecker {
             }
             if offset.is_in_use || age(offset.retention_start) < self.retention {
                 let age = age(offset.retention_start);
-                let what = format!("{} lost its offset for {}-{} after {age:?}", key.0, key.1, key.2);
-                broken.push(("37: offsets are kept for their retention", what));
+                let details = format!("{} lost its offset for {}-{} after {age:?}", key.0, key.1, key.2);
+                broken.push(("37: offsets are kept for their retention", details));
             }
         }
         broken

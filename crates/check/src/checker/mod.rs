@@ -11,7 +11,7 @@ mod wire;
 use std::fmt;
 
 use core::time::Duration;
-use shore_base::{Instant, Wall};
+use shore_base::{Instant, WallTime};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
@@ -43,7 +43,8 @@ pub struct Checker {
 }
 
 impl Checker {
-    /// Needed if the node's `offsets.retention.minutes` and `offsets.retention.check.interval.ms` are not the defaults.
+    /// Call this if the node's `offsets.retention.minutes` and `offsets.retention.check.interval.ms` are not the
+    /// defaults.
     pub fn set_offsets_retention(&mut self, retention: Duration, check_interval: Duration) {
         self.wire.groups.set_retention(retention, check_interval);
     }
@@ -63,7 +64,7 @@ impl Checker {
     }
 
     pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenRule>) {
-        self.violations.extend(broken.into_iter().map(|(rule, what)| Violation { at, rule, what }));
+        self.violations.extend(broken.into_iter().map(|(rule, details)| Violation { at, rule, details }));
     }
 
     pub fn observe(&mut self, event: &Event) {
@@ -75,36 +76,36 @@ impl Checker {
             EventKind::ActorAdded { actor, name } => self.records.add_client(*actor, name),
             EventKind::Actor { actor, event } => self.observe_client(at, *actor, event),
             EventKind::Node { event: node_event, .. } => self.observe_node(at, event.cause, node_event),
-            EventKind::NodeStarted { .. } => self.node.note_start(),
-            EventKind::NodeKilled { why, .. } => {
+            EventKind::NodeStarted { .. } => self.node.on_start(),
+            EventKind::NodeKilled { reason, .. } => {
                 self.counts.crashes += 1;
-                self.counts.power_losses += u64::from(*why == "without power");
-                self.wire.note_crash();
-                self.forget_node_state();
+                self.counts.power_losses += u64::from(*reason == "without power");
+                self.wire.on_crash();
+                self.clear_node_state();
             }
-            EventKind::NodeStopped { .. } => self.forget_node_state(),
+            EventKind::NodeStopped { .. } => self.clear_node_state(),
             EventKind::NodeBootFailed { reason, .. } => self.report(at, [("nodes start", reason.clone())]),
-            EventKind::Request { conn, frame } => self.wire.note_request(at, *conn, frame),
+            EventKind::Request { conn, frame } => self.wire.on_request(at, *conn, frame),
             EventKind::Response { conn, frame } => {
                 let broken = self.wire.check_response(at, *conn, &frame.body());
                 self.report(at, broken);
                 self.counts.storage_errors = self.wire.storage_errors;
                 self.counts.out_of_range = self.wire.out_of_range;
             }
-            EventKind::StoreDone { error: Some(_), .. } => self.wire.note_store_failure(),
+            EventKind::StoreDone { error: Some(_), .. } => self.wire.on_store_failure(),
             EventKind::Dropped { .. } => self.counts.dropped_connections += 1,
-            EventKind::Closed { conn, .. } => self.wire.forget_connection(*conn),
+            EventKind::Closed { conn, .. } => self.wire.remove_connection(*conn),
             _ => {}
         }
     }
 
-    fn forget_node_state(&mut self) {
-        self.wire.forget_node_state();
-        self.node.forget_node_state();
+    fn clear_node_state(&mut self) {
+        self.wire.clear_node_state();
+        self.node.clear_node_state();
     }
 
     fn observe_action(&mut self, action: &Action) {
-        self.wire.topics.note_action(action);
+        self.wire.topics.on_action(action);
         let counts = &mut self.counts;
         match action {
             Action::Add(spec) => self.records.add_spec(spec),
@@ -137,35 +138,35 @@ impl Checker {
     fn observe_node(&mut self, at: Instant, cause: Option<EventId>, event: &NodeEvent) {
         match event {
             NodeEvent::HighWatermarkMoved { topic, partition, from, to } => {
-                self.wire.note_high_watermark(topic, *partition, *to);
+                self.wire.record_high_watermark(topic, *partition, *to);
                 let broken = self.node.check_high_watermark(topic, *partition, *from, *to);
                 self.report(at, broken);
             }
             NodeEvent::LogStartMoved { topic, partition, from, to } => {
-                self.wire.note_log_start(topic, *partition, *to);
+                self.wire.record_log_start(topic, *partition, *to);
                 self.counts.log_starts += 1;
                 let broken = self.node.check_log_start(topic, *partition, *from, *to);
                 self.report(at, broken);
             }
             NodeEvent::RequestReceived { conn, correlation_id, .. } => {
-                self.wire.note_served_request(*conn, *correlation_id, cause);
+                self.wire.on_request_started(*conn, *correlation_id, cause);
             }
             NodeEvent::Appended { topic, partition, last_offset, .. } => {
-                self.wire.note_append(topic, *partition, *last_offset, cause);
+                self.wire.on_append(topic, *partition, *last_offset, cause);
             }
             NodeEvent::TopicCreated { topic, id, .. } => {
-                self.forget_topic(topic);
+                self.remove_topic(topic);
                 self.wire.topics.add(topic, *id);
             }
             NodeEvent::TopicDeleted { topic, id } => {
                 self.counts.topics_deleted += 1;
                 self.wire.topics.remove(topic, *id);
-                self.forget_topic(topic);
+                self.remove_topic(topic);
             }
             NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, .. }
                 if self.counts.crashes > 0 =>
             {
-                self.records.note_lost_sequence((topic.to_string(), *partition));
+                self.records.record_lost_sequence((topic.to_string(), *partition));
             }
             NodeEvent::Transaction(event) => {
                 let broken = self.wire.transaction_logs.observe(event);
@@ -182,33 +183,33 @@ impl Checker {
         }
     }
 
-    fn forget_topic(&mut self, topic: &str) {
-        self.wire.forget_topic(topic);
-        self.node.forget_topic(topic);
+    fn remove_topic(&mut self, topic: &str) {
+        self.wire.remove_topic(topic);
+        self.node.remove_topic(topic);
     }
 
     fn observe_group(&mut self, event: &GroupEvent) -> Option<BrokenRule> {
         match event {
             GroupEvent::StateChanged { group, to: StateName::Dead, .. } | GroupEvent::GroupDeleted { group } => {
-                self.wire.forget_group(group);
-                self.wire.note_deleted_offsets(group);
+                self.wire.remove_group(group);
+                self.wire.on_offsets_deleted(group);
             }
             GroupEvent::GenerationStarted { group, generation, .. } => {
                 return self.wire.check_new_generation(group, *generation);
             }
             GroupEvent::OffsetsExpired { group, .. } => {
                 self.counts.expiries += 1;
-                self.wire.note_deleted_offsets(group);
+                self.wire.on_offsets_deleted(group);
             }
-            GroupEvent::OffsetsDeleted { group, .. } => self.wire.note_deleted_offsets(group),
+            GroupEvent::OffsetsDeleted { group, .. } => self.wire.on_offsets_deleted(group),
             GroupEvent::MemberReplaced { .. } => self.counts.static_returns += 1,
             _ => {}
         }
         None
     }
 
-    /// Checks the state of a node. To be called often during a run.
-    pub fn check_node(&mut self, at: Instant, wall: Wall, node: &NodeView) {
+    /// Checks the state of a node. Call this periodically during a run.
+    pub fn check_node(&mut self, at: Instant, wall: WallTime, node: &NodeView) {
         let mut broken = self.wire.groups.check_groups(at, wall, node, &self.wire.topics);
         if node.is_ready {
             broken.extend(self.wire.check_topics(&node.topics));
@@ -234,11 +235,11 @@ pub struct Violation {
     /// The rule's number, if it has one, and its text.
     pub rule: &'static str,
     /// What broke the rule.
-    pub what: String,
+    pub details: String,
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "at {}: {} (rule \"{}\")", self.at, self.what, self.rule)
+        write!(f, "at {}: {} (rule \"{}\")", self.at, self.details, self.rule)
     }
 }

@@ -18,34 +18,34 @@ pub(crate) struct NodeChecker {
 }
 
 impl NodeChecker {
-    pub fn note_start(&mut self) {
+    pub fn on_start(&mut self) {
         self.starts += 1;
     }
 
     /// After a restart the high watermarks start again from a lower offset.
-    pub fn forget_node_state(&mut self) {
+    pub fn clear_node_state(&mut self) {
         self.high_watermarks.clear();
     }
 
-    pub fn forget_topic(&mut self, topic: &str) {
+    pub fn remove_topic(&mut self, topic: &str) {
         self.high_watermarks.retain(|(name, _), _| name != topic);
     }
 
     pub fn check_high_watermark(&mut self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenRule> {
-        let before = self.high_watermarks.insert((topic.to_owned(), partition), to).unwrap_or(0);
-        (to < from || to < before).then(|| {
-            let what = format!("the high watermark of {topic}-{partition} fell from {before} to {to}");
-            ("1: log start <= high watermark <= log end", what)
+        let previous = self.high_watermarks.insert((topic.to_owned(), partition), to).unwrap_or(0);
+        (to < from || to < previous).then(|| {
+            let details = format!("the high watermark of {topic}-{partition} fell from {previous} to {to}");
+            ("1: log start <= high watermark <= log end", details)
         })
     }
 
     pub fn check_log_start(&self, topic: &str, partition: i32, from: i64, to: i64) -> Option<BrokenRule> {
         let high_watermark = self.high_watermarks.get(&(topic.to_owned(), partition)).copied().unwrap_or(0);
         (to < from || (high_watermark > 0 && to > high_watermark)).then(|| {
-            let what = format!(
+            let details = format!(
                 "the start of {topic}-{partition} moved from {from} to {to}; its high watermark is {high_watermark}"
             );
-            ("47: retention deletes only committed records, oldest first", what)
+            ("47: retention deletes only committed records, oldest first", details)
         })
     }
 
@@ -53,8 +53,8 @@ impl NodeChecker {
         let mut broken: Vec<BrokenRule> = self.check_registration(node).into_iter().collect();
         for topic in &node.topics {
             for (partition, log) in topic.partitions.iter().filter_map(|p| Some((p, p.log.as_ref()?))) {
-                let leads = partition.leader == node.node_id.0;
-                broken.extend(check_offsets(&topic.name, partition.partition, log, leads));
+                let is_leader = partition.leader == node.node_id.0;
+                broken.extend(check_offsets(&topic.name, partition.partition, log, is_leader));
                 broken.extend(check_leader_epochs(&topic.name, partition, log));
                 broken.extend(check_last_stable_offset(&topic.name, partition.partition, log));
             }
@@ -66,23 +66,23 @@ impl NodeChecker {
     fn check_registration(&mut self, node: &NodeView) -> Option<BrokenRule> {
         let broker = node.brokers.iter().find(|broker| node.is_ready && broker.id == node.node_id.0)?;
         let (start, epoch) = self.registrations.insert(node.node_id, (self.starts, broker.epoch))?;
-        let rises = if start == self.starts { broker.epoch >= epoch } else { broker.epoch > epoch };
-        (!rises).then(|| {
-            let what = format!("the epoch of broker {} went from {epoch} to {}", broker.id, broker.epoch);
-            ("24: broker epochs rise", what)
+        let is_increasing = if start == self.starts { broker.epoch >= epoch } else { broker.epoch > epoch };
+        (!is_increasing).then(|| {
+            let details = format!("the epoch of broker {} went from {epoch} to {}", broker.id, broker.epoch);
+            ("24: broker epochs rise", details)
         })
     }
 }
 
-fn check_offsets(topic: &str, partition: i32, log: &LogView, leads: bool) -> Option<BrokenRule> {
+fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) -> Option<BrokenRule> {
     // A follower learns the high watermark of its leader before it has stored the records.
-    let durable_end = if leads { log.durable_end } else { log.end_offset };
+    let durable_end = if is_leader { log.durable_end } else { log.end_offset };
     let offsets = [log.start_offset, log.last_stable_offset, log.high_watermark, durable_end, log.end_offset];
     (!offsets.is_sorted()).then(|| {
-        let what = format!(
+        let details = format!(
             "{topic}-{partition} has these start, last stable, committed, durable and end offsets: {offsets:?}"
         );
-        ("1: log start <= last stable offset <= high watermark <= log end", what)
+        ("1: log start <= last stable offset <= high watermark <= log end", details)
     })
 }
 
@@ -99,13 +99,13 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
             (expected, log.high_watermark == log.end_offset)
         }
     };
-    let is_right = if is_exact { log.last_stable_offset == expected } else { log.last_stable_offset <= expected };
-    (!is_right).then(|| {
-        let what = format!(
+    let is_valid = if is_exact { log.last_stable_offset == expected } else { log.last_stable_offset <= expected };
+    (!is_valid).then(|| {
+        let details = format!(
             "the last stable offset of {topic}-{partition} is {} instead of {expected}",
             log.last_stable_offset
         );
-        ("43: the last stable offset is the start of the first open transaction", what)
+        ("43: the last stable offset is the start of the first open transaction", details)
     })
 }
 
@@ -133,21 +133,21 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
     const RULE: &str = "17: each batch has the leader epoch of its offset";
     let epochs = &log.epochs;
     let partition_name = format!("{topic}-{}", partition.partition);
-    let rise = epochs.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 < pair[1].1);
+    let are_increasing = epochs.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 < pair[1].1);
     let newest = epochs.last().map_or(-1, |(epoch, _)| *epoch);
-    if !rise || newest > partition.leader_epoch {
-        let what =
+    if !are_increasing || newest > partition.leader_epoch {
+        let details =
             format!("{partition_name} is in leader epoch {}, and its log has {epochs:?}", partition.leader_epoch);
-        return Some((RULE, what));
+        return Some((RULE, details));
     }
     // DeleteRecords removes the epochs before the new log start. A crash may move the log start back, but not the
     // epochs.
     let first = epochs.first().map_or(0, |(_, start)| *start);
-    let wrong = log.batches.iter().filter(|batch| batch.last_offset >= first).find(|batch| {
+    let mismatch = log.batches.iter().filter(|batch| batch.last_offset >= first).find(|batch| {
         let after = epochs.partition_point(|(_, start)| *start <= batch.last_offset);
         after.checked_sub(1).map(|index| epochs[index].0) != Some(batch.leader_epoch)
     })?;
-    let (offset, epoch) = (wrong.last_offset, wrong.leader_epoch);
+    let (offset, epoch) = (mismatch.last_offset, mismatch.leader_epoch);
     Some((
         RULE,
         format!("{partition_name} has a batch of leader epoch {epoch} at {offset}, and its log has {epochs:?}"),

@@ -77,12 +77,12 @@ impl RecordChecker {
 
     pub fn observe(&mut self, topics: &Topics, actor: ActorId, event: &ActorEvent) -> Vec<BrokenRule> {
         match event {
-            ActorEvent::Produced { first, values, keys, .. } => self.note_produced(actor, *first, keys, values),
+            ActorEvent::Produced { first, values, keys, .. } => self.on_produced(actor, *first, keys, values),
             ActorEvent::Acknowledged { topic, partition, base_offset, numbers } => {
                 return self.check_acknowledged(topics, actor, &(topic.clone(), *partition), *base_offset, numbers);
             }
             ActorEvent::Failed { topic, error, numbers, .. } => {
-                self.note_failed(actor, numbers);
+                self.on_failed(actor, numbers);
                 return self.check_failure(topics, actor, topic, error).into_iter().collect();
             }
             ActorEvent::Consumed { topic, partition, records } => {
@@ -92,7 +92,7 @@ impl RecordChecker {
                 return self.check_assigned(actor, *generation, partitions);
             }
             ActorEvent::Revoked { partitions } | ActorEvent::Lost { partitions } => {
-                self.note_revoked(actor, partitions);
+                self.on_revoked(actor, partitions);
             }
             ActorEvent::Gone => self.remove_client(actor),
             ActorEvent::Positioned { topic, partition, offset, .. } => {
@@ -121,7 +121,7 @@ impl RecordChecker {
         self.groups.get(self.name(actor)).map_or("", String::as_str)
     }
 
-    fn note_produced(&mut self, actor: ActorId, first: u64, keys: &[Option<Bytes>], values: &[Bytes]) {
+    fn on_produced(&mut self, actor: ActorId, first: u64, keys: &[Option<Bytes>], values: &[Bytes]) {
         for (number, (key, value)) in (first..).zip(keys.iter().zip(values)) {
             self.unfinished.insert((actor, number), value.clone());
             if let Some(key) = key {
@@ -130,7 +130,7 @@ impl RecordChecker {
         }
     }
 
-    fn note_failed(&mut self, actor: ActorId, numbers: &[u64]) {
+    fn on_failed(&mut self, actor: ActorId, numbers: &[u64]) {
         for number in numbers {
             self.unfinished.remove(&(actor, *number));
         }
@@ -138,7 +138,7 @@ impl RecordChecker {
 
     /// Producers retry their requests until they succeed, unless that is impossible.
     fn check_failure(&self, topics: &Topics, actor: ActorId, topic: &str, error: &str) -> Option<BrokenRule> {
-        const FINAL: [&str; 9] = [
+        const NON_RETRIABLE: [&str; 9] = [
             "UNSUPPORTED_COMPRESSION_TYPE",
             "MESSAGE_TOO_LARGE",
             "INVALID_PRODUCER_EPOCH",
@@ -147,21 +147,22 @@ impl RecordChecker {
             "UNKNOWN_MEMBER_ID",
             "ILLEGAL_GENERATION",
             "INVALID_TXN_STATE",
-            // The request version of an old client has no such field.
+            // An old client's request version lacks a required field.
             "is not representable in version",
         ];
         let changes = topics.changes(topic);
-        let is_final = changes.deleted || changes.limited || FINAL.iter().any(|known| error.contains(known));
-        (!is_final).then(|| {
-            let what = format!("{} gave up on records for {topic}: {error}", self.name(actor));
-            ("producers give up only if they must", what)
+        let is_non_retriable =
+            changes.deleted || changes.has_size_limit || NON_RETRIABLE.iter().any(|pattern| error.contains(pattern));
+        (!is_non_retriable).then(|| {
+            let details = format!("{} gave up on records for {topic}: {error}", self.name(actor));
+            ("producers give up only if they must", details)
         })
     }
 
-    /// The partition rejected a sequence number after a crash. As in Apache Kafka, a snapshot has only the last batch
-    /// of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends the batch
-    /// again with a new epoch, and the partition may get it twice.
-    pub fn note_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
+    /// Records that a partition rejected a sequence number after a crash. As in Apache Kafka, a snapshot has only the
+    /// last batch of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends
+    /// the batch again with a new epoch, and the partition may get it twice.
+    pub fn record_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
         self.lost_sequences.insert(topic_partition);
     }
 
@@ -180,8 +181,8 @@ impl RecordChecker {
         let mut broken = Vec::new();
         for (index, number) in numbers.iter().enumerate() {
             let Some(value) = self.unfinished.remove(&(actor, *number)) else {
-                let what = format!("record {number} of {} was acknowledged again", self.name(actor));
-                broken.push(("records are acknowledged once", what));
+                let details = format!("record {number} of {} was acknowledged again", self.name(actor));
+                broken.push(("records are acknowledged once", details));
                 continue;
             };
             broken.extend(self.check_key(topics, topic_partition, &value));
@@ -199,11 +200,11 @@ impl RecordChecker {
     fn check_key(&mut self, topics: &Topics, topic_partition: &TopicAndPartition, value: &Bytes) -> Option<BrokenRule> {
         let changes = topics.changes(&topic_partition.0);
         let key = self.keys.get(value).filter(|_| !changes.grown && !changes.deleted)?;
-        let before = self.partition_of_key.insert((topic_partition.0.clone(), key.clone()), topic_partition.1);
-        let before = before.filter(|before| *before != topic_partition.1)?;
-        let what =
-            format!("key {key:?} of {} went to partitions {before} and {}", topic_partition.0, topic_partition.1);
-        Some(("26: records with the same key are in the same partition", what))
+        let previous = self.partition_of_key.insert((topic_partition.0.clone(), key.clone()), topic_partition.1);
+        let previous = previous.filter(|previous| *previous != topic_partition.1)?;
+        let details =
+            format!("key {key:?} of {} went to partitions {previous} and {}", topic_partition.0, topic_partition.1);
+        Some(("26: records with the same key are in the same partition", details))
     }
 
     fn check_value(
@@ -219,13 +220,13 @@ impl RecordChecker {
             return None;
         }
         let log = self.logs.entry(topic_partition.clone()).or_default();
-        let before = log.entry(offset).or_insert_with(|| value.clone());
-        (before != value).then(|| {
-            let what = format!(
-                "offset {offset} of {}-{} changed from {before:?} to {value:?}",
+        let previous = log.entry(offset).or_insert_with(|| value.clone());
+        (previous != value).then(|| {
+            let details = format!(
+                "offset {offset} of {}-{} changed from {previous:?} to {value:?}",
                 topic_partition.0, topic_partition.1
             );
-            ("8: records that were read never change", what)
+            ("8: records that were read never change", details)
         })
     }
 
@@ -240,22 +241,22 @@ impl RecordChecker {
         let name = self.name(actor).to_owned();
         let member = self.members.entry(actor).or_default();
         if !member.assigned.contains(topic_partition) {
-            let what = format!(
+            let details = format!(
                 "{name} got records of {}-{}, which is not assigned to it",
                 topic_partition.0, topic_partition.1
             );
-            broken.push(("30: a partition has one owner", what));
+            broken.push(("30: a partition has one owner", details));
         }
         let changes = topics.changes(&topic_partition.0);
         let may_skip = changes.deleted || changes.trimmed || changes.compacted || changes.has_markers;
         for (offset, _) in records {
             let expected = member.next_offsets.insert(topic_partition.clone(), offset + 1);
             if expected.is_none_or(|expected| *offset < expected || (!may_skip && *offset > expected)) {
-                let what = format!(
+                let details = format!(
                     "{name} got offset {offset} of {}-{} instead of {expected:?}",
                     topic_partition.0, topic_partition.1
                 );
-                broken.push(("38: consumers get records in order, without gaps", what));
+                broken.push(("38: consumers get records in order, without gaps", details));
             }
         }
         for (offset, value) in records {
@@ -281,17 +282,17 @@ impl RecordChecker {
             let owners = self.owners.entry((group.clone(), generation)).or_default();
             if let Some(other) = owners.insert(topic_partition.clone(), actor).filter(|other| *other != actor) {
                 let (name, other) = (self.name(actor), self.name(other));
-                let what = format!(
+                let details = format!(
                     "{}-{} belongs to {other} and {name} in generation {generation} of {group}",
                     topic_partition.0, topic_partition.1
                 );
-                broken.push(("30: a partition has one owner", what));
+                broken.push(("30: a partition has one owner", details));
             }
         }
         broken
     }
 
-    fn note_revoked(&mut self, actor: ActorId, partitions: &[TopicAndPartition]) {
+    fn on_revoked(&mut self, actor: ActorId, partitions: &[TopicAndPartition]) {
         let member = self.members.entry(actor).or_default();
         for topic_partition in partitions {
             member.assigned.remove(topic_partition);
@@ -332,7 +333,7 @@ impl RecordChecker {
         committed: &ReadRecords,
         transactions: &TransactionChecker,
     ) -> Vec<BrokenRule> {
-        const KEPT: &str = "6: acknowledged records are kept";
+        const RECORDS_KEPT: &str = "6: acknowledged records are kept";
         let mut broken = Vec::new();
         let empty = BTreeMap::new();
         for (topic_partition, acknowledged) in wire.acknowledged() {
@@ -351,12 +352,13 @@ impl RecordChecker {
                     None => self.keys.get(value).and_then(|key| last.get(key)).is_some_and(|last| last > offset),
                 };
                 if !is_kept {
-                    let rule = if is_compacted { "48: compaction keeps the last record of each key" } else { KEPT };
-                    let what = format!(
+                    let rule =
+                        if is_compacted { "48: compaction keeps the last record of each key" } else { RECORDS_KEPT };
+                    let details = format!(
                         "{value:?} was acknowledged at {offset} of {}-{}, but is missing",
                         topic_partition.0, topic_partition.1
                     );
-                    broken.push((rule, what));
+                    broken.push((rule, details));
                 }
             }
         }
@@ -364,7 +366,7 @@ impl RecordChecker {
         for (value, topic) in self.without_offset.iter().filter(|(value, _)| !values.contains(value)) {
             let changes = wire.topics.changes(topic);
             if !changes.deleted && !changes.trimmed && !changes.compacted {
-                broken.push((KEPT, format!("{value:?} was acknowledged in {topic}, but is missing")));
+                broken.push((RECORDS_KEPT, format!("{value:?} was acknowledged in {topic}, but is missing")));
             }
         }
         broken
@@ -384,8 +386,8 @@ impl RecordChecker {
             let mut last_numbers: BTreeMap<&str, u64> = BTreeMap::new();
             for (offset, value) in log {
                 if !may_have_gaps && *offset != next_offset {
-                    let what = format!("{topic}-{partition} has offset {offset} where {next_offset} is expected");
-                    broken.push(("2: offsets have no gaps", what));
+                    let details = format!("{topic}-{partition} has offset {offset} where {next_offset} is expected");
+                    broken.push(("2: offsets have no gaps", details));
                     break;
                 }
                 next_offset = offset + 1;
@@ -398,17 +400,17 @@ impl RecordChecker {
                     continue;
                 }
                 if let Some((other, at)) = seen.insert(value, (topic_partition, *offset)) {
-                    let what = format!(
+                    let details = format!(
                         "{value:?} is at {at} of {}-{} and at {offset} of {topic}-{partition}",
                         other.0, other.1
                     );
-                    broken.push(("27: records of idempotent producers are written once", what));
+                    broken.push(("27: records of idempotent producers are written once", details));
                 }
                 // A new topic knows no sequence numbers, so it may take the batches in flight in any order.
-                let before = last_numbers.insert(producer, number);
-                if before.is_some_and(|before| before > number) && !changes.deleted {
-                    let what = format!("{value:?} at {offset} of {topic}-{partition} follows a later record");
-                    broken.push(("28: records of a producer are in order", what));
+                let previous = last_numbers.insert(producer, number);
+                if previous.is_some_and(|previous| previous > number) && !changes.deleted {
+                    let details = format!("{value:?} at {offset} of {topic}-{partition} follows a later record");
+                    broken.push(("28: records of a producer are in order", details));
                 }
             }
         }
@@ -438,11 +440,11 @@ impl RecordChecker {
                 let consumed = self.consumed.get(&(group.clone(), topic_partition.clone()));
                 let is_consumed = |offset: &i64| consumed.is_some_and(|consumed| consumed.contains(offset));
                 for (offset, value) in log.iter().filter(|(offset, _)| !is_consumed(offset)) {
-                    let what = format!(
+                    let details = format!(
                         "{group} did not get {value:?} at {offset} of {}-{}",
                         topic_partition.0, topic_partition.1
                     );
-                    broken.push(("39: consumers get every acknowledged record", what));
+                    broken.push(("39: consumers get every acknowledged record", details));
                 }
             }
         }

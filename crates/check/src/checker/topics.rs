@@ -23,7 +23,7 @@ pub(crate) struct Topics {
     changes: BTreeMap<String, Changes>,
 }
 
-/// What actions and configs did to the topics of one name so far.
+/// The changes so far to all topics that have had a given name.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Changes {
     pub deleted: bool,
@@ -34,17 +34,17 @@ pub(crate) struct Changes {
     pub compacted: bool,
     /// The topic may have refused a batch because of its size, and then accepted a later one. As with Apache Kafka, the
     /// first one can no longer be written.
-    pub limited: bool,
+    pub has_size_limit: bool,
     /// Transactions wrote markers, so some offsets have no record.
     pub has_markers: bool,
 }
 
 impl Topics {
-    pub fn note_action(&mut self, action: &Action) {
+    pub fn on_action(&mut self, action: &Action) {
         let Action::Admin(action) = action else { return };
         match action {
-            AdminAction::CreateTopic { name, config, .. } => self.note_configs(name, config),
-            AdminAction::AlterConfigs { topic, config, .. } => self.note_configs(topic, config),
+            AdminAction::CreateTopic { name, config, .. } => self.record_configs(name, config),
+            AdminAction::AlterConfigs { topic, config, .. } => self.record_configs(topic, config),
             AdminAction::DeleteTopic { name } => self.changes_mut(name).deleted = true,
             AdminAction::CreatePartitions { topic, .. } => self.changes_mut(topic).grown = true,
             AdminAction::DeleteRecords { topic, .. } => self.changes_mut(topic).trimmed = true,
@@ -52,14 +52,14 @@ impl Topics {
         }
     }
 
-    fn note_configs(&mut self, topic: &str, configs: &BTreeMap<String, String>) {
+    fn record_configs(&mut self, topic: &str, configs: &BTreeMap<String, String>) {
         let changes = self.changes_mut(topic);
         changes.compacted |= configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
-        changes.limited |= configs.contains_key("max.message.bytes");
+        changes.has_size_limit |= configs.contains_key("max.message.bytes");
         changes.trimmed |= configs.keys().any(|name| name.starts_with("retention."));
     }
 
-    pub fn note_markers(&mut self, topic: &str) {
+    pub fn mark_transactional(&mut self, topic: &str) {
         self.changes_mut(topic).has_markers = true;
     }
 
@@ -92,19 +92,20 @@ impl Topics {
         self.names.get(&id).map(String::as_str)
     }
 
-    /// Takes over the topics of a running node. Returns the names whose topic was deleted, or replaced by a new one.
+    /// Replaces the known topics with those of a running node. Returns the names whose topic was deleted, or replaced
+    /// by a new one.
     pub fn update(&mut self, topics: &[TopicView]) -> (Vec<String>, Vec<BrokenRule>) {
         let before = core::mem::take(&mut self.ids);
         for topic in topics {
             self.add(&topic.name, topic.id);
         }
-        let gone = before.iter().filter(|(name, id)| self.ids.get(*name) != Some(*id));
-        let gone: Vec<String> = gone.map(|(name, _)| name.clone()).collect();
-        let lost = gone.iter().filter(|name| !self.changes(name).deleted);
+        let removed = before.iter().filter(|(name, id)| self.ids.get(*name) != Some(*id));
+        let removed: Vec<String> = removed.map(|(name, _)| name.clone()).collect();
+        let lost = removed.iter().filter(|name| !self.changes(name).deleted);
         let broken = lost.map(|name| {
             ("6: acknowledged records are kept", format!("nobody deleted the topic {name}, but it is missing"))
         });
         let broken = broken.collect();
-        (gone, broken)
+        (removed, broken)
     }
 }

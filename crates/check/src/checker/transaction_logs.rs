@@ -15,7 +15,7 @@ const ABORTED_LIST: &str = "44: fetch responses list the aborted transactions";
 const FENCED: &str = "45: fenced producers are rejected";
 
 /// A topic's id and a partition.
-type Log = (Uuid, i32);
+type PartitionKey = (Uuid, i32);
 
 #[derive(Default)]
 pub(crate) struct TransactionLogChecker {
@@ -24,7 +24,7 @@ pub(crate) struct TransactionLogChecker {
     /// The newest epoch of each producer id.
     epochs: BTreeMap<i64, i16>,
     /// All batches that were fetched, by base offset.
-    logs: BTreeMap<Log, BTreeMap<i64, Batch>>,
+    logs: BTreeMap<PartitionKey, BTreeMap<i64, Batch>>,
     fetches: Vec<CommittedFetch>,
 }
 
@@ -40,7 +40,7 @@ struct Batch {
 
 /// A fetch response to a client that reads committed records only.
 struct CommittedFetch {
-    log: Log,
+    log: PartitionKey,
     first_offset: i64,
     last_offset: i64,
     /// The aborted transactions that the response lists: producer id and first offset.
@@ -54,20 +54,20 @@ struct AbortedTransaction {
 }
 
 impl TransactionLogChecker {
-    /// The node stopped. When it starts, it reads the transactional ids from its log again.
-    pub fn forget_node_state(&mut self) {
+    /// Called when the node stops. It reloads the transactional ids from its log when it restarts.
+    pub fn clear_node_state(&mut self) {
         self.states.clear();
     }
 
     pub fn observe(&mut self, event: &TxnEvent) -> Option<BrokenRule> {
         match event {
             TxnEvent::StateChanged { transactional_id, from, to, .. } => {
-                let known = self.states.insert(transactional_id.to_string(), *to);
-                let follows = known.is_none_or(|known| Some(known) == *from);
+                let previous = self.states.insert(transactional_id.to_string(), *to);
+                let is_consistent = previous.is_none_or(|previous| Some(previous) == *from);
                 let is_allowed = from.is_none_or(|from| allowed_predecessors(*to).contains(&from));
-                (!follows || !is_allowed).then(|| {
-                    let what = format!("{transactional_id} was {known:?} and changed from {from:?} to {to:?}");
-                    (STATE_CHANGES, what)
+                (!is_consistent || !is_allowed).then(|| {
+                    let details = format!("{transactional_id} was {previous:?} and changed from {from:?} to {to:?}");
+                    (STATE_CHANGES, details)
                 })
             }
             TxnEvent::Expired { transactional_id } => {
@@ -78,7 +78,7 @@ impl TransactionLogChecker {
         }
     }
 
-    pub fn note_producer_epoch(&mut self, response: &InitProducerIdResponse) {
+    pub fn record_producer_epoch(&mut self, response: &InitProducerIdResponse) {
         if response.error_code == 0 {
             let epoch = self.epochs.entry(response.producer_id).or_insert(response.producer_epoch);
             *epoch = response.producer_epoch.max(*epoch);
@@ -97,23 +97,29 @@ impl TransactionLogChecker {
         Some((FENCED, format!("a producer with epoch {epoch} ended a transaction, while {newest} is the newest")))
     }
 
-    pub fn note_fetched_batch(&mut self, log: Log, batch: &BatchView<'_>) {
+    pub fn record_fetched_batch(&mut self, log: PartitionKey, batch: &BatchView<'_>) {
         let marker = || {
             let records = batch.records(1 << 10).ok()?;
             ControlKind::of(&records.iter().next()?.ok()?)
         };
-        let known = Batch {
+        let fetched = Batch {
             last_offset: batch.last_offset(),
             producer_id: batch.producer_id(),
             epoch: batch.producer_epoch(),
             is_transactional: batch.is_transactional(),
             marker: if batch.is_control() { marker() } else { None },
         };
-        self.logs.entry(log).or_default().insert(batch.base_offset(), known);
+        self.logs.entry(log).or_default().insert(batch.base_offset(), fetched);
     }
 
     /// Only responses to clients that read committed records have a list of aborted transactions.
-    pub fn note_aborted_transactions(&mut self, log: Log, first_offset: i64, last_offset: i64, data: &PartitionData) {
+    pub fn record_aborted_transactions(
+        &mut self,
+        log: PartitionKey,
+        first_offset: i64,
+        last_offset: i64,
+        data: &PartitionData,
+    ) {
         let Some(aborted) = &data.aborted_transactions else { return };
         let aborted = aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset)).collect();
         self.fetches.push(CommittedFetch { log, first_offset, last_offset, aborted });
@@ -134,21 +140,22 @@ impl TransactionLogChecker {
 }
 
 impl CommittedFetch {
-    /// Rule 44. The response may list later transactions too: the broker chooses the list before it cuts the records.
+    /// Rule 44. The response may list later transactions too: the broker chooses the list before it truncates the
+    /// records to the size limit.
     fn check(&self, aborted: &[AbortedTransaction]) -> Option<BrokenRule> {
         let relevant = aborted.iter().filter(|aborted| aborted.marker_offset >= self.first_offset);
         let relevant: Vec<(i64, i64)> = relevant.map(|aborted| (aborted.producer_id, aborted.first_offset)).collect();
         let missing = relevant.iter().find(|(producer_id, first_offset)| {
             *first_offset <= self.last_offset && !self.aborted.contains(&(*producer_id, *first_offset))
         });
-        let wrong = self.aborted.iter().find(|listed| !relevant.contains(listed));
-        (missing.is_some() || wrong.is_some()).then(|| {
+        let unexpected = self.aborted.iter().find(|listed| !relevant.contains(listed));
+        (missing.is_some() || unexpected.is_some()).then(|| {
             let (first, last, partition) = (self.first_offset, self.last_offset, self.log.1);
-            let what = format!(
+            let details = format!(
                 "in the response with offsets {first} to {last} of partition {partition}, {missing:?} is missing and \
-                 {wrong:?} is wrong"
+                 {unexpected:?} is wrong"
             );
-            (ABORTED_LIST, what)
+            (ABORTED_LIST, details)
         })
     }
 }
@@ -182,15 +189,15 @@ fn aborted_transactions(batches: &BTreeMap<i64, Batch>) -> Option<Vec<AbortedTra
 }
 
 /// Rule 45: once a log has a batch or a marker with a producer's new epoch, it takes none with an older epoch.
-fn check_producer_epochs(log: &Log, batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
+fn check_producer_epochs(log: &PartitionKey, batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
     let mut epochs: BTreeMap<i64, i16> = BTreeMap::new();
     for (offset, batch) in batches.iter().filter(|(_, batch)| batch.is_transactional) {
         let before = epochs.insert(batch.producer_id, batch.epoch).filter(|before| *before > batch.epoch);
         if let Some(before) = before {
             let Batch { producer_id, epoch, .. } = batch;
-            let what =
+            let details =
                 format!("producer {producer_id} wrote with epoch {epoch} after {before}, at {offset} of {log:?}");
-            return Some((FENCED, what));
+            return Some((FENCED, details));
         }
     }
     None

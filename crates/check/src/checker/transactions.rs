@@ -64,10 +64,10 @@ impl TransactionChecker {
                 self.names.insert(*actor, name.clone());
             }
             EventKind::Actor { actor, event: ActorEvent::Produced { topic, values, keys, .. } } => {
-                self.note_produced(*actor, topic, values, keys);
+                self.on_produced(*actor, topic, values, keys);
             }
             EventKind::Actor { actor, event: ActorEvent::Transaction(step) } => {
-                self.note_step(*actor, step, counts);
+                self.on_transaction_step(*actor, step, counts);
             }
             EventKind::Actor { actor, event: ActorEvent::Consumed { topic, partition, records } }
                 if self.names.get(actor).is_some_and(|name| self.committed_only.contains(name)) =>
@@ -83,7 +83,7 @@ impl TransactionChecker {
         broken
     }
 
-    fn note_produced(&mut self, actor: ActorId, topic: &str, values: &[Bytes], keys: &[Option<Bytes>]) {
+    fn on_produced(&mut self, actor: ActorId, topic: &str, values: &[Bytes], keys: &[Option<Bytes>]) {
         for (value, key) in values.iter().zip(keys) {
             if let Some(key) = key {
                 self.keys.insert(value.clone(), key.clone());
@@ -95,7 +95,7 @@ impl TransactionChecker {
         }
     }
 
-    fn note_step(&mut self, actor: ActorId, step: &TransactionStep, counts: &mut Counts) {
+    fn on_transaction_step(&mut self, actor: ActorId, step: &TransactionStep, counts: &mut Counts) {
         let outcome = match step {
             TransactionStep::Began => {
                 let client = self.names.get(&actor).cloned().unwrap_or_default();
@@ -140,14 +140,14 @@ impl TransactionChecker {
             .iter()
             .map(|transaction| format!("{}: {:?}", transaction.client, transaction.outcome))
             .collect();
-        let what = format!(
+        let details = format!(
             "{value:?} at {offset} of {topic}-{partition} was read, but its transactions are {}",
             outcomes.join(", ")
         );
-        Some((COMMITTED_ONLY, what))
+        Some((COMMITTED_ONLY, details))
     }
 
-    /// Whether a record is surely committed.
+    /// Whether a record is known to be committed.
     pub fn is_committed(&self, topic: &str, value: &Bytes) -> bool {
         let transactions = self.transactions_of.get(&(topic.to_owned(), value.clone()));
         let is_committed = |&index: &usize| self.transactions[index].outcome == Outcome::Committed;
@@ -182,17 +182,17 @@ impl TransactionChecker {
             let is_read = |(topic, value): &&(String, Bytes)| counts.contains_key(&(topic.as_str(), value));
             let read = transaction.records.iter().filter(is_read).count();
             let is_complete = read == transaction.records.len();
-            let is_right = match transaction.outcome {
+            let is_valid = match transaction.outcome {
                 Outcome::Committed => is_complete,
                 Outcome::Committing => is_complete || read == 0 || self.was_retried(transaction),
                 // If some of the records are there, a later transaction wrote them again.
                 Outcome::Open | Outcome::Aborted => true,
             };
-            if !is_right {
+            if !is_valid {
                 let Transaction { client, outcome, records } = transaction;
-                let what =
+                let details =
                     format!("{read} of {} records of a transaction of {client} ({outcome:?}) are there", records.len());
-                broken.push((ATOMIC, what));
+                broken.push((ATOMIC, details));
             }
         }
         broken
@@ -210,8 +210,8 @@ impl TransactionChecker {
             for ((topic, value), count) in counts {
                 let count_in = |topic: &str| counts.get(&(topic, *value)).copied().unwrap_or(0);
                 if topic == from && count_in(to) != *count {
-                    let what = format!("{value:?} is {count} times in {from} and {} times in {to}", count_in(to));
-                    broken.push((EXACTLY_ONCE, what));
+                    let details = format!("{value:?} is {count} times in {from} and {} times in {to}", count_in(to));
+                    broken.push((EXACTLY_ONCE, details));
                 }
                 if topic == to && count_in(from) == 0 {
                     broken.push((EXACTLY_ONCE, format!("{value:?} is in {to}, but not in {from}")));
@@ -231,9 +231,9 @@ impl TransactionChecker {
                     continue;
                 };
                 if last_numbers.insert((producer, key), number).is_some_and(|before| before >= number) {
-                    let what =
+                    let details =
                         format!("{value:?} at {offset} of {topic}-{partition} follows a later record of its key");
-                    broken.push((ORDER, what));
+                    broken.push((ORDER, details));
                 }
             }
         }

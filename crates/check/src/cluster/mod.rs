@@ -1,8 +1,8 @@
 //! Runs one seed with several brokers: 25 seconds of producers, transactions and groups while nodes, disks and links
 //! fail and clocks drift.
 //!
-//! Then all faults are repaired, and the cluster must become available. All replicas must be equal, and every record
-//! must be where it belongs. The `rules` are checked during the whole run.
+//! Then all faults are repaired, and the cluster must become available. All replicas must be equal, and no acknowledged
+//! record may be lost, duplicated or reordered. The `rules` are checked during the whole run.
 
 mod rules;
 
@@ -123,7 +123,7 @@ struct Run {
     rules: Rules,
     next_check: Instant,
     /// The first broken rule. The run ends with it.
-    broken: Option<String>,
+    first_violation: Option<String>,
     /// The numbers of the acknowledged records of each producer.
     acknowledged: BTreeMap<String, BTreeSet<u64>>,
     /// The partitions of the source that rejected a sequence number after a broker started again. As in Apache Kafka, a
@@ -172,7 +172,7 @@ impl Run {
             auditors: [Auditor::read_uncommitted(), Auditor::read_committed()],
             rules: Rules::default(),
             next_check: Instant::ZERO,
-            broken: None,
+            first_violation: None,
             acknowledged: BTreeMap::new(),
             lost_sequences: BTreeSet::new(),
             has_stopped_node: false,
@@ -196,7 +196,7 @@ impl Run {
             }));
         }
         run.act(Action::add(ProcessorSpec::new("copier", "copiers", SOURCE, COPY)));
-        run.rules.note_markers(COPY);
+        run.rules.mark_transactional(COPY);
         for name in ["one", "two"] {
             let auto_commit = Some(Duration::from_millis(300));
             run.act(Action::add(ConsumerSpec { auto_commit, ..ConsumerSpec::new(name, "readers", SOURCE) }));
@@ -212,11 +212,11 @@ impl Run {
         self.world.act(action.clone()).unwrap_or_else(|error| panic!("{action}: {error}"));
     }
 
-    fn act_after(&mut self, pause: Duration, action: Action) {
-        self.plan.push((self.world.now() + pause, action));
+    fn act_after(&mut self, delay: Duration, action: Action) {
+        self.plan.push((self.world.now() + delay, action));
     }
 
-    fn millis(&mut self, range: std::ops::Range<u64>) -> Duration {
+    fn random_millis(&mut self, range: std::ops::Range<u64>) -> Duration {
         Duration::from_millis(range.start + self.random.below(range.end - range.start))
     }
 
@@ -224,7 +224,7 @@ impl Run {
         self.brokers.iter().chain(self.controllers).copied().collect()
     }
 
-    fn any_node(&mut self) -> NodeId {
+    fn random_node(&mut self) -> NodeId {
         let nodes = self.nodes();
         nodes[self.random.below(nodes.len() as u64) as usize]
     }
@@ -232,11 +232,11 @@ impl Run {
     /// Plans faults that end by themselves, or with [`Run::repair`]. Meanwhile the metadata changes.
     fn plan_faults(&mut self) {
         for number in 0..self.random.below(20) {
-            let at = self.millis(0..25_000);
+            let at = self.random_millis(0..25_000);
             self.act_after(at, format!("create-topic name=extra-{number} partitions=1").parse().expect("an action"));
         }
         for _ in 0..self.random.below(4) {
-            let (at, partition) = (self.millis(0..25_000), self.random.below(PARTITIONS as u64));
+            let (at, partition) = (self.random_millis(0..25_000), self.random.below(PARTITIONS as u64));
             let first = self.random.below(self.brokers.len() as u64) as usize;
             let replicas = self.brokers.iter().cycle().skip(first).take(self.brokers.len().min(3));
             let replicas: Vec<String> = replicas.map(ToString::to_string).collect();
@@ -244,8 +244,8 @@ impl Run {
             self.act_after(at, action.parse().expect("an action"));
         }
         for _ in 0..2 + self.random.below(7) {
-            let (node, from) = (self.any_node(), self.millis(500..20_000));
-            let until = from + self.millis(100..12_000);
+            let (node, from) = (self.random_node(), self.random_millis(500..20_000));
+            let until = from + self.random_millis(100..12_000);
             match self.random.below(10) {
                 0..=2 => {
                     self.act_after(from, Action::Node(node, self.crash.clone()));
@@ -262,7 +262,7 @@ impl Run {
                     self.act_after(until, Action::Node(node, NodeAction::HealDisk));
                 }
                 5 => {
-                    let latency = self.millis(1..100);
+                    let latency = self.random_millis(1..100);
                     self.act_after(from, Action::Node(node, NodeAction::SlowDisk { latency }));
                 }
                 // Clients still reach the node, but no other node does.
@@ -273,17 +273,17 @@ impl Run {
                     self.isolate(one, self.controllers, from..until);
                 }
                 _ => {
-                    let (other, oneway) = (self.any_node(), self.random.percent(30));
+                    let (other, oneway) = (self.random_node(), self.random.percent(30));
                     self.cut_link((node, other), oneway, from..until);
                 }
             }
         }
     }
 
-    /// Gives each node a clock with a speed of its own. After the repair, the clocks still show different times.
+    /// Gives each node's clock a random speed. After the repair, the clocks still show different times.
     fn plan_drift(&mut self) {
         for node in self.nodes() {
-            let (at, speed) = (self.millis(0..10_000), Speed(70 + self.random.below(61) as u32));
+            let (at, speed) = (self.random_millis(0..10_000), Speed(70 + self.random.below(61) as u32));
             self.act_after(at, Action::Node(node, NodeAction::DriftClock { speed }));
         }
     }
@@ -311,7 +311,7 @@ impl Run {
                 self.world.act(Action::Link(link)).expect("both nodes exist");
             }
         }
-        // A node may still be stopping, or have a start ahead of it.
+        // A node may still be stopping, or have a scheduled start.
         for seconds in [0, 35, 70] {
             for &node in &nodes {
                 self.world
@@ -323,7 +323,7 @@ impl Run {
     /// Continues until the time is over or a rule is broken.
     fn advance(&mut self, time: Duration) {
         let end = self.world.now() + time;
-        while self.broken.is_none() && self.world.next_due().is_some_and(|(at, _)| at <= end) {
+        while self.first_violation.is_none() && self.world.next_due().is_some_and(|(at, _)| at <= end) {
             self.world.step();
             self.observe_events();
             if self.next_check <= self.world.now() {
@@ -333,14 +333,14 @@ impl Run {
                 self.report(broken);
             }
         }
-        if self.broken.is_none() {
+        if self.first_violation.is_none() {
             self.world.advance(end);
         }
     }
 
     fn report(&mut self, broken: Vec<BrokenRule>) {
-        if let Some((rule, what)) = broken.into_iter().next().filter(|_| self.broken.is_none()) {
-            self.broken = Some(format!("at {}: {what} (rule \"{rule}\")", self.world.now()));
+        if let Some((rule, details)) = broken.into_iter().next().filter(|_| self.first_violation.is_none()) {
+            self.first_violation = Some(format!("at {}: {details} (rule \"{rule}\")", self.world.now()));
         }
     }
 
@@ -407,10 +407,10 @@ impl Run {
         let end = self.world.now() + MAX_RECOVERY_TIME;
         loop {
             self.advance(Duration::from_secs(5));
-            if self.broken.is_some() {
-                return self.broken.take();
+            if self.first_violation.is_some() {
+                return self.first_violation.take();
             }
-            match self.unfinished() {
+            match self.audit_blocker() {
                 Some(problem) if self.world.now() >= end => return Some(problem),
                 Some(_) => {}
                 None => return self.audit(),
@@ -419,7 +419,7 @@ impl Run {
     }
 
     /// Returns why the cluster is not ready to be audited.
-    fn unfinished(&self) -> Option<String> {
+    fn audit_blocker(&self) -> Option<String> {
         let snapshot = self.world.snapshot();
         if let Some(node) = snapshot.nodes.iter().find(|node| node.state != NodeState::Ready) {
             return Some(format!("node {} is {:?}", node.id, node.state));
@@ -464,11 +464,11 @@ impl Run {
             self.act(start);
         }
         let mut problem = None;
-        // The copier may still have work.
+        // The processor may still be catching up.
         for _ in 0..12 {
             self.advance(Duration::from_secs(5));
-            if self.broken.is_some() {
-                return self.broken.take();
+            if self.first_violation.is_some() {
+                return self.first_violation.take();
             }
             problem = self.check_records();
             problem.as_ref()?;
@@ -484,10 +484,10 @@ impl Run {
             let Some((first, others)) = replicas.split_first() else { continue };
             for other in others {
                 for batch in &other.batches {
-                    // Batches that are not in memory are missing.
-                    let same = first.batches.iter().find(|same| same.base_offset == batch.base_offset);
-                    if same.is_some_and(|same| same != batch) {
-                        return Some(format!("two replicas of {partition_name} differ: {same:?} and {batch:?}"));
+                    // The view lists only cached batches.
+                    let matching = first.batches.iter().find(|matching| matching.base_offset == batch.base_offset);
+                    if matching.is_some_and(|matching| matching != batch) {
+                        return Some(format!("two replicas of {partition_name} differ: {matching:?} and {batch:?}"));
                     }
                 }
             }
@@ -527,9 +527,11 @@ impl Run {
             };
             let (source, copy) = (values(all, SOURCE), values(committed, COPY));
             if source != copy {
-                let same = source.iter().zip(&copy).take_while(|(source, copy)| source == copy).count();
-                let (next, copied) = (source.get(same), copy.get(same));
-                return Some(format!("record {same} of {SOURCE}-{partition} is {next:?}, and {copied:?} in {COPY}"));
+                let common_len = source.iter().zip(&copy).take_while(|(source, copy)| source == copy).count();
+                let (next, copied) = (source.get(common_len), copy.get(common_len));
+                return Some(format!(
+                    "record {common_len} of {SOURCE}-{partition} is {next:?}, and {copied:?} in {COPY}"
+                ));
             }
         }
         None

@@ -59,7 +59,7 @@ fn plan_manual_commits(plan: &mut Plan<'_>) {
     }
 }
 
-/// The only member leaves for good. The group's offsets stay until they expire.
+/// The only member leaves permanently. The group's offsets stay until they expire.
 fn plan_abandoned_group(plan: &mut Plan<'_>) {
     let assignor = plan.assignor();
     let spec = plan.consumer("guest", "guests", TOPIC, assignor);

@@ -1,4 +1,4 @@
-//! What the clients of a run do. A seed draws some of these workloads, and they share one node.
+//! What the clients of a run do. A seed selects some of these workloads, and they share one node.
 //!
 //! A workload plans its topics, its clients and their actions for the first 20 seconds. `run` does the rest: it waits
 //! until all producers have finished and all groups have no lag, and checks the logs.
@@ -17,12 +17,12 @@ use shore_sim::{Action, AdminAction, ClientAction, ConsumerSpec, Generator, Prod
 use shore_wire::compress::Codec;
 use std::collections::BTreeMap;
 
-use versions::Kind;
+use versions::ClientKind;
 
 pub(crate) struct Workload {
     /// Names the workload's random stream.
     pub name: &'static str,
-    /// The percentage of seeds that draw this workload.
+    /// The percentage of seeds that select this workload.
     pub percent: u64,
     pub plan: fn(&mut Plan<'_>),
 }
@@ -36,7 +36,7 @@ pub(crate) const WORKLOADS: [Workload; 4] = [
 
 pub(crate) type Script = Vec<(Instant, Action)>;
 
-/// Draws actions and their times.
+/// Builds a script of random actions and times.
 pub(crate) struct Plan<'a> {
     pub script: Script,
     pub random: Random,
@@ -73,7 +73,7 @@ impl Plan<'_> {
             && !self.clients.iter().any(|name| name == client.name())
         {
             self.clients.push(client.name().to_owned());
-            versions::limit_versions(self, client.name(), Kind::of(client));
+            versions::limit_versions(self, client.name(), ClientKind::of(client));
         }
         self.script.push((Instant::ZERO + time, action));
     }

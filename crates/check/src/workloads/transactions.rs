@@ -90,8 +90,8 @@ fn plan_client_faults(plan: &mut Plan<'_>, client: &TransactionalClient) {
     for _ in 0..plan.below(3) {
         // The connection breaks while a response is in flight, so the client does not know whether its request
         // succeeded.
-        let answers = 1 + plan.below(30);
-        let drop = LinkAction::DropConnections { from: end.clone(), to: Some(LinkEnd::Node(NODE)), answers };
+        let responses = 1 + plan.below(30);
+        let drop = LinkAction::DropConnections { from: end.clone(), to: Some(LinkEnd::Node(NODE)), responses };
         plan.within(1_000..18_000, Action::Link(drop));
     }
 }

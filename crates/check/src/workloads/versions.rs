@@ -7,7 +7,7 @@ use shore_wire::messages::API_DESCRIPTORS;
 use super::Plan;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ClientKind {
     Producer,
     Consumer,
     StaticMember,
@@ -44,7 +44,7 @@ const ADMIN_APIS: &[ApiKey] = &[
     ApiKey::IncrementalAlterConfigs,
 ];
 
-impl Kind {
+impl ClientKind {
     pub fn of(client: &ClientSpec) -> Self {
         match client {
             ClientSpec::Producer(spec) if spec.transactions.is_some() => Self::TransactionalProducer,
@@ -100,7 +100,7 @@ fn first_version_for_transactions_v2(api: ApiKey) -> Option<i16> {
 }
 
 /// Limits the versions that a quarter of the clients speak.
-pub(crate) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: Kind) {
+pub(crate) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: ClientKind) {
     if !plan.percent(25) {
         return;
     }
@@ -113,7 +113,7 @@ pub(crate) fn limit_versions(plan: &mut Plan<'_>, client: &str, kind: Kind) {
         if !must_limit && !plan.percent(limited_percent) {
             continue;
         }
-        let descriptor = API_DESCRIPTORS.iter().find(|known| known.api_key.value() == api.key());
+        let descriptor = API_DESCRIPTORS.iter().find(|descriptor| descriptor.api_key.value() == api.key());
         let versions = descriptor.expect("every API of the clients has messages").supported_versions;
         let with_topic_ids = if api == ApiKey::Metadata && plan.needs_topic_ids { 10 } else { 0 };
         let mut oldest = kind.oldest_version(api).max(with_topic_ids).max(versions.min().value());

@@ -145,35 +145,37 @@ fn a_returning_static_member_gets_its_partitions_without_a_rebalance() {
 /// Each response is lost once: the node has carried out the request, and the client sends it again.
 #[test]
 fn lost_responses_neither_lose_nor_duplicate_records() {
-    for answers in 1..=20 {
+    for responses in 1..=20 {
         let mut cluster = Cluster::with_topic("partitions=1");
         cluster.act(PRODUCER);
         cluster.act(CONSUMER);
         for actor in ["north", "one"] {
-            cluster.act(&format!("drop-connections from={actor} to=1 answers={answers}"));
+            cluster.act(&format!("drop-connections from={actor} to=1 responses={responses}"));
         }
         cluster.advance(60);
-        assert_eq!(cluster.checker.counts.dropped_connections, 2, "response {answers} was lost");
+        assert_eq!(cluster.checker.counts.dropped_connections, 2, "response {responses} was lost");
         assert_eq!((cluster.checker.counts.acknowledged, cluster.checker.counts.failed), (400, 0));
         let read: BTreeSet<String> = cluster.all_consumed().into_iter().collect();
-        assert_eq!(read, all_records().into_iter().collect(), "response {answers} was lost");
+        assert_eq!(read, all_records().into_iter().collect(), "response {responses} was lost");
         let log = &cluster.world.node(NODE).expect("the node exists").view().topics;
         let log = log.iter().find(|topic| &*topic.name == "t").and_then(|topic| topic.partitions[0].log.clone());
         assert_eq!(log.map(|log| log.end_offset), Some(400), "no record was written twice");
         let group = cluster.group();
-        assert_eq!((group.state, group.members.len()), (StateName::Stable, 1), "response {answers} was lost");
+        assert_eq!((group.state, group.members.len()), (StateName::Stable, 1), "response {responses} was lost");
     }
 }
 
 #[test]
 fn an_admin_client_retries_after_a_lost_response_and_learns_that_the_topic_exists() {
     let mut cluster = Cluster::with_topic("partitions=1");
-    cluster.act("drop-connections from=admin to=1 answers=1");
+    cluster.act("drop-connections from=admin to=1 responses=1");
     cluster.act("create-topic name=u partitions=5 config.retention.ms=60000");
     cluster.advance(10);
     assert_eq!(cluster.checker.counts.dropped_connections, 1);
     let error = |event: &Event| match &event.kind {
-        EventKind::Actor { event: ActorEvent::Done { result: Err(why), .. }, .. } => Some(why.clone()),
+        EventKind::Actor { event: ActorEvent::Done { result: Err(error_message), .. }, .. } => {
+            Some(error_message.clone())
+        }
         _ => None,
     };
     let errors: Vec<String> = cluster.events.iter().filter_map(error).collect();

@@ -25,9 +25,9 @@ impl Cluster {
             EventKind::ActorAdded { actor, name: added } if added == name => Some(*actor),
             _ => None,
         });
-        let line = |what: &str, partitions: &[(String, i32)]| {
+        let line = |change_kind: &str, partitions: &[(String, i32)]| {
             let indexes: Vec<String> = partitions.iter().map(|(_, index)| index.to_string()).collect();
-            format!("{what} {}", indexes.join(" "))
+            format!("{change_kind} {}", indexes.join(" "))
         };
         let change = |event: &Event| match &event.kind {
             EventKind::Actor { actor, event } if Some(*actor) == id => match event {
@@ -67,11 +67,15 @@ fn members_keep_reading_while_others_join() {
     cluster.join("one", COOPERATIVE);
     let joined = cluster.events.len();
     cluster.join("two", COOPERATIVE);
-    let kept = |event: &&Event| match &event.kind {
+    let is_kept_partition = |event: &&Event| match &event.kind {
         EventKind::Actor { event: ActorEvent::Positioned { partition, .. }, .. } => *partition < 3,
         _ => false,
     };
-    assert_eq!(cluster.events[joined..].iter().filter(kept).count(), 0, "no kept partition was positioned again");
+    assert_eq!(
+        cluster.events[joined..].iter().filter(is_kept_partition).count(),
+        0,
+        "no kept partition was positioned again"
+    );
 }
 
 #[test]

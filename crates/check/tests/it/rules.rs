@@ -1,10 +1,10 @@
-//! Tests of the checker: every rule must notice what breaks it, and accept what does not.
+//! Tests of the checker: every rule must report violations, and accept valid behaviour.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, NodeId, Uuid, Wall};
+use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, GroupView, MemberView, OffsetView, RemovalReason, StateName};
 use shore_broker::txn::{TransactionState, TxnEvent};
@@ -41,7 +41,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const CONN: ConnId = ConnId(7);
 const NODE: NodeId = NodeId(1);
 
-/// Sends made-up events to a checker, as if a cluster had the topic `t` with one partition and the group `g`.
+/// Sends synthetic events to a checker, as if a cluster had the topic `t` with one partition and the group `g`.
 #[derive(Default)]
 struct Scenario {
     checker: Checker,
@@ -92,7 +92,7 @@ impl Scenario {
     }
 
     fn check_node(&mut self, view: &NodeView) {
-        let wall = Wall::from_millis(1_700_000_000_000).at(self.now);
+        let wall = WallTime::from_millis(1_700_000_000_000).at(self.now);
         self.checker.check_node(self.now, wall, view);
     }
 
@@ -319,10 +319,10 @@ fn leader(leader_epoch: i32, epochs: &[(i32, i64)], batch: (i64, i32)) -> NodeVi
 
 #[test]
 fn rule_4_leader_epochs_never_fall() {
-    for (then, expected) in [(3, &[][..]), (2, &["4"])] {
+    for (next_epoch, expected) in [(3, &[][..]), (2, &["4"])] {
         let mut scenario = Scenario::default();
         scenario.check_node(&leader(3, &[(2, 0)], (5, 2)));
-        scenario.check_node(&leader(then, &[(2, 0)], (5, 2)));
+        scenario.check_node(&leader(next_epoch, &[(2, 0)], (5, 2)));
         assert_eq!(scenario.broken_rules(), expected);
     }
 }
@@ -436,7 +436,7 @@ fn rule_49_only_a_crash_may_bring_deleted_records_back() {
         });
         scenario.send_response(2, &with(|response: &mut DeleteRecordsResponse| response.topics = vec![topic]));
         scenario.observe(match crashes {
-            true => EventKind::NodeKilled { node: NODE, why: "killed" },
+            true => EventKind::NodeKilled { node: NODE, reason: "killed" },
             false => EventKind::NodeStopped { node: NODE },
         });
         scenario.check_node(&leader(1, &[(1, 0)], (5, 1)));
@@ -548,7 +548,7 @@ fn group(state: StateName, protocol: &str, members: &[(&str, &[i32])]) -> NodeVi
 
 fn empty_node() -> NodeView {
     let node =
-        Node::new(node_config(0, shore_broker::Durability::Memory), Instant::ZERO, Wall::from_millis(0)).unwrap();
+        Node::new(node_config(0, shore_broker::Durability::Memory), Instant::ZERO, WallTime::from_millis(0)).unwrap();
     NodeView { is_ready: true, ..node.view() }
 }
 
@@ -606,7 +606,7 @@ fn rule_32_partitions_that_move_in_a_cooperative_group_have_no_owner_for_a_while
         }
         for _ in 0..2 {
             let mut node = group(StateName::Stable, "cooperative-sticky", &[("b", &[0, 1, 2])]);
-            // A waiting request counts as a sign of life.
+            // A member with a pending request does not time out.
             node.groups[0].members[0].awaits_sync = true;
             scenario.check_node(&node);
             scenario.advance(seconds);
@@ -647,8 +647,12 @@ fn send_heartbeat(scenario: &mut Scenario) {
     scenario.send_response(3, &HeartbeatResponse::default());
 }
 
-fn remove_member(scenario: &mut Scenario, why: RemovalReason) {
-    scenario.observe_node(NodeEvent::Group(GroupEvent::MemberRemoved { group: "g".into(), member: "m".into(), why }));
+fn remove_member(scenario: &mut Scenario, reason: RemovalReason) {
+    scenario.observe_node(NodeEvent::Group(GroupEvent::MemberRemoved {
+        group: "g".into(),
+        member: "m".into(),
+        reason,
+    }));
 }
 
 #[test]
@@ -662,7 +666,7 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
         remove_member(&mut scenario, RemovalReason::SessionTimeout);
         assert_eq!(scenario.broken_rules(), expected, "{seconds} s after a heartbeat");
     }
-    for (seconds, why, expected) in [
+    for (seconds, removal_reason, expected) in [
         (30, RemovalReason::RebalanceTimeout, &[][..]),
         (29, RemovalReason::RebalanceTimeout, &["34"]),
         (29, RemovalReason::SyncTimeout, &["34"]),
@@ -673,8 +677,8 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
         let reason = String::new();
         scenario.observe_node(NodeEvent::Group(GroupEvent::StateChanged { group: "g".into(), from, to, reason }));
         scenario.advance(seconds);
-        remove_member(&mut scenario, why);
-        assert_eq!(scenario.broken_rules(), expected, "{why:?} after {seconds} s");
+        remove_member(&mut scenario, removal_reason);
+        assert_eq!(scenario.broken_rules(), expected, "{removal_reason:?} after {seconds} s");
     }
     for (asks_to_leave, expected) in [(true, &[][..]), (false, &["34"])] {
         let mut scenario = Scenario::default();
@@ -751,7 +755,7 @@ fn with_offset(mut view: NodeView) -> NodeView {
         offset: 4,
         leader_epoch: 0,
         metadata: "".into(),
-        committed_at: Wall::from_millis(1_700_000_000_000),
+        committed_at: WallTime::from_millis(1_700_000_000_000),
     }];
     view
 }
@@ -848,16 +852,16 @@ fn rule_33_a_partition_is_given_up_before_another_member_gets_it() {
         join_with(&mut scenario, "b", 2, owned_by_b);
         let partitions: Vec<TopicPartition> =
             assigned_to_b.iter().map(|index| TopicPartition::new("t", *index)).collect();
-        let share = with(|share: &mut SyncGroupRequestAssignment| {
-            share.member_id = "b".into();
-            share.assignment = encode_assignment(&partitions);
+        let assignment = with(|assignment: &mut SyncGroupRequestAssignment| {
+            assignment.member_id = "b".into();
+            assignment.assignment = encode_assignment(&partitions);
         });
         scenario.send_request(
             5,
             &with(|request: &mut SyncGroupRequest| {
                 request.group_id = "g".into();
                 request.generation_id = 3;
-                request.assignments = vec![share];
+                request.assignments = vec![assignment];
             }),
         );
         scenario.send_response(5, &with(|response: &mut SyncGroupResponse| response.error_code = error.code()));
@@ -963,12 +967,12 @@ fn rule_43_the_batches_tell_which_transactions_are_open() {
         log.high_watermark = high_watermark;
         log.last_stable_offset = stable;
         scenario.check_node(&node);
-        assert_eq!(scenario.broken_rules(), expected, "{:?}, {high_watermark}, {stable}", log_ends(&node));
+        assert_eq!(scenario.broken_rules(), expected, "{:?}, {high_watermark}, {stable}", batch_offsets(&node));
     }
 }
 
 /// The offsets of the batches of `t-0`.
-fn log_ends(node: &NodeView) -> Vec<i64> {
+fn batch_offsets(node: &NodeView) -> Vec<i64> {
     let log = node.topics[0].partitions[0].log.iter();
     log.flat_map(|log| &log.batches).map(|batch| batch.base_offset).collect()
 }
@@ -1003,7 +1007,10 @@ fn fetch(scenario: &mut Scenario, batches: &[Bytes], aborted: Option<&[i64]>) {
     });
     scenario.send_request(11, &with(|request: &mut FetchRequest| request.topics = vec![topic]));
     let transaction = |first: &i64| {
-        with(|aborted: &mut AbortedTransaction| (aborted.producer_id, aborted.first_offset) = (7, *first))
+        with(|aborted: &mut AbortedTransaction| {
+            aborted.producer_id = 7;
+            aborted.first_offset = *first;
+        })
     };
     let partition_response = with(|partition_response: &mut PartitionData| {
         partition_response.records = Some(batches.concat().into());
@@ -1074,11 +1081,17 @@ fn rule_45_fenced_producers_end_no_transaction() {
         scenario.send_request(5, &InitProducerIdRequest::default());
         scenario.send_response(
             5,
-            &with(|response: &mut InitProducerIdResponse| (response.producer_id, response.producer_epoch) = (7, 4)),
+            &with(|response: &mut InitProducerIdResponse| {
+                response.producer_id = 7;
+                response.producer_epoch = 4;
+            }),
         );
         scenario.send_request(
             5,
-            &with(|request: &mut EndTxnRequest| (request.producer_id, request.producer_epoch) = (7, epoch)),
+            &with(|request: &mut EndTxnRequest| {
+                request.producer_id = 7;
+                request.producer_epoch = epoch;
+            }),
         );
         scenario.send_response(5, &with(|response: &mut EndTxnResponse| response.error_code = error.code()));
         assert_eq!(scenario.broken_rules(), expected, "epoch {epoch}, {}", error.name());

@@ -17,7 +17,7 @@ pub struct Acl {
 }
 
 impl Acl {
-    fn numbers(&self) -> [i8; 4] {
+    fn codes(&self) -> [i8; 4] {
         [self.resource_type, self.resource_pattern_type, self.operation, self.permission_type]
     }
 
@@ -29,10 +29,11 @@ impl Acl {
 pub(super) fn create_acls(acls: &[Acl]) -> CreateAclsRequest {
     let mut request = CreateAclsRequest::default();
     for acl in acls {
-        let mut new = AclCreation::default();
-        [new.resource_type, new.resource_pattern_type, new.operation, new.permission_type] = acl.numbers();
-        [new.resource_name, new.principal, new.host] = acl.names().map(Option::unwrap_or_default);
-        request.creations.push(new);
+        let mut creation = AclCreation::default();
+        [creation.resource_type, creation.resource_pattern_type, creation.operation, creation.permission_type] =
+            acl.codes();
+        [creation.resource_name, creation.principal, creation.host] = acl.names().map(Option::unwrap_or_default);
+        request.creations.push(creation);
     }
     request
 }
@@ -40,7 +41,7 @@ pub(super) fn create_acls(acls: &[Acl]) -> CreateAclsRequest {
 pub(super) fn describe_acls(acl: &Acl) -> DescribeAclsRequest {
     let mut request = DescribeAclsRequest::default();
     [request.resource_type_filter, request.pattern_type_filter, request.operation, request.permission_type] =
-        acl.numbers();
+        acl.codes();
     [request.resource_name_filter, request.principal_filter, request.host_filter] = acl.names();
     request
 }
@@ -50,7 +51,7 @@ pub(super) fn delete_acls(acls: &[Acl]) -> DeleteAclsRequest {
     for acl in acls {
         let mut filter = DeleteAclsFilter::default();
         [filter.resource_type_filter, filter.pattern_type_filter, filter.operation, filter.permission_type] =
-            acl.numbers();
+            acl.codes();
         [filter.resource_name_filter, filter.principal_filter, filter.host_filter] = acl.names();
         request.filters.push(filter);
     }

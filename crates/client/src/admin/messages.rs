@@ -99,12 +99,12 @@ pub(super) fn create_partitions(
     request
 }
 
-pub(super) fn delete_records(at: &TopicPartition, offset: i64, timeout_ms: i32) -> DeleteRecordsRequest {
+pub(super) fn delete_records(tp: &TopicPartition, offset: i64, timeout_ms: i32) -> DeleteRecordsRequest {
     let mut partition = DeleteRecordsPartition::default();
-    partition.partition_index = at.partition;
+    partition.partition_index = tp.partition;
     partition.offset = offset;
     let mut topic = DeleteRecordsTopic::default();
-    topic.name = StrBytes::from(at.topic.as_str());
+    topic.name = StrBytes::from(tp.topic.as_str());
     topic.partitions = vec![partition];
     let mut request = DeleteRecordsRequest::default();
     request.timeout_ms = timeout_ms;
@@ -118,15 +118,15 @@ pub(super) fn reassign(
 ) -> AlterPartitionReassignmentsRequest {
     let mut request = AlterPartitionReassignmentsRequest::default();
     request.timeout_ms = timeout_ms;
-    for (at, replicas) in partitions {
+    for (tp, replicas) in partitions {
         let mut partition = ReassignablePartition::default();
-        partition.partition_index = at.partition;
+        partition.partition_index = tp.partition;
         partition.replicas = Some(replicas.clone());
-        match request.topics.last_mut().filter(|topic| *topic.name == *at.topic) {
+        match request.topics.last_mut().filter(|topic| *topic.name == *tp.topic) {
             Some(topic) => topic.partitions.push(partition),
             None => {
                 let mut topic = ReassignableTopic::default();
-                topic.name = StrBytes::from(at.topic.as_str());
+                topic.name = StrBytes::from(tp.topic.as_str());
                 topic.partitions = vec![partition];
                 request.topics.push(topic);
             }
@@ -227,12 +227,12 @@ pub(super) fn list_offsets(
     if version >= 10 {
         request.timeout_ms = CALL_TIMEOUT.as_millis() as i32;
     }
-    for at in partitions {
+    for tp in partitions {
         let mut partition = ListOffsetsPartition::default();
-        partition.partition_index = at.partition;
+        partition.partition_index = tp.partition;
         partition.timestamp = timestamp;
         let mut topic = ListOffsetsTopic::default();
-        topic.name = StrBytes::from(at.topic.as_str());
+        topic.name = StrBytes::from(tp.topic.as_str());
         topic.partitions = vec![partition];
         request.topics.push(topic);
     }
@@ -240,10 +240,10 @@ pub(super) fn list_offsets(
 }
 
 /// The last version of OffsetCommit that identifies topics by name.
-pub(super) const OFFSETS_BY_NAME: i16 = 9;
+pub(super) const LAST_COMMIT_VERSION_BY_NAME: i16 = 9;
 
 /// The last version of OffsetFetch that covers a single group.
-pub(super) const OFFSETS_OF_ONE_GROUP: i16 = 7;
+pub(super) const LAST_SINGLE_GROUP_VERSION: i16 = 7;
 
 pub(super) fn fetch_offsets(group: &str, partitions: Option<&[TopicPartition]>) -> OffsetFetchRequest {
     let mut request = OffsetFetchRequest::default();
@@ -251,7 +251,7 @@ pub(super) fn fetch_offsets(group: &str, partitions: Option<&[TopicPartition]>) 
     let topic = |partitions: &[TopicPartition]| {
         let mut topic = OffsetFetchRequestTopic::default();
         topic.name = StrBytes::from(partitions[0].topic.as_str());
-        topic.partition_indexes = partitions.iter().map(|at| at.partition).collect();
+        topic.partition_indexes = partitions.iter().map(|tp| tp.partition).collect();
         topic
     };
     let by_topic = |partitions: &[TopicPartition]| {
@@ -266,16 +266,16 @@ pub(super) fn alter_offsets(group: &str, offsets: &BTreeMap<TopicPartition, i64>
     let mut request = OffsetCommitRequest::default();
     request.group_id = StrBytes::from(group);
     request.generation_id_or_member_epoch = -1;
-    for (at, offset) in offsets {
+    for (tp, offset) in offsets {
         let mut partition = OffsetCommitRequestPartition::default();
-        partition.partition_index = at.partition;
+        partition.partition_index = tp.partition;
         partition.committed_offset = *offset;
         partition.committed_metadata = Some(StrBytes::from(""));
-        match request.topics.last_mut().filter(|topic| *topic.name == *at.topic) {
+        match request.topics.last_mut().filter(|topic| *topic.name == *tp.topic) {
             Some(topic) => topic.partitions.push(partition),
             None => {
                 let mut topic = OffsetCommitRequestTopic::default();
-                topic.name = StrBytes::from(at.topic.as_str());
+                topic.name = StrBytes::from(tp.topic.as_str());
                 topic.partitions = vec![partition];
                 request.topics.push(topic);
             }
@@ -311,12 +311,12 @@ pub(super) fn decode_result(call: &AdminCall, version: i16, frame: Bytes) -> Res
             let mut offsets = BTreeMap::new();
             for topic in response.topics {
                 for partition in topic.partitions {
-                    let at = TopicPartition::new(topic.name.as_str(), partition.partition_index);
+                    let tp = TopicPartition::new(topic.name.as_str(), partition.partition_index);
                     let offset = match partition.error_code {
                         0 => Ok((partition.offset, partition.timestamp)),
                         code => Err(code),
                     };
-                    offsets.insert(at, offset);
+                    offsets.insert(tp, offset);
                 }
             }
             AdminResult::ListOffsets(offsets)

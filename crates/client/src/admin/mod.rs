@@ -21,9 +21,9 @@ use shore_wire::messages::{
 pub use self::acls::Acl;
 use self::acls::{create_acls, delete_acls, describe_acls};
 use self::messages::{
-    OFFSETS_BY_NAME, OFFSETS_OF_ONE_GROUP, TOPIC, alter_configs, alter_offsets, create_partitions, create_topics,
-    decode_result, delete_records, delete_topics, describe_configs, describe_topics, fetch_offsets, list_offsets,
-    reassign, remove_members, replace_configs, retriable_code,
+    LAST_COMMIT_VERSION_BY_NAME, LAST_SINGLE_GROUP_VERSION, TOPIC, alter_configs, alter_offsets, create_partitions,
+    create_topics, decode_result, delete_records, delete_topics, describe_configs, describe_topics, fetch_offsets,
+    list_offsets, reassign, remove_members, replace_configs, retriable_code,
 };
 use crate::cluster::{Cluster, TopicPartition};
 use crate::config::ClientConfig;
@@ -43,7 +43,7 @@ pub struct NewTopic {
     pub name: String,
     pub partitions: i32,
     pub replication: i16,
-    /// The brokers of each partition. Without any, the controller chooses them.
+    /// The brokers of each partition. If empty, the controller chooses them.
     pub replicas: Vec<(i32, Vec<i32>)>,
     pub configs: BTreeMap<String, String>,
 }
@@ -62,7 +62,7 @@ pub enum AdminCall {
     CreatePartitions {
         topic: String,
         total: i32,
-        /// The brokers of each new partition. Without any, the controller chooses them.
+        /// The brokers of each new partition. If empty, the controller chooses them.
         replicas: Vec<Vec<i32>>,
         validate_only: bool,
     },
@@ -94,8 +94,7 @@ pub enum AdminCall {
     DeleteAcls(Vec<Acl>),
     ListReassignments,
     DescribeCluster,
-    /// Describes these topics, or all of them. `creates`: as a producer does, this call creates topics that are
-    /// missing.
+    /// Describes these topics, or all of them. With `creates`, missing topics are auto-created, as for a producer.
     DescribeTopics {
         names: Option<Vec<String>>,
         creates: bool,
@@ -152,7 +151,7 @@ pub struct ConfigResource {
     pub name: String,
 }
 
-/// The result of a call: the broker's response, which may contain errors of single topics or groups.
+/// The result of a call: the broker's response, which may contain errors for individual topics or groups.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AdminResult {
     CreateTopics(CreateTopicsResponse),
@@ -242,8 +241,8 @@ impl Admin {
         self.needs_pump = true;
         let id = CallId(self.next_call);
         self.next_call += 1;
-        for at in partitions_of(&call) {
-            self.network.track_topic(&at.topic);
+        for tp in partitions_of(&call) {
+            self.network.track_topic(&tp.topic);
         }
         let pending = PendingCall {
             call,
@@ -284,7 +283,7 @@ impl Admin {
         self.network.handle(now, input);
         while let Some(event) = self.network.next_event() {
             match event {
-                NetworkEvent::Disconnected(target) => self.forget_coordinator(target),
+                NetworkEvent::Disconnected(target) => self.mark_coordinator_unknown(target),
                 NetworkEvent::ClusterChanged => {}
                 NetworkEvent::Response { purpose: Purpose::Coordinator(id), version, frame } => {
                     self.handle_coordinator(id, version, frame);
@@ -314,7 +313,7 @@ impl Admin {
         let deadlines = self.calls.values().map(|pending| (pending.deadline, "default.api.timeout.ms"));
         let retries = self.calls.values().filter(|pending| pending.in_flight == 0 && pending.not_before > self.now);
         let retries = retries.map(|pending| (pending.not_before, "retry a call"));
-        deadlines.chain(retries).chain(self.network.next_wake()).min_by_key(|(at, _)| *at)
+        deadlines.chain(retries).chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
     }
 
     fn pump(&mut self) {
@@ -349,9 +348,11 @@ impl Admin {
                 self.send_to_any(id, |_| alter_configs(TOPIC, &topic, &configs))
             }
             AdminCall::ReplaceConfigs { resource, configs, validate_only } => {
-                self.send_about(id, &resource, |_| replace_configs(&resource, &configs, validate_only))
+                self.send_config_request(id, &resource, |_| replace_configs(&resource, &configs, validate_only))
             }
-            AdminCall::DescribeConfigs { resource } => self.send_about(id, &resource, |_| describe_configs(&resource)),
+            AdminCall::DescribeConfigs { resource } => {
+                self.send_config_request(id, &resource, |_| describe_configs(&resource))
+            }
             AdminCall::CreateAcls(acls) => self.send_to_any(id, |_| create_acls(&acls)),
             AdminCall::DescribeAcls(filter) => self.send_to_any(id, |_| describe_acls(&filter)),
             AdminCall::DeleteAcls(filters) => self.send_to_any(id, |_| delete_acls(&filters)),
@@ -377,7 +378,7 @@ impl Admin {
             }),
             AdminCall::FetchGroupOffsets { group, partitions } => {
                 let request = |_| fetch_offsets(&group, partitions.as_deref());
-                self.send_to_coordinator(id, &group, OFFSETS_OF_ONE_GROUP, request)
+                self.send_to_coordinator(id, &group, LAST_SINGLE_GROUP_VERSION, request)
             }
             AdminCall::DescribeGroup { group } => self.send_to_coordinator(id, &group, i16::MAX, |_| {
                 let mut request = DescribeGroupsRequest::default();
@@ -385,7 +386,7 @@ impl Admin {
                 request
             }),
             AdminCall::AlterGroupOffsets { group, offsets } => {
-                self.send_to_coordinator(id, &group, OFFSETS_BY_NAME, |_| alter_offsets(&group, &offsets))
+                self.send_to_coordinator(id, &group, LAST_COMMIT_VERSION_BY_NAME, |_| alter_offsets(&group, &offsets))
             }
             AdminCall::ListOffsets { partitions, timestamp, isolation } => {
                 self.list_offsets(id, &partitions, timestamp, isolation)
@@ -409,25 +410,26 @@ impl Admin {
         target: Target,
         request: impl Fn(i16) -> M,
     ) -> Result<(), ClientError> {
-        self.send_up_to(id, target, i16::MAX, request)
+        self.send_with_max_version(id, target, i16::MAX, request)
     }
 
-    /// Sends a request in a version up to `newest` to the coordinator of a group, or asks for the coordinator first.
+    /// Sends a request in a version up to `max_version` to the coordinator of a group, or looks up the coordinator
+    /// first.
     fn send_to_coordinator<M: KafkaRequest>(
         &mut self,
         id: CallId,
         group: &str,
-        newest: i16,
+        max_version: i16,
         request: impl Fn(i16) -> M,
     ) -> Result<(), ClientError> {
         match self.calls[&id].coordinator {
             None => self.find_coordinator(id, group),
-            Some(node) => self.send_up_to(id, Target::Broker(node), newest, request),
+            Some(node) => self.send_with_max_version(id, Target::Broker(node), max_version, request),
         }
     }
 
     /// Sends a config request. A request for a broker's configs must go to that broker.
-    fn send_about<M: KafkaRequest>(
+    fn send_config_request<M: KafkaRequest>(
         &mut self,
         id: CallId,
         resource: &ConfigResource,
@@ -439,18 +441,18 @@ impl Admin {
         }
     }
 
-    /// Sends a request in a version up to `newest`.
-    fn send_up_to<M: KafkaRequest>(
+    /// Sends a request in a version up to `max_version`.
+    fn send_with_max_version<M: KafkaRequest>(
         &mut self,
         id: CallId,
         target: Target,
-        newest: i16,
+        max_version: i16,
         request: impl Fn(i16) -> M,
     ) -> Result<(), ClientError> {
         if !self.network.ensure_ready(self.now, target) {
             return Ok(());
         }
-        let version = self.network.version::<M>(target, newest).ok_or(ClientError::Unsupported(M::NAME))?;
+        let version = self.network.version::<M>(target, max_version).ok_or(ClientError::Unsupported(M::NAME))?;
         self.network.send(self.now, target, version, &request(version), Purpose::Call(id))?;
         if let Some(pending) = self.calls.get_mut(&id) {
             pending.in_flight += 1;
@@ -473,12 +475,12 @@ impl Admin {
     fn delete_records(
         &mut self,
         id: CallId,
-        at: &TopicPartition,
+        tp: &TopicPartition,
         offset: i64,
         timeout_ms: i32,
     ) -> Result<(), ClientError> {
-        match self.network.cluster.leader(&at.topic, at.partition).map(|partition| partition.leader) {
-            Some(leader) => self.send_to(id, Target::Broker(leader), |_| delete_records(at, offset, timeout_ms)),
+        match self.network.cluster.leader(&tp.topic, tp.partition).map(|partition| partition.leader) {
+            Some(leader) => self.send_to(id, Target::Broker(leader), |_| delete_records(tp, offset, timeout_ms)),
             None => {
                 self.network.refresh_metadata();
                 self.network.fetch_metadata_if_needed(self.now);
@@ -494,11 +496,11 @@ impl Admin {
         timestamp: i64,
         isolation: Isolation,
     ) -> Result<(), ClientError> {
-        let known = &self.calls[&id].offsets;
+        let resolved = &self.calls[&id].offsets;
         let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
-        for at in partitions.iter().filter(|at| !known.contains_key(at)) {
-            match self.network.cluster.leader(&at.topic, at.partition) {
-                Some(partition) => by_leader.entry(partition.leader).or_default().push(at.clone()),
+        for tp in partitions.iter().filter(|tp| !resolved.contains_key(tp)) {
+            match self.network.cluster.leader(&tp.topic, tp.partition) {
+                Some(partition) => by_leader.entry(partition.leader).or_default().push(tp.clone()),
                 None => self.network.refresh_metadata(),
             }
         }
@@ -547,7 +549,7 @@ impl Admin {
         pending
             .offsets
             .extend(found.into_iter().filter(|(_, offset)| !matches!(offset, Err(code) if is_retriable(*code))));
-        if partitions.iter().all(|at| pending.offsets.contains_key(at)) {
+        if partitions.iter().all(|tp| pending.offsets.contains_key(tp)) {
             let offsets = core::mem::take(&mut pending.offsets);
             self.finish(id, Ok(AdminResult::ListOffsets(offsets)));
         } else if pending.in_flight == 0 {
@@ -557,7 +559,7 @@ impl Admin {
     }
 
     /// After a disconnect, the coordinator may have moved to another broker.
-    fn forget_coordinator(&mut self, target: Target) {
+    fn mark_coordinator_unknown(&mut self, target: Target) {
         for pending in self.calls.values_mut() {
             pending.coordinator.take_if(|node| target == Target::Broker(*node));
         }

@@ -18,7 +18,7 @@ use crate::network::decode;
 /// The offset of the next record to read in a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Commit {
-    pub at: TopicPartition,
+    pub tp: TopicPartition,
     pub offset: i64,
     /// A string that the coordinator stores with the offset.
     pub metadata: String,
@@ -30,7 +30,7 @@ pub(super) struct Commits {
     /// A commit has to be sent, or sent again.
     pub needed: bool,
     /// The owner's unfinished commits, oldest first. If there are none, the consumer commits its current positions.
-    pub given: VecDeque<Vec<Commit>>,
+    pub explicit: VecDeque<Vec<Commit>>,
     pub in_flight: bool,
     /// When the next automatic commit is due.
     next_auto: Option<Instant>,
@@ -39,8 +39,8 @@ pub(super) struct Commits {
 }
 
 impl Commits {
-    pub fn begin(&mut self, now: Instant, every: Option<Duration>) {
-        self.next_auto = every.map(|every| now + every);
+    pub fn begin(&mut self, now: Instant, interval: Option<Duration>) {
+        self.next_auto = interval.map(|interval| now + interval);
         self.attempts = 0;
         self.not_before = now;
     }
@@ -48,7 +48,7 @@ impl Commits {
 
 /// From this version on, OffsetCommit and OffsetFetch identify topics by id.
 pub(super) const TOPIC_ID_VERSION: i16 = 10;
-/// How often the consumer tries the final commit before a rebalance or a close.
+/// How many times the consumer tries the final commit before a rebalance or a close.
 const MAX_FINAL_ATTEMPTS: u32 = 5;
 
 impl Consumer {
@@ -56,8 +56,8 @@ impl Consumer {
         if self.config.group_id.is_none() {
             return;
         }
-        if self.in_poll && self.commits.next_auto.is_some_and(|at| at <= self.now) {
-            self.commits.next_auto = self.config.auto_commit.map(|every| self.now + every);
+        if self.in_poll && self.commits.next_auto.is_some_and(|due| due <= self.now) {
+            self.commits.next_auto = self.config.auto_commit.map(|interval| self.now + interval);
             self.commits.needed |= !self.uncommitted().is_empty();
         }
         if self.commits.needed && self.may_commit() && !self.commits.in_flight && self.commits.not_before <= self.now {
@@ -65,7 +65,7 @@ impl Consumer {
         }
     }
 
-    /// Commits before the consumer gives up partitions. Returns true when nothing is left to commit, or after too many
+    /// Commits before the consumer revokes partitions. Returns true when nothing is left to commit, or after too many
     /// attempts.
     pub(super) fn finish_commits(&mut self) -> bool {
         if self.commits.in_flight {
@@ -86,14 +86,15 @@ impl Consumer {
         !self.commits.in_flight && !self.commits.needed
     }
 
-    /// The given offsets, or else the positions that differ from the committed offsets.
+    /// The oldest explicit commit, or else the positions that differ from the committed offsets.
     fn uncommitted(&self) -> Vec<Commit> {
-        if let Some(given) = self.commits.given.front() {
-            return given.clone();
+        if let Some(explicit) = self.commits.explicit.front() {
+            return explicit.clone();
         }
-        let moved = |(at, slot): (&TopicPartition, &PartitionState)| {
-            let position = slot.position().filter(|position| slot.committed != Some(*position))?;
-            Some(Commit { at: at.clone(), offset: position, metadata: String::new() })
+        let moved = |(tp, partition_state): (&TopicPartition, &PartitionState)| {
+            let position =
+                partition_state.position().filter(|position| partition_state.committed != Some(*position))?;
+            Some(Commit { tp: tp.clone(), offset: position, metadata: String::new() })
         };
         self.partitions.iter().filter_map(moved).collect()
     }
@@ -105,8 +106,8 @@ impl Consumer {
             return;
         }
         let Some(target) = self.coordinator_ready() else { return };
-        let newest = self.newest_version_for(offsets.iter().map(|commit| &*commit.at.topic));
-        let Some(version) = self.network.version::<OffsetCommitRequest>(target, newest) else { return };
+        let max_version = self.newest_version_for(offsets.iter().map(|commit| &*commit.tp.topic));
+        let Some(version) = self.network.version::<OffsetCommitRequest>(target, max_version) else { return };
         let mut request = OffsetCommitRequest::default();
         request.group_id = self.group_id();
         let subscribed = !self.topics.is_empty();
@@ -115,23 +116,23 @@ impl Consumer {
         if version >= 7 && subscribed {
             request.group_instance_id = self.instance_id();
         }
-        for of_topic in offsets.chunk_by(|left, right| left.at.topic == right.at.topic) {
-            let name = &of_topic[0].at.topic;
+        for topic_partitions in offsets.chunk_by(|left, right| left.tp.topic == right.tp.topic) {
+            let name = &topic_partitions[0].tp.topic;
             let mut topic = OffsetCommitRequestTopic::default();
             match version >= TOPIC_ID_VERSION {
                 true => topic.topic_id = self.network.cluster.topic_id(name),
                 false => topic.name = StrBytes::from(name.as_str()),
             }
-            for Commit { at, offset, metadata } in of_topic {
+            for Commit { tp, offset, metadata } in topic_partitions {
                 let mut partition = OffsetCommitRequestPartition::default();
-                partition.partition_index = at.partition;
+                partition.partition_index = tp.partition;
                 partition.committed_offset = *offset;
                 partition.committed_metadata = Some(StrBytes::from(metadata.as_str()));
                 topic.partitions.push(partition);
             }
             request.topics.push(topic);
         }
-        let offsets = offsets.into_iter().map(|commit| (commit.at, commit.offset)).collect();
+        let offsets = offsets.into_iter().map(|commit| (commit.tp, commit.offset)).collect();
         let purpose = Purpose::Commit { generation: self.generation, offsets };
         match self.network.send(self.now, target, version, &request, purpose) {
             Ok(()) => {
@@ -157,18 +158,18 @@ impl Consumer {
         let codes = response.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.error_code);
         let Some(code) = codes.into_iter().find(|code| *code != 0) else {
             self.commits.attempts = 0;
-            for (at, offset) in &offsets {
-                if let Some(slot) = self.partitions.get_mut(at) {
-                    slot.committed = Some(*offset);
+            for (tp, offset) in &offsets {
+                if let Some(partition_state) = self.partitions.get_mut(tp) {
+                    partition_state.committed = Some(*offset);
                 }
             }
-            self.commits.given.pop_front();
-            self.commits.needed |= !self.commits.given.is_empty();
+            self.commits.explicit.pop_front();
+            self.commits.needed |= !self.commits.explicit.is_empty();
             self.events.push_back(ConsumerEvent::Committed { offsets });
             return;
         };
         if is_wrong_coordinator(code) {
-            self.forget_coordinator();
+            self.mark_coordinator_unknown();
             return self.retry_commit();
         }
         if code == ErrorCode::UnknownTopicId.code() {
@@ -185,17 +186,17 @@ impl Consumer {
             return;
         }
         // The owner may have named a partition that never exists.
-        let is_hopeless =
-            !self.commits.given.is_empty() && is_stale_metadata(code) && self.commits.attempts >= MAX_FINAL_ATTEMPTS;
-        match is_retriable(code) && !is_hopeless {
+        let is_out_of_retries =
+            !self.commits.explicit.is_empty() && is_stale_metadata(code) && self.commits.attempts >= MAX_FINAL_ATTEMPTS;
+        match is_retriable(code) && !is_out_of_retries {
             true => self.retry_commit(),
             false => self.fail_commit(ClientError::from_code(code)),
         }
     }
 
     fn fail_commit(&mut self, error: ClientError) {
-        self.commits.given.pop_front();
-        self.commits.needed = !self.commits.given.is_empty();
+        self.commits.explicit.pop_front();
+        self.commits.needed = !self.commits.explicit.is_empty();
         self.events.push_back(ConsumerEvent::CommitFailed { error });
     }
 
@@ -209,8 +210,8 @@ impl Consumer {
         if self.commits.needed && !self.commits.in_flight {
             return Some((self.commits.not_before, "retry a commit"));
         }
-        let at = self.commits.next_auto.filter(|_| self.in_poll && !self.partitions.is_empty())?;
-        Some((at, "auto.commit.interval.ms"))
+        let due = self.commits.next_auto.filter(|_| self.in_poll && !self.partitions.is_empty())?;
+        Some((due, "auto.commit.interval.ms"))
     }
 
     /// The newest version that can identify these topics: without a topic id, it has to be one that uses names.

@@ -33,7 +33,8 @@ pub struct ConsumerConfig {
     pub fetch_max_bytes: i32,
     pub max_partition_fetch_bytes: i32,
     /// `partition.assignment.strategy`, in order of preference. If all assignors are cooperative, the member keeps its
-    /// partitions during a rebalance. Without any, the owner assigns: see [`super::ConsumerEvent::NeedsProtocols`].
+    /// partitions during a rebalance. If the list is empty, the owner assigns the partitions: see
+    /// [`super::ConsumerEvent::NeedsProtocols`].
     pub assignors: Vec<Assignor>,
     /// `client.rack`.
     pub rack: String,
@@ -75,7 +76,7 @@ impl ConsumerConfig {
     }
 
     /// `auto.offset.reset` for a topic.
-    pub(super) fn reset_of(&self, topic: &str) -> OffsetReset {
+    pub(super) fn offset_reset_for(&self, topic: &str) -> OffsetReset {
         self.topic_offset_resets.get(topic).copied().unwrap_or(self.auto_offset_reset)
     }
 }

@@ -9,7 +9,7 @@ use crate::coordinator::{CoordinatorType, decode_coordinator, find_coordinator};
 use crate::error::{ClientError, is_retriable};
 use crate::network::Target;
 
-/// The group's coordinator, or the state of the search for it.
+/// The group's coordinator, or the state of its discovery.
 #[derive(Clone, Debug)]
 pub(super) enum Coordinator {
     Unknown,
@@ -60,19 +60,19 @@ impl Consumer {
             Ok((code, _)) if !is_retriable(code) => {
                 self.fail("finding the coordinator", ClientError::from_code(code));
             }
-            _ => self.forget_coordinator(),
+            _ => self.mark_coordinator_unknown(),
         }
     }
 
     /// After a disconnect, the coordinator may have moved to another broker.
     pub(super) fn handle_disconnect(&mut self, target: Target) {
         if matches!(self.coordinator, Coordinator::Known(id) if target == Target::Coordinator(id)) {
-            self.forget_coordinator();
+            self.mark_coordinator_unknown();
         }
     }
 
-    /// Searches for the coordinator again, after a backoff.
-    pub(super) fn forget_coordinator(&mut self) {
+    /// Schedules coordinator discovery after a backoff.
+    pub(super) fn mark_coordinator_unknown(&mut self) {
         let attempts = match self.coordinator {
             Coordinator::Finding { attempts } | Coordinator::Waiting { attempts, .. } => attempts + 1,
             _ => 1,

@@ -77,19 +77,19 @@ impl Session {
     }
 
     /// Removes the partitions that are not in `requested`, and returns them for the request.
-    pub fn forget_others(
+    pub fn take_forgotten_topics(
         &mut self,
         requested: &BTreeMap<TopicPartition, i64>,
         keys: &TopicKeys<'_>,
     ) -> Vec<ForgottenTopic> {
         let others: Vec<TopicPartition> =
-            self.partitions.keys().filter(|at| !requested.contains_key(at)).cloned().collect();
-        self.partitions.retain(|at, _| requested.contains_key(at));
-        let forgotten = |of_topic: &[TopicPartition]| {
+            self.partitions.keys().filter(|tp| !requested.contains_key(tp)).cloned().collect();
+        self.partitions.retain(|tp, _| requested.contains_key(tp));
+        let forgotten = |topic_partitions: &[TopicPartition]| {
             let mut topic = ForgottenTopic::default();
-            topic.topic = keys.name(&of_topic[0].topic);
-            topic.topic_id = keys.id(&of_topic[0].topic);
-            topic.partitions = of_topic.iter().map(|at| at.partition).collect();
+            topic.topic = keys.name(&topic_partitions[0].topic);
+            topic.topic_id = keys.id(&topic_partitions[0].topic);
+            topic.partitions = topic_partitions.iter().map(|tp| tp.partition).collect();
             topic
         };
         others.chunk_by(|left, right| left.topic == right.topic).map(forgotten).collect()
@@ -100,7 +100,7 @@ impl Session {
     pub fn update(&mut self, partitions: Vec<(TopicPartition, FetchPosition)>) -> Vec<(TopicPartition, FetchPosition)> {
         let is_new = self.epoch == 0;
         let mut changed = partitions;
-        changed.retain(|(at, position)| self.partitions.insert(at.clone(), *position) != Some(*position) || is_new);
+        changed.retain(|(tp, position)| self.partitions.insert(tp.clone(), *position) != Some(*position) || is_new);
         changed
     }
 

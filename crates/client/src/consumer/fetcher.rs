@@ -21,19 +21,19 @@ impl Consumer {
     pub(super) fn pump_fetches(&mut self) {
         let mut by_leader: BTreeMap<i32, Vec<(TopicPartition, FetchPosition)>> = BTreeMap::new();
         let mut busy: BTreeSet<i32> = BTreeSet::new();
-        for (at, slot) in &self.partitions {
-            let Position::Fetching { fetch, not_before, .. } = slot.state else { continue };
-            let Some(partition) = self.network.cluster.leader(&at.topic, at.partition) else {
+        for (tp, partition_state) in &self.partitions {
+            let Position::Fetching { fetch, not_before, .. } = partition_state.state else { continue };
+            let Some(partition) = self.network.cluster.leader(&tp.topic, tp.partition) else {
                 self.network.refresh_metadata();
                 continue;
             };
-            if slot.has_records() {
+            if partition_state.has_records() {
                 // Like Java's consumer since 4.0: fetch from a broker only when all its records are used, so that its
                 // session stays stable.
                 busy.insert(partition.leader);
-            } else if !slot.paused && not_before <= self.now && slot.buffer.is_empty() {
+            } else if !partition_state.paused && not_before <= self.now && partition_state.buffer.is_empty() {
                 let position = FetchPosition { offset: fetch, leader_epoch: partition.leader_epoch };
-                by_leader.entry(partition.leader).or_default().push((at.clone(), position));
+                by_leader.entry(partition.leader).or_default().push((tp.clone(), position));
             }
         }
         for (node, partitions) in by_leader {
@@ -52,10 +52,10 @@ impl Consumer {
         if !self.network.ensure_ready(self.now, target) {
             return;
         }
-        let ids_known = partitions.iter().all(|(at, _)| !self.network.cluster.topic_id(&at.topic).is_zero());
+        let ids_known = partitions.iter().all(|(tp, _)| !self.network.cluster.topic_id(&tp.topic).is_zero());
         // Newer versions need the ids of all topics.
-        let cap = if ids_known { 17 } else { 12 };
-        let Some(version) = self.network.version::<FetchRequest>(target, cap) else { return };
+        let max_version = if ids_known { 17 } else { 12 };
+        let Some(version) = self.network.version::<FetchRequest>(target, max_version) else { return };
         if session.outdated {
             session.restart();
         }
@@ -71,21 +71,21 @@ impl Consumer {
             request.rack_id = StrBytes::from(self.config.rack.as_str());
         }
         let requested: BTreeMap<TopicPartition, i64> =
-            partitions.iter().map(|(at, position)| (at.clone(), position.offset)).collect();
+            partitions.iter().map(|(tp, position)| (tp.clone(), position.offset)).collect();
         let keys = TopicKeys { cluster: &self.network.cluster, by_id: version >= 13 };
         if version >= 7 {
             request.session_id = session.id;
             request.session_epoch = session.epoch;
-            request.forgotten_topics_data = session.forget_others(&requested, &keys);
+            request.forgotten_topics_data = session.take_forgotten_topics(&requested, &keys);
         }
-        for of_topic in session.update(partitions).chunk_by(|(left, _), (right, _)| left.topic == right.topic) {
-            let name = &of_topic[0].0.topic;
+        for topic_partitions in session.update(partitions).chunk_by(|(left, _), (right, _)| left.topic == right.topic) {
+            let name = &topic_partitions[0].0.topic;
             let mut topic = FetchTopic::default();
             topic.topic = keys.name(name);
             topic.topic_id = keys.id(name);
-            for (at, position) in of_topic {
+            for (tp, position) in topic_partitions {
                 let mut partition = FetchPartition::default();
-                partition.partition = at.partition;
+                partition.partition = tp.partition;
                 partition.fetch_offset = position.offset;
                 if version >= 5 {
                     partition.log_start_offset = -1;
@@ -100,7 +100,7 @@ impl Consumer {
         }
         let purpose = Purpose::Fetch { node, requested };
         let timeout = self.config.client.request_timeout.max(self.config.fetch_max_wait + Duration::from_secs(1));
-        match self.network.send_within(self.now, target, version, &request, purpose, timeout) {
+        match self.network.send_with_timeout(self.now, target, version, &request, purpose, timeout) {
             Ok(()) => session.in_flight = true,
             Err(error) => self.fail("fetching", error),
         }
@@ -136,9 +136,9 @@ impl Consumer {
                 continue;
             };
             for data in topic.partitions {
-                let at = TopicPartition::new(name.clone(), data.partition_index);
-                if let Some(fetch) = requested.get(&at) {
-                    self.handle_partition(&at, *fetch, data);
+                let tp = TopicPartition::new(name.clone(), data.partition_index);
+                if let Some(fetch) = requested.get(&tp) {
+                    self.handle_partition(&tp, *fetch, data);
                 }
             }
         }
@@ -164,17 +164,17 @@ impl Consumer {
         }
     }
 
-    fn handle_partition(&mut self, at: &TopicPartition, requested: i64, data: PartitionData) {
+    fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData) {
         let backoff = self.network.backoff(1);
-        let Some(slot) = self.partitions.get_mut(at) else { return };
-        let Position::Fetching { fetch, next, not_before } = &mut slot.state else { return };
-        if *fetch != requested || !slot.buffer.is_empty() {
+        let Some(partition_state) = self.partitions.get_mut(tp) else { return };
+        let Position::Fetching { fetch, next, not_before } = &mut partition_state.state else { return };
+        if *fetch != requested || !partition_state.buffer.is_empty() {
             // The owner has changed the position meanwhile.
             return;
         }
         match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => {}
-            Some(ErrorCode::OffsetOutOfRange) => return self.reset(at),
+            Some(ErrorCode::OffsetOutOfRange) => return self.reset(tp),
             _ => {
                 *not_before = self.now + backoff;
                 if is_stale_metadata(data.error_code) {
@@ -186,16 +186,16 @@ impl Consumer {
                 return;
             }
         }
-        slot.end = Some(match self.config.isolation {
+        partition_state.end = Some(match self.config.isolation {
             Isolation::ReadUncommitted => data.high_watermark,
             Isolation::ReadCommitted => data.last_stable_offset,
         });
-        slot.high_watermark = Some(data.high_watermark);
+        partition_state.high_watermark = Some(data.high_watermark);
         match read_partition(data, requested, self.config.isolation) {
             Ok((records, end)) => {
-                slot.buffer.extend(records);
+                partition_state.buffer.extend(records);
                 *fetch = end;
-                if slot.buffer.is_empty() {
+                if partition_state.buffer.is_empty() {
                     // The response has only markers and aborted records, which the owner does not see.
                     *next = end;
                 }
@@ -209,28 +209,28 @@ impl Consumer {
 
     pub(super) fn take_records(&mut self, max: usize) -> Vec<Records> {
         let mut taken = Vec::new();
-        let mut left = max;
-        for (at, slot) in &mut self.partitions {
-            if left == 0 {
+        let mut remaining = max;
+        for (tp, partition_state) in &mut self.partitions {
+            if remaining == 0 {
                 break;
             }
-            if !slot.has_records() {
+            if !partition_state.has_records() {
                 continue;
             }
-            let records = slot.take(left);
-            left -= records.len();
-            taken.push(Records { at: at.clone(), records });
+            let records = partition_state.take(remaining);
+            remaining -= records.len();
+            taken.push(Records { tp: tp.clone(), records });
         }
         taken
     }
 
     pub(super) fn fetch_wake(&self) -> Option<(Instant, &'static str)> {
-        let waits = self.partitions.values().filter_map(|slot| match slot.state {
+        let waits = self.partitions.values().filter_map(|partition_state| match partition_state.state {
             Position::Fetching { not_before, .. } if not_before > self.now => Some(not_before),
             _ => None,
         });
         let sessions =
             self.sessions.by_node.values().filter(|session| !session.in_flight).map(|session| session.not_before);
-        waits.chain(sessions.filter(|at| *at > self.now)).min().map(|at| (at, "retry a fetch"))
+        waits.chain(sessions.filter(|due| *due > self.now)).min().map(|due| (due, "retry a fetch"))
     }
 }

@@ -17,7 +17,7 @@ use crate::network::decode;
 pub(super) enum Membership {
     /// The consumer has no subscription, or is closed.
     Out,
-    /// The member has to join, after it has committed its offsets and given up its partitions.
+    /// The member has to join, after it has committed its offsets and revoked its partitions.
     Unjoined {
         not_before: Instant,
         attempts: u32,
@@ -101,7 +101,7 @@ impl Consumer {
         self.membership = Membership::Unjoined { not_before, attempts };
     }
 
-    /// Gives up all partitions.
+    /// Revokes all partitions.
     pub(super) fn revoke_all(&mut self) {
         let partitions: Vec<_> = core::mem::take(&mut self.partitions).into_keys().collect();
         self.last_assignment.clone_from(&partitions);
@@ -113,10 +113,10 @@ impl Consumer {
         self.events.push_back(event);
     }
 
-    /// Gives up some partitions.
+    /// Revokes some partitions.
     pub(super) fn revoke(&mut self, partitions: Vec<TopicPartition>) {
-        for at in &partitions {
-            self.partitions.remove(at);
+        for tp in &partitions {
+            self.partitions.remove(tp);
         }
         if !partitions.is_empty() {
             self.sessions.renew();
@@ -146,7 +146,7 @@ impl Consumer {
             }
             Some(ErrorCode::RebalanceInProgress) => self.rejoin(),
             _ if is_wrong_coordinator(code) => {
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
                 if !matches!(self.membership, Membership::Stable) {
                     self.rejoin_later();
                 }
@@ -223,8 +223,8 @@ impl Consumer {
         let Some(counts) = &self.assigned_counts else { return };
         let cluster = &self.network.cluster;
         let changed = |topic: &String| {
-            let now = cluster.partition_count(topic);
-            now.is_some() && now != counts.get(topic).copied()
+            let count = cluster.partition_count(topic);
+            count.is_some() && count != counts.get(topic).copied()
         };
         if matches!(self.membership, Membership::Stable) && self.topics.iter().any(changed) {
             self.rejoin();
@@ -232,13 +232,13 @@ impl Consumer {
     }
 
     pub(super) fn group_wake(&self) -> Option<(Instant, &'static str)> {
-        let finding = match self.coordinator {
+        let discovery = match self.coordinator {
             Coordinator::Waiting { until, .. } if self.config.group_id.is_some() => {
                 Some((until, "find the coordinator"))
             }
             _ => None,
         };
-        let own = match self.membership {
+        let membership = match self.membership {
             Membership::Unjoined { not_before, .. } => Some((not_before, "join the group")),
             Membership::Stable | Membership::Assigned(_) if !self.in_poll => {
                 Some((self.last_poll + self.config.max_poll_interval, "max.poll.interval.ms"))
@@ -246,7 +246,12 @@ impl Consumer {
             _ => None,
         };
         let sends_heartbeats = self.is_member() || matches!(self.membership, Membership::Unjoined { .. });
-        let heart = (sends_heartbeats && !self.heartbeat_in_flight).then_some((self.next_heartbeat, "heartbeat"));
-        finding.into_iter().chain(own).chain(heart).filter(|(at, _)| *at > self.now).min_by_key(|(at, _)| *at)
+        let heartbeat = (sends_heartbeats && !self.heartbeat_in_flight).then_some((self.next_heartbeat, "heartbeat"));
+        discovery
+            .into_iter()
+            .chain(membership)
+            .chain(heartbeat)
+            .filter(|(due, _)| *due > self.now)
+            .min_by_key(|(due, _)| *due)
     }
 }

@@ -20,10 +20,10 @@ use crate::error::ClientError;
 use crate::network::decode;
 
 impl Consumer {
-    /// Commits offsets, gives up partitions, then joins. Waits until the owner has processed its records. A cooperative
-    /// member gives up only partitions of topics that it no longer subscribes to.
+    /// Commits offsets, revokes partitions, then joins. Waits until the owner has processed its records. A cooperative
+    /// member revokes only partitions of topics that it no longer subscribes to.
     pub(super) fn prepare_to_join(&mut self) {
-        self.ask_for_protocols();
+        self.request_protocols();
         if !self.in_poll && !self.partitions.is_empty() {
             return;
         }
@@ -34,12 +34,12 @@ impl Consumer {
             if self.generation < 0 || !self.is_cooperative() {
                 self.revoke_all();
             } else {
-                let unsubscribed = self.partitions.keys().filter(|at| !self.topics.contains(&at.topic));
+                let unsubscribed = self.partitions.keys().filter(|tp| !self.topics.contains(&tp.topic));
                 self.revoke(unsubscribed.cloned().collect());
             }
         }
-        let known = |topic: &String| self.network.cluster.topics.contains_key(topic);
-        if !self.topics.iter().all(known) {
+        let has_metadata = |topic: &String| self.network.cluster.topics.contains_key(topic);
+        if !self.topics.iter().all(has_metadata) {
             self.network.refresh_metadata();
             self.network.fetch_metadata_if_needed(self.now);
             return;
@@ -73,7 +73,7 @@ impl Consumer {
             _ => 0,
         };
         let timeout = self.rebalance_request_timeout();
-        if self.network.send_within(self.now, target, version, &request, Purpose::Join, timeout).is_ok() {
+        if self.network.send_with_timeout(self.now, target, version, &request, Purpose::Join, timeout).is_ok() {
             self.membership = Membership::Joining { attempts };
         }
     }
@@ -137,7 +137,7 @@ impl Consumer {
             return self.send_sync(Vec::new());
         }
         if self.has_owner_assignors() {
-            return self.ask_for_assignment(response.members);
+            return self.request_assignment(response.members);
         }
         let name = &self.protocol;
         match self.config.assignors.iter().find(|assignor| assignor.name() == name) {
@@ -182,8 +182,8 @@ impl Consumer {
         }
         let counts: BTreeMap<String, i32> =
             topics.filter_map(|topic| Some((topic.clone(), cluster.partition_count(topic)?))).collect();
-        let of_member = |(member, partitions): (String, Vec<_>)| (member, protocol::encode_assignment(&partitions));
-        let assignments = assignor.assign(&counts, members).into_iter().map(of_member).collect();
+        let encode = |(member, partitions): (String, Vec<_>)| (member, protocol::encode_assignment(&partitions));
+        let assignments = assignor.assign(&counts, members).into_iter().map(encode).collect();
         self.assigned_counts = Some(counts);
         self.send_sync(assignments);
     }
@@ -211,7 +211,7 @@ impl Consumer {
         }
         let timeout = self.rebalance_request_timeout();
         let purpose = Purpose::Sync { generation: self.generation };
-        self.membership = match self.network.send_within(self.now, target, version, &request, purpose, timeout) {
+        self.membership = match self.network.send_with_timeout(self.now, target, version, &request, purpose, timeout) {
             Ok(()) => Membership::Syncing,
             Err(error) => return self.fail("assigning partitions", error),
         };
@@ -236,7 +236,7 @@ impl Consumer {
         self.apply_assignment();
     }
 
-    /// Switches to the assigned partitions. A member that has to give up partitions joins again afterwards, so that
+    /// Switches to the assigned partitions. A member that has to revoke partitions joins again afterwards, so that
     /// others can get them.
     pub(super) fn apply_assignment(&mut self) {
         let Membership::Assigned(partitions) = &self.membership else { return };
@@ -245,12 +245,13 @@ impl Consumer {
         }
         let partitions = partitions.clone();
         self.membership = Membership::Stable;
-        for at in &partitions {
-            self.network.track_topic(&at.topic);
+        for tp in &partitions {
+            self.network.track_topic(&tp.topic);
         }
-        let lost: Vec<TopicPartition> = self.partitions.keys().filter(|at| !partitions.contains(at)).cloned().collect();
-        let has_lost = !lost.is_empty();
-        self.revoke(lost);
+        let revoked: Vec<TopicPartition> =
+            self.partitions.keys().filter(|tp| !partitions.contains(tp)).cloned().collect();
+        let has_revoked = !revoked.is_empty();
+        self.revoke(revoked);
         self.add_partitions(&partitions);
         self.last_assignment.clone_from(&partitions);
         self.commits.begin(self.now, self.config.auto_commit);
@@ -261,7 +262,7 @@ impl Consumer {
             protocol: self.protocol.clone(),
             partitions,
         });
-        if has_lost {
+        if has_revoked {
             self.rejoin();
         }
     }

@@ -7,9 +7,9 @@ use super::group::Membership;
 use super::{Consumer, ConsumerEvent, Purpose};
 
 impl Consumer {
-    /// Closes step by step: commits, gives up partitions, leaves the group, closes the connections.
+    /// Closes step by step: commits, revokes partitions, leaves the group, closes the connections.
     pub(super) fn pump_close(&mut self) {
-        if self.close_by.is_some_and(|at| at <= self.now) {
+        if self.close_by.is_some_and(|due| due <= self.now) {
             return self.finish_close();
         }
         if matches!(self.membership, Membership::Leaving) || !self.finish_commits() {

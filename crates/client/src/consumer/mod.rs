@@ -1,6 +1,6 @@
 //! The consumer. It reads partitions that its group assigns or that its owner chooses, and fetches ahead.
 //!
-//! The consumer is *in poll* from the moment the owner asks for records until it gets some. Only during that time does
+//! The consumer is *in poll* from the owner's request for records until it receives some. Only during that time does
 //! the consumer take part in rebalances and commit automatically, because asking for more records means that the owner
 //! has processed the previous ones. Heartbeats continue while the owner works.
 //!
@@ -61,7 +61,7 @@ pub struct ConsumedRecord {
 /// Records of one partition, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Records {
-    pub at: TopicPartition,
+    pub tp: TopicPartition,
     pub records: Vec<ConsumedRecord>,
 }
 
@@ -95,7 +95,7 @@ pub enum ConsumerEvent {
         /// The id and the encoded subscription of each member.
         members: Vec<(String, Bytes)>,
     },
-    /// The member gave up these partitions, because of a rebalance or because it leaves.
+    /// These partitions were revoked, because of a rebalance or because the member is leaving.
     Revoked {
         partitions: Vec<TopicPartition>,
     },
@@ -105,7 +105,7 @@ pub enum ConsumerEvent {
     },
     /// The consumer starts to read a partition at the committed offset, or at the offset for `auto.offset.reset`.
     Positioned {
-        at: TopicPartition,
+        tp: TopicPartition,
         offset: i64,
         committed: bool,
     },
@@ -117,7 +117,7 @@ pub enum ConsumerEvent {
     },
     /// There is no committed offset, or it no longer exists, and `auto.offset.reset` is `none`.
     NoOffset {
-        at: TopicPartition,
+        tp: TopicPartition,
     },
     /// An error that the consumer cannot recover from.
     Failed {
@@ -157,7 +157,7 @@ pub struct Consumer {
     /// The owner is waiting for records.
     in_poll: bool,
     last_poll: Instant,
-    /// Set once the consumer is being closed: the time at which all connections close in any case.
+    /// The deadline for a graceful close. Set once closing has begun.
     close_by: Option<Instant>,
     closed: bool,
     needs_pump: bool,
@@ -232,8 +232,8 @@ impl Consumer {
         self.now = now;
         self.topics.clear();
         self.membership = Membership::Out;
-        for at in partitions {
-            self.network.track_topic(&at.topic);
+        for tp in partitions {
+            self.network.track_topic(&tp.topic);
         }
         self.set_partitions(partitions);
         self.needs_pump = true;
@@ -276,35 +276,35 @@ impl Consumer {
     fn set_paused(&mut self, now: Instant, partitions: &[TopicPartition], paused: bool) {
         self.now = now;
         self.needs_pump = true;
-        for at in partitions {
-            if let Some(slot) = self.partitions.get_mut(at) {
-                slot.paused = paused;
+        for tp in partitions {
+            if let Some(partition_state) = self.partitions.get_mut(tp) {
+                partition_state.paused = paused;
             }
         }
     }
 
     /// Sets the position of a partition to `offset`. Returns false if the consumer does not have the partition.
-    pub fn seek(&mut self, now: Instant, at: &TopicPartition, offset: i64) -> bool {
+    pub fn seek(&mut self, now: Instant, tp: &TopicPartition, offset: i64) -> bool {
         self.now = now;
         self.needs_pump = true;
-        let Some(slot) = self.partitions.get_mut(at) else { return false };
-        slot.seek_to(offset);
+        let Some(partition_state) = self.partitions.get_mut(tp) else { return false };
+        partition_state.seek_to(offset);
         true
     }
 
     /// Resets the position of a partition according to `auto.offset.reset`.
-    pub fn seek_to_reset(&mut self, now: Instant, at: &TopicPartition) {
+    pub fn seek_to_reset(&mut self, now: Instant, tp: &TopicPartition) {
         self.now = now;
         self.needs_pump = true;
-        self.reset(at);
+        self.reset(tp);
     }
 
     /// Seeks to the committed offsets of all partitions.
     pub fn rewind(&mut self, now: Instant) {
         self.now = now;
         self.needs_pump = true;
-        for slot in self.partitions.values_mut() {
-            slot.rewind();
+        for partition_state in self.partitions.values_mut() {
+            partition_state.rewind();
         }
     }
 
@@ -318,7 +318,7 @@ impl Consumer {
     /// Commits these offsets, which must not be empty. Each call results in one event, in call order. An owner that
     /// uses this method must not commit in any other way.
     pub fn commit_offsets(&mut self, now: Instant, commits: Vec<Commit>) {
-        self.commits.given.push_back(commits);
+        self.commits.explicit.push_back(commits);
         self.commit(now);
     }
 
@@ -339,23 +339,23 @@ impl Consumer {
     }
 
     /// The offset of the next record for the owner.
-    pub fn position(&self, at: &TopicPartition) -> Option<i64> {
-        self.partitions.get(at)?.position()
+    pub fn position(&self, tp: &TopicPartition) -> Option<i64> {
+        self.partitions.get(tp)?.position()
     }
 
     /// How many records the owner has not received yet, as of the last fetch.
-    pub fn lag(&self, at: &TopicPartition) -> Option<i64> {
-        let slot = self.partitions.get(at)?;
-        Some((slot.end? - slot.position()?).max(0))
+    pub fn lag(&self, tp: &TopicPartition) -> Option<i64> {
+        let partition_state = self.partitions.get(tp)?;
+        Some((partition_state.end? - partition_state.position()?).max(0))
     }
 
     /// The high watermark as of the last fetch.
-    pub fn high_watermark(&self, at: &TopicPartition) -> Option<i64> {
-        self.partitions.get(at)?.high_watermark
+    pub fn high_watermark(&self, tp: &TopicPartition) -> Option<i64> {
+        self.partitions.get(tp)?.high_watermark
     }
 
-    pub fn is_paused(&self, at: &TopicPartition) -> bool {
-        self.partitions.get(at).is_some_and(|slot| slot.paused)
+    pub fn is_paused(&self, tp: &TopicPartition) -> bool {
+        self.partitions.get(tp).is_some_and(|partition_state| partition_state.paused)
     }
 
     pub fn member_id(&self) -> &str {
@@ -412,13 +412,13 @@ impl Consumer {
         }
         let now = self.now;
         // Work that is due but not done waits for a response, not for time to pass.
-        let closing = self.close_by.map(|at| (at, "close timeout"));
-        let own = [self.group_wake(), self.commit_wake(), self.positions_wake(), self.fetch_wake(), closing];
-        let own = own.into_iter().flatten().filter(|(at, _)| *at > now);
-        own.chain(self.network.next_wake()).min_by_key(|(at, _)| *at)
+        let closing = self.close_by.map(|due| (due, "close timeout"));
+        let wakes = [self.group_wake(), self.commit_wake(), self.positions_wake(), self.fetch_wake(), closing];
+        let wakes = wakes.into_iter().flatten().filter(|(due, _)| *due > now);
+        wakes.chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
     }
 
-    /// Does everything that can be done now.
+    /// Does all work that is due.
     fn pump(&mut self) {
         self.needs_pump = false;
         if self.closed {
@@ -453,24 +453,24 @@ impl Consumer {
 
     fn handle_lost_request(&mut self, purpose: Purpose) {
         match purpose {
-            Purpose::FindCoordinator => self.forget_coordinator(),
+            Purpose::FindCoordinator => self.mark_coordinator_unknown(),
             Purpose::Join | Purpose::Sync { .. } => {
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
                 self.rejoin_later();
             }
             Purpose::Heartbeat { .. } => {
                 self.heartbeat_in_flight = false;
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
             }
             Purpose::Leave => self.handle_leave(),
             Purpose::Commit { .. } => {
                 self.commits.in_flight = false;
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
                 self.retry_commit();
             }
             Purpose::FetchOffsets => {
                 self.offset_fetch_in_flight = false;
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
             }
             Purpose::ListOffsets { partitions } => self.reset_later(&partitions),
             Purpose::Fetch { node, .. } => self.sessions.restart(node),
@@ -489,8 +489,8 @@ impl Consumer {
             Some(_) => Position::NeedsCommitted,
             None => Position::NeedsReset { in_flight: false, not_before: Instant::ZERO },
         };
-        for at in partitions {
-            self.partitions.entry(at.clone()).or_insert_with(|| PartitionState::new(position.clone()));
+        for tp in partitions {
+            self.partitions.entry(tp.clone()).or_insert_with(|| PartitionState::new(position.clone()));
         }
     }
 }

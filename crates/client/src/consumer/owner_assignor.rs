@@ -11,7 +11,7 @@ use super::{Consumer, ConsumerEvent};
 #[derive(Clone, Debug)]
 pub(super) enum OwnerProtocols {
     Unknown,
-    Asked,
+    Requested,
     Known(Vec<(String, Bytes)>),
 }
 
@@ -39,14 +39,14 @@ impl Consumer {
         self.config.assignors.is_empty()
     }
 
-    pub(super) fn ask_for_protocols(&mut self) {
+    pub(super) fn request_protocols(&mut self) {
         if self.has_owner_assignors() && matches!(self.owner_protocols, OwnerProtocols::Unknown) {
-            self.owner_protocols = OwnerProtocols::Asked;
+            self.owner_protocols = OwnerProtocols::Requested;
             self.events.push_back(ConsumerEvent::NeedsProtocols);
         }
     }
 
-    pub(super) fn ask_for_assignment(&mut self, members: Vec<JoinGroupResponseMember>) {
+    pub(super) fn request_assignment(&mut self, members: Vec<JoinGroupResponseMember>) {
         self.membership = Membership::OwnerAssigning;
         self.events.push_back(ConsumerEvent::NeedsAssignment {
             generation: self.generation,

@@ -97,10 +97,10 @@ pub fn decode_generation(bytes: &[u8]) -> Result<i32, DecodeError> {
 
 fn write_partitions(w: &mut Writer, partitions: &[TopicPartition]) {
     let mut topics: Vec<(&str, Vec<i32>)> = Vec::new();
-    for at in partitions {
-        match topics.iter_mut().find(|(topic, _)| *topic == at.topic) {
-            Some((_, indexes)) => indexes.push(at.partition),
-            None => topics.push((&at.topic, vec![at.partition])),
+    for tp in partitions {
+        match topics.iter_mut().find(|(topic, _)| *topic == tp.topic) {
+            Some((_, indexes)) => indexes.push(tp.partition),
+            None => topics.push((&tp.topic, vec![tp.partition])),
         }
     }
     w.array(&topics, |w, (topic, indexes)| {
@@ -111,23 +111,23 @@ fn write_partitions(w: &mut Writer, partitions: &[TopicPartition]) {
 
 fn read_partitions(r: &mut Reader<'_>) -> Result<Vec<TopicPartition>, DecodeError> {
     let topics = r.array(|r| Ok((r.string()?.to_owned(), r.array(|r| r.i32())?)))?;
-    let each = |(topic, indexes): (String, Vec<i32>)| {
+    let expand = |(topic, indexes): (String, Vec<i32>)| {
         indexes.into_iter().map(move |index| TopicPartition::new(topic.clone(), index))
     };
-    Ok(topics.into_iter().flat_map(each).collect())
+    Ok(topics.into_iter().flat_map(expand).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn at(topic: &str, partition: i32) -> TopicPartition {
+    fn tp(topic: &str, partition: i32) -> TopicPartition {
         TopicPartition::new(topic, partition)
     }
 
     #[test]
-    fn encoded_data_decodes_to_the_same() {
-        let partitions = vec![at("a", 0), at("a", 2), at("b", 1)];
+    fn encoding_round_trips() {
+        let partitions = vec![tp("a", 0), tp("a", 2), tp("b", 1)];
         let subscription = Subscription {
             topics: vec!["a".into(), "b".into()],
             user_data: Some(Bytes::from_static(b"x")),
@@ -154,7 +154,7 @@ mod tests {
         assert_eq!(subscription.encode(), expected.concat());
         let expected =
             [&[0, 3][..], &[0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 5], &[0xff, 0xff, 0xff, 0xff]];
-        assert_eq!(encode_assignment(&[at("t", 0), at("t", 5)]), expected.concat());
+        assert_eq!(encode_assignment(&[tp("t", 0), tp("t", 5)]), expected.concat());
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub fn read_partition(
     from: i64,
     isolation: Isolation,
 ) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
-    let aborted = Aborted::new(match isolation {
+    let aborted = AbortedTracker::new(match isolation {
         Isolation::ReadUncommitted => Vec::new(),
         Isolation::ReadCommitted => data.aborted_transactions.unwrap_or_default(),
     });
@@ -29,14 +29,14 @@ pub fn read_partition(
 
 /// Tracks which of the fetched batches belong to aborted transactions.
 #[derive(Default)]
-struct Aborted {
+struct AbortedTracker {
     /// Aborted transactions that begin after the current batch, in reverse order.
     upcoming: Vec<AbortedTransaction>,
     /// Producers whose current transaction is aborted.
     producers: BTreeSet<i64>,
 }
 
-impl Aborted {
+impl AbortedTracker {
     /// With `read_uncommitted`, `transactions` is empty.
     fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| Reverse(transaction.first_offset));
@@ -44,7 +44,7 @@ impl Aborted {
     }
 
     /// Whether a batch belongs to an aborted transaction. Call this for all batches, in order.
-    fn has(&mut self, batch: &BatchView<'_>) -> bool {
+    fn is_aborted(&mut self, batch: &BatchView<'_>) -> bool {
         let producer = batch.producer_id();
         if producer < 0 {
             return false;
@@ -68,8 +68,12 @@ fn is_abort_marker(batch: &BatchView<'_>) -> bool {
     batch.is_control() && batch.records(MAX_BATCH_BYTES).ok().is_some_and(|records| aborts(records) == Some(true))
 }
 
-fn read_records(bytes: &[u8], from: i64, mut aborted: Aborted) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
-    let bad = |error: &dyn core::fmt::Display| ClientError::BadResponse(error.to_string());
+fn read_records(
+    bytes: &[u8],
+    from: i64,
+    mut aborted: AbortedTracker,
+) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
+    let malformed = |error: &dyn core::fmt::Display| ClientError::BadResponse(error.to_string());
     let mut records = Vec::new();
     let mut end = from;
     for batch in batches(bytes) {
@@ -77,34 +81,34 @@ fn read_records(bytes: &[u8], from: i64, mut aborted: Aborted) -> Result<(Vec<Co
             Ok(batch) => batch,
             // The broker truncates the last batch if the response is full.
             Err(BatchError::Torn { .. }) => break,
-            Err(error) => return Err(bad(&error)),
+            Err(error) => return Err(malformed(&error)),
         };
         if !batch.crc_matches() {
             return Err(ClientError::Broker(ErrorCode::CorruptMessage));
         }
         end = end.max(batch.last_offset() + 1);
-        if aborted.has(&batch) || batch.is_control() {
+        if aborted.is_aborted(&batch) || batch.is_control() {
             continue;
         }
-        let of_batch = batch.records(MAX_BATCH_BYTES).map_err(|error| bad(&error))?;
+        let batch_records = batch.records(MAX_BATCH_BYTES).map_err(|error| malformed(&error))?;
         // The records share one copy of their batch, so that none of them needs an allocation or keeps the whole
         // response.
-        let copy = Bytes::from([&batch.bytes()[..BATCH_HEADER], of_batch.payload()].concat());
-        let share = |part: &[u8]| {
-            let start = BATCH_HEADER + (part.as_ptr().addr() - of_batch.payload().as_ptr().addr());
+        let copy = Bytes::from([&batch.bytes()[..BATCH_HEADER], batch_records.payload()].concat());
+        let shared_slice = |part: &[u8]| {
+            let start = BATCH_HEADER + (part.as_ptr().addr() - batch_records.payload().as_ptr().addr());
             copy.slice(start..start + part.len())
         };
-        for record in &of_batch {
-            let record = record.map_err(|error| bad(&error))?;
+        for record in &batch_records {
+            let record = record.map_err(|error| malformed(&error))?;
             if record.offset < from {
                 continue;
             }
-            let header = |header: Header<'_>| (header.key_text().into_owned(), header.value.map(share));
+            let header = |header: Header<'_>| (header.key_text().into_owned(), header.value.map(shared_slice));
             records.push(ConsumedRecord {
                 offset: record.offset,
                 timestamp: record.timestamp,
-                key: record.key.map(share),
-                value: record.value.map(share),
+                key: record.key.map(shared_slice),
+                value: record.value.map(shared_slice),
                 headers: record.headers.map(header).collect(),
                 batch_header: copy.slice(..BATCH_HEADER),
             });
@@ -162,7 +166,7 @@ mod tests {
             transaction.first_offset = first_offset;
             transaction
         };
-        let aborted = Aborted::new(aborted.iter().map(transaction).collect());
+        let aborted = AbortedTracker::new(aborted.iter().map(transaction).collect());
         let (records, end) = read_records(&log(entries), from, aborted).expect("a good log");
         (records.iter().map(|record| record.offset).collect(), end)
     }

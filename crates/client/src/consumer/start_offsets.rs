@@ -24,23 +24,24 @@ use crate::network::{Target, decode};
 impl Consumer {
     /// Fetches the offsets that partitions need before they can be read.
     pub(super) fn pump_positions(&mut self) {
-        if self.partitions.values().any(|slot| matches!(slot.state, Position::NeedsCommitted)) {
+        if self.partitions.values().any(|partition_state| matches!(partition_state.state, Position::NeedsCommitted)) {
             self.fetch_committed_offsets();
         }
-        if self.partitions.values().any(|slot| matches!(slot.state, Position::NeedsReset { .. })) {
+        if self.partitions.values().any(|partition_state| matches!(partition_state.state, Position::NeedsReset { .. }))
+        {
             self.fetch_reset_offsets();
         }
     }
 
     pub(super) fn positions_wake(&self) -> Option<(Instant, &'static str)> {
-        let soonest = |slot: &PartitionState| match slot.state {
+        let soonest = |partition_state: &PartitionState| match partition_state.state {
             Position::NeedsReset { in_flight: false, not_before } => Some((not_before, "list offsets")),
             Position::NeedsCommitted if !self.offset_fetch_in_flight => {
                 Some((self.offsets_not_before, "fetch committed offsets"))
             }
             _ => None,
         };
-        self.partitions.values().filter_map(soonest).min_by_key(|(at, _)| *at)
+        self.partitions.values().filter_map(soonest).min_by_key(|(due, _)| *due)
     }
 
     fn fetch_committed_offsets(&mut self) {
@@ -49,13 +50,13 @@ impl Consumer {
         }
         let Some(target) = self.coordinator_ready() else { return };
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for (at, slot) in &self.partitions {
-            if matches!(slot.state, Position::NeedsCommitted) {
-                topics.entry(&at.topic).or_default().push(at.partition);
+        for (tp, partition_state) in &self.partitions {
+            if matches!(partition_state.state, Position::NeedsCommitted) {
+                topics.entry(&tp.topic).or_default().push(tp.partition);
             }
         }
-        let newest = self.newest_version_for(topics.keys().copied());
-        let Some(version) = self.network.version::<OffsetFetchRequest>(target, newest) else { return };
+        let max_version = self.newest_version_for(topics.keys().copied());
+        let Some(version) = self.network.version::<OffsetFetchRequest>(target, max_version) else { return };
         let request = offset_fetch_request(self.group_id(), topics, &self.network.cluster, version);
         self.offset_fetch_in_flight =
             self.network.send(self.now, target, version, &request, Purpose::FetchOffsets).is_ok();
@@ -73,7 +74,7 @@ impl Consumer {
         if code != 0 {
             self.offsets_not_before = self.now + self.network.backoff(1);
             if is_wrong_coordinator(code) {
-                self.forget_coordinator();
+                self.mark_coordinator_unknown();
             } else if code == ErrorCode::UnknownTopicId.code() {
                 self.network.refresh_metadata();
             } else if !is_retriable(code) && code != ErrorCode::UnstableOffsetCommit.code() {
@@ -81,55 +82,56 @@ impl Consumer {
             }
             return;
         }
-        for (at, offset, _) in found {
-            let Some(slot) = self.partitions.get_mut(&at) else { continue };
-            if !matches!(slot.state, Position::NeedsCommitted) {
+        for (tp, offset, _) in found {
+            let Some(partition_state) = self.partitions.get_mut(&tp) else { continue };
+            if !matches!(partition_state.state, Position::NeedsCommitted) {
                 continue;
             }
             if offset >= 0 {
-                slot.seek_to(offset);
-                slot.committed = Some(offset);
-                self.events.push_back(ConsumerEvent::Positioned { at, offset, committed: true });
+                partition_state.seek_to(offset);
+                partition_state.committed = Some(offset);
+                self.events.push_back(ConsumerEvent::Positioned { tp, offset, committed: true });
             } else {
-                self.reset(&at);
+                self.reset(&tp);
             }
         }
     }
 
     /// Applies `auto.offset.reset` to a partition without a valid offset.
-    pub(super) fn reset(&mut self, at: &TopicPartition) {
-        let Some(slot) = self.partitions.get_mut(at) else { return };
-        slot.buffer.clear();
-        if self.config.reset_of(&at.topic) == OffsetReset::None {
-            slot.state = Position::Undefined;
-            self.events.push_back(ConsumerEvent::NoOffset { at: at.clone() });
+    pub(super) fn reset(&mut self, tp: &TopicPartition) {
+        let Some(partition_state) = self.partitions.get_mut(tp) else { return };
+        partition_state.buffer.clear();
+        if self.config.offset_reset_for(&tp.topic) == OffsetReset::None {
+            partition_state.state = Position::Undefined;
+            self.events.push_back(ConsumerEvent::NoOffset { tp: tp.clone() });
         } else {
-            slot.state = Position::NeedsReset { in_flight: false, not_before: Instant::ZERO };
+            partition_state.state = Position::NeedsReset { in_flight: false, not_before: Instant::ZERO };
         }
     }
 
     /// Looks up the offsets for `auto.offset.reset` again, after a backoff.
     pub(super) fn reset_later(&mut self, partitions: &[TopicPartition]) {
         let not_before = self.now + self.network.backoff(1);
-        for at in partitions {
-            if let Some(slot) = self.partitions.get_mut(at)
-                && matches!(slot.state, Position::NeedsReset { .. })
+        for tp in partitions {
+            if let Some(partition_state) = self.partitions.get_mut(tp)
+                && matches!(partition_state.state, Position::NeedsReset { .. })
             {
-                slot.state = Position::NeedsReset { in_flight: false, not_before };
+                partition_state.state = Position::NeedsReset { in_flight: false, not_before };
             }
         }
     }
 
     fn fetch_reset_offsets(&mut self) {
         let mut by_leader: BTreeMap<(i32, OffsetReset), Vec<TopicPartition>> = BTreeMap::new();
-        for (at, slot) in &self.partitions {
-            if !matches!(slot.state, Position::NeedsReset { in_flight: false, not_before } if not_before <= self.now) {
+        for (tp, partition_state) in &self.partitions {
+            let Position::NeedsReset { in_flight: false, not_before } = partition_state.state else { continue };
+            if not_before > self.now {
                 continue;
             }
-            match self.network.cluster.leader(&at.topic, at.partition) {
+            match self.network.cluster.leader(&tp.topic, tp.partition) {
                 Some(partition) => {
-                    let key = (partition.leader, self.config.reset_of(&at.topic));
-                    by_leader.entry(key).or_default().push(at.clone());
+                    let key = (partition.leader, self.config.offset_reset_for(&tp.topic));
+                    by_leader.entry(key).or_default().push(tp.clone());
                 }
                 None => self.network.refresh_metadata(),
             }
@@ -144,9 +146,9 @@ impl Consumer {
             let request = list_offsets_request(&partitions, timestamp, &self.config, version);
             let purpose = Purpose::ListOffsets { partitions: partitions.clone() };
             if self.network.send(self.now, target, version, &request, purpose).is_ok() {
-                for at in &partitions {
-                    if let Some(slot) = self.partitions.get_mut(at) {
-                        slot.state = Position::NeedsReset { in_flight: true, not_before: self.now };
+                for tp in &partitions {
+                    if let Some(partition_state) = self.partitions.get_mut(tp) {
+                        partition_state.state = Position::NeedsReset { in_flight: true, not_before: self.now };
                     }
                 }
             }
@@ -157,13 +159,13 @@ impl Consumer {
         if let Ok(response) = decode::<ListOffsetsResponse>(version, frame) {
             for topic in response.topics {
                 for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
-                    let at = TopicPartition::new(topic.name.as_str(), partition.partition_index);
-                    missing.retain(|other| *other != at);
-                    let Some(slot) = self.partitions.get_mut(&at) else { continue };
-                    if matches!(slot.state, Position::NeedsReset { in_flight: true, .. }) {
-                        slot.seek_to(partition.offset);
+                    let tp = TopicPartition::new(topic.name.as_str(), partition.partition_index);
+                    missing.retain(|other| *other != tp);
+                    let Some(partition_state) = self.partitions.get_mut(&tp) else { continue };
+                    if matches!(partition_state.state, Position::NeedsReset { in_flight: true, .. }) {
+                        partition_state.seek_to(partition.offset);
                         let offset = partition.offset;
-                        self.events.push_back(ConsumerEvent::Positioned { at, offset, committed: false });
+                        self.events.push_back(ConsumerEvent::Positioned { tp, offset, committed: false });
                     }
                 }
             }
@@ -226,8 +228,8 @@ fn committed_offsets(
     let Some(group) = response.groups.pop().filter(|_| version >= 8) else {
         for topic in response.topics {
             for partition in topic.partitions {
-                let at = TopicPartition::new(topic.name.as_str(), partition.partition_index);
-                found.push((at, partition.committed_offset, partition.error_code));
+                let tp = TopicPartition::new(topic.name.as_str(), partition.partition_index);
+                found.push((tp, partition.committed_offset, partition.error_code));
             }
         }
         return (response.error_code, found);
@@ -238,8 +240,8 @@ fn committed_offsets(
             false => topic.name.as_str(),
         };
         for partition in topic.partitions {
-            let at = TopicPartition::new(name, partition.partition_index);
-            found.push((at, partition.committed_offset, partition.error_code));
+            let tp = TopicPartition::new(name, partition.partition_index);
+            found.push((tp, partition.committed_offset, partition.error_code));
         }
     }
     (group.error_code, found)
@@ -260,12 +262,12 @@ fn list_offsets_request(
     if version >= 10 {
         request.timeout_ms = config.client.request_timeout.as_millis() as i32;
     }
-    for of_topic in partitions.chunk_by(|left, right| left.topic == right.topic) {
+    for topic_partitions in partitions.chunk_by(|left, right| left.topic == right.topic) {
         let mut topic = ListOffsetsTopic::default();
-        topic.name = StrBytes::from(of_topic[0].topic.as_str());
-        for at in of_topic {
+        topic.name = StrBytes::from(topic_partitions[0].topic.as_str());
+        for tp in topic_partitions {
             let mut partition = ListOffsetsPartition::default();
-            partition.partition_index = at.partition;
+            partition.partition_index = tp.partition;
             partition.timestamp = timestamp;
             topic.partitions.push(partition);
         }

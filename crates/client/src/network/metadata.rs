@@ -7,7 +7,7 @@ use shore_base::{ConnId, Instant};
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{MetadataRequest, MetadataResponse, StrBytes};
 
-use super::{Network, NetworkEvent, Sent, decode};
+use super::{Network, NetworkEvent, RequestKind, decode};
 
 /// The topics whose metadata the client needs, and when to fetch it next.
 #[derive(Clone, Debug, Default)]
@@ -38,8 +38,12 @@ impl<T> Network<T> {
 
     /// Fetches metadata if it is stale or too old, unless a request is in flight or the backoff has not expired.
     pub fn fetch_metadata_if_needed(&mut self, now: Instant) {
-        let old = self.metadata.refresh_at.is_some_and(|at| at <= now);
-        if self.metadata.in_flight || self.closed || !(self.metadata.stale || old) || self.metadata.not_before > now {
+        let is_expired = self.metadata.refresh_at.is_some_and(|due| due <= now);
+        if self.metadata.in_flight
+            || self.closed
+            || !(self.metadata.stale || is_expired)
+            || self.metadata.not_before > now
+        {
             return;
         }
         let Some(target) = self.any_ready_target(now) else { return };
@@ -55,7 +59,14 @@ impl<T> Network<T> {
             request.allow_auto_topic_creation = self.config.allow_auto_create_topics;
         }
         let frame = self.encode(version, &request).expect("Metadata encodes");
-        self.enqueue::<MetadataRequest>(now, target, version, frame, Sent::Metadata, self.config.request_timeout);
+        self.enqueue::<MetadataRequest>(
+            now,
+            target,
+            version,
+            frame,
+            RequestKind::Metadata,
+            self.config.request_timeout,
+        );
         self.metadata.in_flight = true;
     }
 

@@ -47,7 +47,7 @@ pub(crate) struct Network<T> {
     pub config: ClientConfig,
     pub cluster: Cluster,
     conns: BTreeMap<ConnId, Connection<T>>,
-    targets: BTreeMap<Target, Route>,
+    targets: BTreeMap<Target, TargetState>,
     next_conn: u64,
     next_correlation: i32,
     next_bootstrap: u32,
@@ -65,12 +65,12 @@ pub(crate) struct Network<T> {
 enum ConnOutput {
     Dial(ConnId, String, u16),
     Send(ConnId, Frame),
-    Hangup(ConnId),
+    Disconnect(ConnId),
 }
 
 /// The connection to a target, or the state of the attempts to connect.
 #[derive(Clone, Debug, Default)]
-struct Route {
+struct TargetState {
     conn: Option<ConnId>,
     failures: u32,
     /// Backoff: do not dial before this time.
@@ -98,11 +98,11 @@ enum ConnState {
 struct InFlight<T> {
     request: RequestInfo,
     deadline: Instant,
-    purpose: Sent<T>,
+    purpose: RequestKind<T>,
 }
 
 #[derive(Clone)]
-enum Sent<T> {
+enum RequestKind<T> {
     ApiVersions,
     Metadata,
     Client(T),
@@ -131,7 +131,7 @@ impl<T> Network<T> {
 
     /// Whether the last connection to a target failed.
     pub fn is_failing(&self, target: Target) -> bool {
-        self.targets.get(&target).is_some_and(|route| route.failures > 0)
+        self.targets.get(&target).is_some_and(|target_state| target_state.failures > 0)
     }
 
     /// Returns whether a request can be sent to a target now. If not, connects to it.
@@ -144,10 +144,10 @@ impl<T> Network<T> {
         if self.closed {
             return false;
         }
-        let route = self.targets.entry(target).or_default();
-        route.needed = true;
-        let Some(conn) = route.conn else {
-            if route.not_before <= now {
+        let target_state = self.targets.entry(target).or_default();
+        target_state.needed = true;
+        let Some(conn) = target_state.conn else {
+            if target_state.not_before <= now {
                 self.dial(now, target);
             }
             return false;
@@ -160,8 +160,8 @@ impl<T> Network<T> {
     /// Returns the ready broker with the fewest requests in flight. If there is none, connects to one.
     pub fn any_ready_target(&mut self, now: Instant) -> Option<Target> {
         let ready = |connection: &&Connection<T>| connection.is_ready();
-        let least = self.conns.values().filter(ready).min_by_key(|connection| connection.in_flight.len());
-        if let Some(connection) = least {
+        let least_loaded = self.conns.values().filter(ready).min_by_key(|connection| connection.in_flight.len());
+        if let Some(connection) = least_loaded {
             return Some(connection.target);
         }
         let dialling = self.conns.values().any(|connection| !connection.is_ready());
@@ -180,11 +180,11 @@ impl<T> Network<T> {
         request: &M,
         purpose: T,
     ) -> Result<(), ClientError> {
-        self.send_within(now, target, version, request, purpose, self.config.request_timeout)
+        self.send_with_timeout(now, target, version, request, purpose, self.config.request_timeout)
     }
 
     /// Like [`Self::send`], for requests that a broker may hold longer than the usual timeout.
-    pub fn send_within<M: KafkaRequest>(
+    pub fn send_with_timeout<M: KafkaRequest>(
         &mut self,
         now: Instant,
         target: Target,
@@ -194,7 +194,7 @@ impl<T> Network<T> {
         timeout: Duration,
     ) -> Result<(), ClientError> {
         let frame = self.encode(version, request)?;
-        self.enqueue::<M>(now, target, version, frame, Sent::Client(purpose), timeout);
+        self.enqueue::<M>(now, target, version, frame, RequestKind::Client(purpose), timeout);
         Ok(())
     }
 
@@ -209,7 +209,7 @@ impl<T> Network<T> {
         let frame = self.encode(version, request)?;
         let request = self.begin_request(now, target, M::API_KEY.value(), version);
         self.report(target, ReportKind::Completed { request, size: 0 });
-        if let Some(conn) = self.targets.get(&target).and_then(|route| route.conn) {
+        if let Some(conn) = self.targets.get(&target).and_then(|target_state| target_state.conn) {
             self.outputs.push_back(ConnOutput::Send(conn, frame));
         }
         Ok(())
@@ -238,7 +238,7 @@ impl<T> Network<T> {
         Some(match self.outputs.pop_front()? {
             ConnOutput::Dial(conn, host, port) => Output::Dial { conn, host, port },
             ConnOutput::Send(conn, frame) => Output::Send { conn, frame },
-            ConnOutput::Hangup(conn) => Output::Hangup { conn },
+            ConnOutput::Disconnect(conn) => Output::Disconnect { conn },
         })
     }
 
@@ -250,21 +250,23 @@ impl<T> Network<T> {
         let requests =
             self.conns.values().filter_map(|connection| connection.in_flight.iter().map(|sent| sent.deadline).min());
         let requests = requests.map(|deadline| (deadline, "request timeout"));
-        let backoffs = self.targets.values().filter(|route| route.needed && route.conn.is_none());
-        let backoffs = backoffs.map(|route| (route.not_before, "reconnect"));
+        let backoffs = self.targets.values().filter(|target_state| target_state.needed && target_state.conn.is_none());
+        let backoffs = backoffs.map(|target_state| (target_state.not_before, "reconnect"));
         let metadata = match &self.metadata {
             metadata if metadata.in_flight || self.closed => None,
-            metadata if metadata.stale => self.next_route().map(|at| (at.max(metadata.not_before), "fetch metadata")),
-            metadata => metadata.refresh_at.map(|at| (at, "metadata.max.age.ms")),
+            metadata if metadata.stale => {
+                self.next_connect_time().map(|due| (due.max(metadata.not_before), "fetch metadata"))
+            }
+            metadata => metadata.refresh_at.map(|due| (due, "metadata.max.age.ms")),
         };
-        dials.chain(requests).chain(backoffs).chain(metadata).min_by_key(|(at, _)| *at)
+        dials.chain(requests).chain(backoffs).chain(metadata).min_by_key(|(due, _)| *due)
     }
 
     /// Closes all connections. Nothing is sent after that.
     pub fn close(&mut self) {
         self.closed = true;
         for (conn, _) in core::mem::take(&mut self.conns) {
-            self.outputs.push_back(ConnOutput::Hangup(conn));
+            self.outputs.push_back(ConnOutput::Disconnect(conn));
         }
         self.targets.clear();
     }
@@ -279,16 +281,17 @@ impl<T> Network<T> {
     }
 
     /// When a request can be sent to any broker. `None` while that depends on a connection that is being opened.
-    fn next_route(&self) -> Option<Instant> {
+    fn next_connect_time(&self) -> Option<Instant> {
         if self.conns.values().any(Connection::is_ready) {
             return Some(Instant::ZERO);
         }
         if !self.conns.is_empty() {
             return None;
         }
-        let route = |target: Target| self.targets.get(&target).map_or(Instant::ZERO, |route| route.not_before);
+        let target_state =
+            |target: Target| self.targets.get(&target).map_or(Instant::ZERO, |target_state| target_state.not_before);
         let brokers = self.cluster.brokers.keys().map(|id| Target::Broker(*id));
-        brokers.chain((0..self.config.bootstrap.len() as u32).map(Target::Bootstrap)).map(route).min()
+        brokers.chain((0..self.config.bootstrap.len() as u32).map(Target::Bootstrap)).map(target_state).min()
     }
 
     fn encode<M: KafkaRequest>(&self, version: i16, request: &M) -> Result<Frame, ClientError> {
@@ -302,11 +305,11 @@ impl<T> Network<T> {
         target: Target,
         version: i16,
         frame: Frame,
-        purpose: Sent<T>,
+        purpose: RequestKind<T>,
         timeout: Duration,
     ) {
         let request = self.begin_request(now, target, M::API_KEY.value(), version);
-        let conn = self.targets.get(&target).and_then(|route| route.conn).expect("the target is ready");
+        let conn = self.targets.get(&target).and_then(|target_state| target_state.conn).expect("the target is ready");
         let connection = self.conns.get_mut(&conn).expect("a target has a connection");
         connection.in_flight.push_back(InFlight { request, deadline: now + timeout, purpose });
         self.outputs.push_back(ConnOutput::Send(conn, frame));
@@ -345,15 +348,17 @@ impl<T> Network<T> {
     /// The next target to connect to: a known broker, or else the next bootstrap address, round-robin.
     fn next_target(&mut self, now: Instant) -> Option<Target> {
         let brokers: Vec<Target> = self.cluster.brokers.keys().map(|id| Target::Broker(*id)).collect();
-        let free = |target: &Target| {
-            self.targets.get(target).is_none_or(|route| route.conn.is_none() && route.not_before <= now)
+        let can_dial = |target: &Target| {
+            self.targets
+                .get(target)
+                .is_none_or(|target_state| target_state.conn.is_none() && target_state.not_before <= now)
         };
-        if let Some(target) = brokers.into_iter().find(free) {
+        if let Some(target) = brokers.into_iter().find(can_dial) {
             return Some(target);
         }
         let count = self.config.bootstrap.len() as u32;
         let candidates = (0..count).map(|step| Target::Bootstrap((self.next_bootstrap + step) % count));
-        let target = candidates.into_iter().find(free)?;
+        let target = candidates.into_iter().find(can_dial)?;
         self.next_bootstrap = (self.next_bootstrap + 1) % count;
         Some(target)
     }
@@ -362,8 +367,8 @@ impl<T> Network<T> {
         let Some(connection) = self.conns.get_mut(&conn) else { return };
         connection.state = ConnState::Negotiating;
         let target = connection.target;
-        if let Some(route) = self.targets.get_mut(&target) {
-            route.failures = 0;
+        if let Some(target_state) = self.targets.get_mut(&target) {
+            target_state.failures = 0;
         }
         self.negotiate_versions(now, target);
     }
@@ -380,43 +385,45 @@ impl<T> Network<T> {
         let Some(sent) = connection.in_flight.pop_front() else { return };
         self.report(target, ReportKind::Completed { request: sent.request, size: frame.len() as u32 });
         match sent.purpose {
-            Sent::Client(purpose) => {
+            RequestKind::Client(purpose) => {
                 self.events.push_back(NetworkEvent::Response { purpose, version: sent.request.version, frame });
             }
-            Sent::ApiVersions => self.handle_versions(now, conn, target, sent.request.version, frame),
-            Sent::Metadata => self.handle_metadata(now, conn, sent.request.version, frame),
+            RequestKind::ApiVersions => self.handle_versions(now, conn, target, sent.request.version, frame),
+            RequestKind::Metadata => self.handle_metadata(now, conn, sent.request.version, frame),
         }
     }
 
     fn handle_timeouts(&mut self, now: Instant) {
-        let late = |connection: &Connection<T>| match connection.state {
+        let timed_out = |connection: &Connection<T>| match connection.state {
             ConnState::Dialling { until } => until <= now,
             _ => connection.in_flight.iter().any(|sent| sent.deadline <= now),
         };
-        let late: Vec<ConnId> = self.conns.iter().filter(|(_, c)| late(c)).map(|(conn, _)| *conn).collect();
-        for conn in late {
+        let timed_out: Vec<ConnId> = self.conns.iter().filter(|(_, c)| timed_out(c)).map(|(conn, _)| *conn).collect();
+        for conn in timed_out {
             self.close_connection(now, conn);
         }
         // Connect again to targets that the client still needs.
-        let is_due = |route: &Route| route.needed && route.conn.is_none() && route.not_before <= now;
+        let is_due = |target_state: &TargetState| {
+            target_state.needed && target_state.conn.is_none() && target_state.not_before <= now
+        };
         let due: Vec<Target> =
-            self.targets.iter().filter(|(_, route)| is_due(route)).map(|(target, _)| *target).collect();
+            self.targets.iter().filter(|(_, target_state)| is_due(target_state)).map(|(target, _)| *target).collect();
         for target in due {
             self.dial(now, target);
         }
     }
 
     fn close_connection(&mut self, now: Instant, conn: ConnId) {
-        self.outputs.push_back(ConnOutput::Hangup(conn));
+        self.outputs.push_back(ConnOutput::Disconnect(conn));
         self.handle_closed(now, conn);
     }
 
     fn handle_closed(&mut self, now: Instant, conn: ConnId) {
         let Some(connection) = self.conns.remove(&conn) else { return };
-        let failures = self.targets.get(&connection.target).map_or(0, |route| route.failures) + 1;
+        let failures = self.targets.get(&connection.target).map_or(0, |target_state| target_state.failures) + 1;
         let backoff = self.backoff_with(self.config.reconnect_backoff, failures);
-        if let Some(route) = self.targets.get_mut(&connection.target) {
-            *route = Route { conn: None, failures, not_before: now + backoff, needed: false };
+        if let Some(target_state) = self.targets.get_mut(&connection.target) {
+            *target_state = TargetState { conn: None, failures, not_before: now + backoff, needed: false };
         }
         if !connection.is_ready() && self.is_blocked_by(connection.target) {
             self.report(connection.target, ReportKind::Unreachable);
@@ -426,12 +433,12 @@ impl<T> Network<T> {
                 self.report(connection.target, ReportKind::TimedOut(sent.request));
             }
             match sent.purpose {
-                Sent::Client(purpose) => self.events.push_back(NetworkEvent::Failed { purpose }),
-                Sent::Metadata => {
+                RequestKind::Client(purpose) => self.events.push_back(NetworkEvent::Failed { purpose }),
+                RequestKind::Metadata => {
                     self.metadata.in_flight = false;
                     self.retry_metadata(now);
                 }
-                Sent::ApiVersions => {}
+                RequestKind::ApiVersions => {}
             }
         }
         // The broker may have left the cluster.
@@ -484,8 +491,8 @@ mod tests {
         for _ in 0..3 {
             assert!(!network.ensure_ready(now, Target::Broker(7)));
             network.fetch_metadata_if_needed(now);
-            let (at, why) = network.next_wake().expect("a request is in flight");
-            assert!(at > now, "{why}");
+            let (due, reason) = network.next_wake().expect("a request is in flight");
+            assert!(due > now, "{reason}");
             network.handle(now, Input::Wake);
         }
     }
@@ -502,8 +509,8 @@ mod tests {
         let response = [&frame.body()[4..8], &[0, 0, 1, 0, 0, 0, 0, 0]].concat();
         network.handle(now, Input::Response { conn, frame: response.into() });
         let closed = network.poll::<()>(&mut VecDeque::new());
-        assert!(matches!(closed, Some(Output::Hangup { conn: closed }) if closed == conn), "{closed:?}");
-        let (at, why) = network.next_wake().expect("a retry is scheduled");
-        assert!(at > now, "{why}");
+        assert!(matches!(closed, Some(Output::Disconnect { conn: closed }) if closed == conn), "{closed:?}");
+        let (due, reason) = network.next_wake().expect("a retry is scheduled");
+        assert!(due > now, "{reason}");
     }
 }

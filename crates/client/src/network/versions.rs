@@ -7,7 +7,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::api_versions_response::ApiVersion;
 use shore_wire::messages::{ApiVersionsRequest, ApiVersionsResponse, KafkaRequest, MetadataRequest, StrBytes};
 
-use super::{ConnState, Network, NetworkEvent, Sent, Target, decode};
+use super::{ConnState, Network, NetworkEvent, RequestKind, Target, decode};
 
 /// The newest version of ApiVersions that this client sends.
 const NEWEST_API_VERSIONS: i16 = 4;
@@ -28,26 +28,26 @@ impl Default for Features {
 }
 
 impl<T> Network<T> {
-    /// The newest version of an API that both sides support, at most `cap`.
-    pub fn version<M: KafkaRequest>(&self, target: Target, cap: i16) -> Option<i16> {
+    /// The newest version of an API that both sides support, at most `max_version`.
+    pub fn version<M: KafkaRequest>(&self, target: Target, max_version: i16) -> Option<i16> {
         let conn = self.targets.get(&target)?.conn?;
         let ConnState::Ready { versions } = &self.conns.get(&conn)?.state else { return None };
         let (min, max) = *versions.get(&M::API_KEY.value())?;
         let ours = M::SUPPORTED_VERSIONS;
-        let newest = max.min(ours.max().value()).min(cap);
-        (newest >= min.max(ours.min().value())).then_some(newest)
+        let version = max.min(ours.max().value()).min(max_version);
+        (version >= min.max(ours.min().value())).then_some(version)
     }
 
     /// Asks a broker for the versions that it supports, on a new connection.
     pub(super) fn negotiate_versions(&mut self, now: Instant, target: Target) {
-        let newest = self.newest_allowed(ApiKey::ApiVersions.key());
-        self.request_versions(now, target, newest.min(NEWEST_API_VERSIONS));
+        let max_version = self.newest_allowed(ApiKey::ApiVersions.key());
+        self.request_versions(now, target, max_version.min(NEWEST_API_VERSIONS));
     }
 
     /// The newest version of an API that the config allows.
     fn newest_allowed(&self, api_key: i16) -> i16 {
         let limits = self.config.newest_versions.iter();
-        limits.filter(|(api, _)| api.key() == api_key).map(|(_, newest)| *newest).min().unwrap_or(i16::MAX)
+        limits.filter(|(api, _)| api.key() == api_key).map(|(_, max_version)| *max_version).min().unwrap_or(i16::MAX)
     }
 
     fn request_versions(&mut self, now: Instant, target: Target, version: i16) {
@@ -57,7 +57,14 @@ impl<T> Network<T> {
             request.client_software_version = StrBytes::from(env!("CARGO_PKG_VERSION"));
         }
         let frame = self.encode(version, &request).expect("ApiVersions encodes");
-        self.enqueue::<ApiVersionsRequest>(now, target, version, frame, Sent::ApiVersions, self.config.request_timeout);
+        self.enqueue::<ApiVersionsRequest>(
+            now,
+            target,
+            version,
+            frame,
+            RequestKind::ApiVersions,
+            self.config.request_timeout,
+        );
     }
 
     pub(super) fn handle_versions(&mut self, now: Instant, conn: ConnId, target: Target, version: i16, frame: Bytes) {

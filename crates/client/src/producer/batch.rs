@@ -15,13 +15,13 @@ const RECORD_OVERHEAD: u64 = 21;
 
 /// A record in a batch. `size` is an upper bound for its encoded size in bytes.
 #[derive(Clone, Debug)]
-pub(super) struct Queued {
+pub(super) struct QueuedRecord {
     pub id: SendId,
     pub record: Record,
     pub size: u64,
 }
 
-impl Queued {
+impl QueuedRecord {
     pub fn new(id: SendId, record: Record) -> Self {
         let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len) as u64;
         let headers: u64 = record.headers.iter().map(|(name, value)| 10 + name.len() as u64 + len(value)).sum();
@@ -37,7 +37,7 @@ pub(super) struct BatchId(pub u64);
 #[derive(Clone, Debug)]
 pub(super) struct Batch {
     pub id: BatchId,
-    pub records: Vec<Queued>,
+    pub records: Vec<QueuedRecord>,
     pub size: u64,
     pub created: Instant,
     /// Set if the owner built the batch. Such a batch is never split.
@@ -49,7 +49,7 @@ pub(super) struct Batch {
     pub in_flight: bool,
     /// How many batches were sent to the partition before this one. `None` until it is sent.
     pub number: Option<u64>,
-    /// How often the batch was sent.
+    /// How many times the batch was sent.
     pub attempts: u32,
     /// Backoff: do not send the batch again before this time.
     pub not_before: Instant,
@@ -78,7 +78,7 @@ impl ProducerState {
 }
 
 impl Batch {
-    pub fn new(id: BatchId, now: Instant, first: Queued) -> Self {
+    pub fn new(id: BatchId, now: Instant, first: QueuedRecord) -> Self {
         Self {
             id,
             size: OVERHEAD + first.size,
@@ -97,7 +97,7 @@ impl Batch {
         }
     }
 
-    pub fn has_room_for(&self, queued: &Queued, batch_size: u64) -> bool {
+    pub fn has_room_for(&self, queued: &QueuedRecord, batch_size: u64) -> bool {
         !self.full && self.producer_state.is_none() && self.attempts == 0 && self.size + queued.size <= batch_size
     }
 
@@ -105,7 +105,7 @@ impl Batch {
         self.records.len() > 1 && self.options.is_none()
     }
 
-    pub fn push(&mut self, queued: Queued) {
+    pub fn push(&mut self, queued: QueuedRecord) {
         self.size += queued.size;
         self.records.push(queued);
     }
@@ -133,7 +133,7 @@ impl Batch {
             options.base_sequence = state.wrapped_sequence();
         }
         let mut builder = BatchBuilder::new(options);
-        for Queued { record, .. } in &self.records {
+        for QueuedRecord { record, .. } in &self.records {
             let headers =
                 record.headers.iter().map(|(key, value)| Header { key: key.as_bytes(), value: value.as_deref() });
             builder.append(record.timestamp, record.key.as_deref(), record.value.as_deref(), headers);
@@ -143,30 +143,30 @@ impl Batch {
         bytes
     }
 
-    /// Splits a batch that the broker found too large into pieces of `batch.size`, and a piece that is still too large
-    /// into halves. Each piece has at least one record and counts as never sent.
+    /// Splits a batch that the broker found too large into parts of `batch.size`. A part that is still too large is
+    /// split in half. Each part has at least one record and counts as never sent.
     pub fn split(self, batch_size: u64, mut next_id: impl FnMut() -> BatchId) -> Vec<Self> {
         let limit = match self.is_split {
             true => self.records.iter().map(|record| OVERHEAD + record.size).max().unwrap_or(0).max(self.size / 2),
             false => batch_size,
         };
-        let mut pieces: Vec<Self> = Vec::new();
+        let mut parts: Vec<Self> = Vec::new();
         let mut base_sequence = self.producer_state.map(|state| state.base_sequence);
         for queued in self.records {
-            match pieces.last_mut() {
-                Some(piece) if piece.size + queued.size <= limit => piece.push(queued),
+            match parts.last_mut() {
+                Some(part) if part.size + queued.size <= limit => part.push(queued),
                 _ => {
                     let state = self
                         .producer_state
                         .zip(base_sequence)
                         .map(|(state, base_sequence)| ProducerState { base_sequence, ..state });
-                    let piece = Self::new(next_id(), self.created, queued);
-                    pieces.push(Self { full: true, is_split: true, producer_state: state, ..piece });
+                    let part = Self::new(next_id(), self.created, queued);
+                    parts.push(Self { full: true, is_split: true, producer_state: state, ..part });
                 }
             }
             base_sequence = base_sequence.map(|sequence| sequence + 1);
         }
-        pieces
+        parts
     }
 }
 
@@ -175,33 +175,34 @@ mod tests {
     use super::*;
 
     fn batch(records: u64, state: Option<ProducerState>) -> Batch {
-        let queued =
-            |id| Queued::new(SendId(id), Record { value: Some(Bytes::from_static(&[7; 79])), ..Record::default() });
+        let queued = |id| {
+            QueuedRecord::new(SendId(id), Record { value: Some(Bytes::from_static(&[7; 79])), ..Record::default() })
+        };
         let mut batch = Batch::new(BatchId(0), Instant::ZERO, queued(0));
         (1..records).for_each(|id| batch.push(queued(id)));
         batch.producer_state = state;
         batch
     }
 
-    fn shape(pieces: &[Batch]) -> Vec<(usize, Option<i32>)> {
-        pieces
+    fn shape(parts: &[Batch]) -> Vec<(usize, Option<i32>)> {
+        parts
             .iter()
-            .map(|piece| (piece.records.len(), piece.producer_state.map(ProducerState::wrapped_sequence)))
+            .map(|part| (part.records.len(), part.producer_state.map(ProducerState::wrapped_sequence)))
             .collect()
     }
 
     #[test]
-    fn batches_split_to_batch_size_and_pieces_into_halves() {
+    fn batches_split_by_batch_size_first_and_then_in_half() {
         let state = ProducerState { producer_id: 9, epoch: 2, base_sequence: 40 };
         let mut ids = (1..).map(BatchId);
         let mut next_id = || ids.next().expect("there are more");
         // A record takes up to 100 bytes, and the batch header 61.
-        let pieces = batch(8, Some(state)).split(400, &mut next_id);
-        assert_eq!(shape(&pieces), [(3, Some(40)), (3, Some(43)), (2, Some(46))]);
-        let halves = pieces.into_iter().next().expect("three pieces").split(400, &mut next_id);
+        let parts = batch(8, Some(state)).split(400, &mut next_id);
+        assert_eq!(shape(&parts), [(3, Some(40)), (3, Some(43)), (2, Some(46))]);
+        let halves = parts.into_iter().next().expect("three parts").split(400, &mut next_id);
         assert_eq!(shape(&halves), [(1, Some(40)), (1, Some(41)), (1, Some(42))]);
         let whole = batch(3, None).split(400, &mut next_id);
-        assert_eq!(shape(&whole), [(3, None)], "a small batch stays whole, but counts as a piece");
+        assert_eq!(shape(&whole), [(3, None)], "a small batch stays whole, but is marked as split");
         assert!(whole[0].is_split);
     }
 }

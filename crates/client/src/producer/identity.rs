@@ -9,7 +9,7 @@ use crate::network::decode;
 
 /// The state of the producer id: None -> Requested -> Known. Goes back to None when all epochs are used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Identity {
+pub(super) enum ProducerIdentity {
     None,
     Requested {
         attempts: u32,
@@ -25,7 +25,7 @@ pub(super) enum Identity {
     },
 }
 
-impl Identity {
+impl ProducerIdentity {
     pub fn known(&self) -> Option<(i64, i16)> {
         match *self {
             Self::Known { producer_id, epoch } => Some((producer_id, epoch)),
@@ -53,17 +53,17 @@ impl Producer {
             self.identity.bump();
         }
         let identity = self.identity.known();
-        for at in core::mem::take(&mut self.needs_new_epoch) {
-            self.queue(&at).reset_sequences(identity);
+        for tp in core::mem::take(&mut self.needs_new_epoch) {
+            self.queue(&tp).reset_sequences(identity);
         }
     }
 
     pub(super) fn request_producer_id(&mut self) {
         let attempts = match self.identity {
-            Identity::Requested { .. } | Identity::Known { .. } => return,
-            Identity::Waiting { until, .. } if until > self.now => return,
-            Identity::Waiting { attempts, .. } => attempts,
-            Identity::None => 0,
+            ProducerIdentity::Requested { .. } | ProducerIdentity::Known { .. } => return,
+            ProducerIdentity::Waiting { until, .. } if until > self.now => return,
+            ProducerIdentity::Waiting { attempts, .. } => attempts,
+            ProducerIdentity::None => 0,
         };
         let Some(target) = self.network.any_ready_target(self.now) else { return };
         let Some(version) = self.network.version::<InitProducerIdRequest>(target, 5) else { return };
@@ -76,7 +76,7 @@ impl Producer {
             request.producer_epoch = -1;
         }
         if self.network.send(self.now, target, version, &request, Purpose::InitProducerId).is_ok() {
-            self.identity = Identity::Requested { attempts };
+            self.identity = ProducerIdentity::Requested { attempts };
         }
     }
 
@@ -84,7 +84,7 @@ impl Producer {
         match decode::<InitProducerIdResponse>(version, frame) {
             Ok(response) if response.error_code == 0 => {
                 let (producer_id, epoch) = (response.producer_id, response.producer_epoch);
-                self.identity = Identity::Known { producer_id, epoch };
+                self.identity = ProducerIdentity::Known { producer_id, epoch };
             }
             _ => self.retry_producer_id(),
         }
@@ -92,9 +92,9 @@ impl Producer {
 
     pub(super) fn retry_producer_id(&mut self) {
         let attempts = match self.identity {
-            Identity::Requested { attempts } | Identity::Waiting { attempts, .. } => attempts + 1,
+            ProducerIdentity::Requested { attempts } | ProducerIdentity::Waiting { attempts, .. } => attempts + 1,
             _ => 1,
         };
-        self.identity = Identity::Waiting { until: self.now + self.network.backoff(attempts), attempts };
+        self.identity = ProducerIdentity::Waiting { until: self.now + self.network.backoff(attempts), attempts };
     }
 }

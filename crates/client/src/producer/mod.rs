@@ -2,7 +2,7 @@
 //! order and do not duplicate records.
 //!
 //! - `partitioner`, `batch`, `queue`: the records that are not delivered yet
-//! - `sender`, `results`: requests to the leaders, and what follows from their responses
+//! - `sender`, `results`: requests to the leaders, and the handling of their responses
 //! - `identity`, `transactions`: producer ids, epochs and transactions
 
 mod batch;
@@ -31,11 +31,11 @@ use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
 use crate::network::{Network, NetworkEvent, Reports};
-use batch::{Batch, BatchId, Queued};
-use identity::Identity;
+use batch::{Batch, BatchId, QueuedRecord};
+use identity::ProducerIdentity;
 use partitioner::Sticky;
 use queue::PartitionQueue;
-use sender::Sent;
+use sender::InFlightBatch;
 use transactions::{Step, Transactions};
 
 /// A record to send.
@@ -116,7 +116,7 @@ pub struct Producer {
     config: ProducerConfig,
     network: Network<Purpose>,
     topics: BTreeMap<String, TopicQueue>,
-    identity: Identity,
+    identity: ProducerIdentity,
     /// Partitions whose sequence numbers have to restart with a new epoch.
     needs_new_epoch: BTreeSet<TopicPartition>,
     transactions: Option<Transactions>,
@@ -140,7 +140,7 @@ pub struct Producer {
 #[derive(Clone, Debug)]
 enum Purpose {
     InitProducerId,
-    Produce(Vec<Sent>),
+    Produce(Vec<InFlightBatch>),
     Transaction(Step),
 }
 
@@ -153,7 +153,7 @@ struct AppendInfo {
 }
 
 impl AppendInfo {
-    /// The batch is appended, and nothing else is known.
+    /// The batch was appended, but its offsets and timestamp are unknown.
     const NONE: Self = Self { base_offset: -1, log_append_time: -1, log_start_offset: -1 };
 }
 
@@ -161,7 +161,7 @@ impl AppendInfo {
 #[derive(Clone, Debug, Default)]
 struct TopicQueue {
     /// Records that wait for the topic's metadata, with their deadlines.
-    waiting: VecDeque<(Instant, Queued)>,
+    waiting: VecDeque<(Instant, QueuedRecord)>,
     partitions: Vec<PartitionQueue>,
     sticky: Sticky,
 }
@@ -179,7 +179,7 @@ impl Producer {
         Self {
             network: Network::new(config.client.clone(), "producer network"),
             random: Random::stream(config.client.seed, "partitioner"),
-            identity: Identity::None,
+            identity: ProducerIdentity::None,
             needs_new_epoch: BTreeSet::new(),
             transactions,
             config,
@@ -197,7 +197,7 @@ impl Producer {
         }
     }
 
-    /// Takes a record to send. An event reports the result.
+    /// Queues a record for sending. An event reports the result.
     pub fn send(&mut self, now: Instant, topic: &str, record: Record) -> Result<SendId, SendError> {
         self.now = now;
         if self.closing {
@@ -208,7 +208,7 @@ impl Producer {
         }
         self.check_send().map_err(SendError::Transaction)?;
         let id = SendId(self.next_id);
-        let queued = Queued::new(id, record);
+        let queued = QueuedRecord::new(id, record);
         let size = batch::OVERHEAD + queued.size;
         if size > u64::from(self.config.max_request_size) {
             return Err(SendError::TooLarge { size, limit: u64::from(self.config.max_request_size) });
@@ -247,13 +247,13 @@ impl Producer {
         }
         self.check_send().map_err(SendError::Transaction)?;
         self.needs_pump = true;
-        Ok(batches.into_iter().filter_map(|(at, records)| self.add_batch(at, records, options)).collect())
+        Ok(batches.into_iter().filter_map(|(tp, records)| self.add_batch(tp, records, options)).collect())
     }
 
-    fn add_batch(&mut self, at: TopicPartition, records: Vec<Record>, options: SendOptions) -> Option<SendId> {
-        let index = usize::try_from(at.partition).expect("the partition is not negative");
+    fn add_batch(&mut self, tp: TopicPartition, records: Vec<Record>, options: SendOptions) -> Option<SendId> {
+        let index = usize::try_from(tp.partition).expect("the partition is not negative");
         let (first, count) = (self.next_id, records.len());
-        let mut queued = (first..).zip(records).map(|(id, record)| Queued::new(SendId(id), record));
+        let mut queued = (first..).zip(records).map(|(id, record)| QueuedRecord::new(SendId(id), record));
         self.next_batch += 1;
         let mut batch = Batch::new(BatchId(self.next_batch), self.now, queued.next()?);
         batch.records.reserve(count - 1);
@@ -263,12 +263,12 @@ impl Producer {
         self.next_id += count as u64;
         self.unfinished += count as u64;
         self.buffered += batch.size - batch::OVERHEAD;
-        self.network.track_topic(&at.topic);
-        let partitions = &mut self.topics.entry(at.topic.clone()).or_default().partitions;
+        self.network.track_topic(&tp.topic);
+        let partitions = &mut self.topics.entry(tp.topic.clone()).or_default().partitions;
         partitions.resize_with(partitions.len().max(index + 1), PartitionQueue::default);
         partitions[index].batches.push_back(batch);
         if let Some(transactions) = &mut self.transactions {
-            transactions.add_partition(at);
+            transactions.add_partition(tp);
         }
         Some(SendId(first))
     }
@@ -347,10 +347,10 @@ impl Producer {
     }
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        self.wake.into_iter().chain(self.network.next_wake()).min_by_key(|(at, _)| *at)
+        self.wake.into_iter().chain(self.network.next_wake()).min_by_key(|(due, _)| *due)
     }
 
-    /// Does everything that can be done now.
+    /// Does all work that is due.
     fn pump(&mut self) {
         self.expire();
         self.resolve_sequences();
@@ -391,7 +391,7 @@ impl Producer {
     }
 
     /// Adds a record to a batch of its partition. Returns the record if the partitions are not known yet.
-    fn add_record(&mut self, topic: &str, queued: Queued) -> Option<Queued> {
+    fn add_record(&mut self, topic: &str, queued: QueuedRecord) -> Option<QueuedRecord> {
         let Self { topics, network, random, config, now, next_batch, .. } = self;
         let queue = topics.get_mut(topic)?;
         let next_id = || {
@@ -409,11 +409,11 @@ impl Producer {
         }
     }
 
-    fn finish(&mut self, at: &TopicPartition, batch: Batch, result: Result<AppendInfo, ClientError>) {
+    fn finish(&mut self, tp: &TopicPartition, batch: Batch, result: Result<AppendInfo, ClientError>) {
         self.buffered -= batch.records.iter().map(|record| record.size).sum::<u64>();
         self.unfinished -= batch.records.len() as u64;
         let records = batch.records.iter().map(|record| record.id).collect();
-        let (topic, partition) = (at.topic.clone(), at.partition);
+        let (topic, partition) = (tp.topic.clone(), tp.partition);
         self.events.push_back(match result {
             Ok(AppendInfo { base_offset, log_append_time, log_start_offset }) => {
                 ProducerEvent::Delivered { topic, partition, base_offset, log_append_time, log_start_offset, records }
@@ -431,9 +431,9 @@ fn append(
     random: &mut Random,
     config: &ProducerConfig,
     now: Instant,
-    queued: Queued,
+    queued: QueuedRecord,
     next_id: impl FnOnce() -> BatchId,
-) -> Result<i32, Queued> {
+) -> Result<i32, QueuedRecord> {
     let Some(count) = cluster.partition_count(topic).filter(|count| *count > 0) else { return Err(queued) };
     let batch_size = u64::from(config.batch_size);
     let partition = match (queued.record.partition, &queued.record.key) {

@@ -92,9 +92,9 @@ impl PartitionQueue {
     }
 
     /// Replaces a batch by the batches that it was split into.
-    pub fn replace(&mut self, index: usize, pieces: Vec<Batch>) {
-        for (offset, piece) in pieces.into_iter().enumerate() {
-            self.batches.insert(index + offset, piece);
+    pub fn replace(&mut self, index: usize, parts: Vec<Batch>) {
+        for (offset, part) in parts.into_iter().enumerate() {
+            self.batches.insert(index + offset, part);
         }
     }
 
@@ -103,8 +103,9 @@ impl PartitionQueue {
         state.base_sequence == self.acknowledged
     }
 
-    /// Whether all acknowledged records have been deleted from the log, so that the broker has forgotten the producer.
-    pub fn is_forgotten(&self, log_start: i64) -> bool {
+    /// Whether all acknowledged records have been deleted from the log, so that the broker has lost the producer's
+    /// state.
+    pub fn is_producer_state_deleted(&self, log_start: i64) -> bool {
         self.last_offset.is_none_or(|last| last < log_start)
     }
 
@@ -117,7 +118,7 @@ impl PartitionQueue {
         self.unresolved == Some(state.base_sequence)
     }
 
-    /// Notes that a sent batch timed out without a response.
+    /// Records that a sent batch timed out without a response.
     pub fn mark_unresolved(&mut self, batch: &Batch) {
         self.unresolved = self.unresolved.max(batch.end());
     }
@@ -151,7 +152,7 @@ impl PartitionQueue {
     }
 
     /// Restarts the sequence numbers with the next new batch.
-    pub fn forget_sequences(&mut self) {
+    pub fn clear_sequences(&mut self) {
         self.identity = None;
         self.next_sequence = 0;
         self.acknowledged = 0;
@@ -176,7 +177,7 @@ impl PartitionQueue {
 mod tests {
     use shore_base::Instant;
 
-    use super::super::batch::Queued;
+    use super::super::batch::QueuedRecord;
     use super::super::{Record, SendId};
     use super::*;
 
@@ -187,7 +188,7 @@ mod tests {
     fn sent(counts: &[u64]) -> PartitionQueue {
         let mut queue = PartitionQueue::default();
         for (id, count) in (0..).zip(counts) {
-            let record = || Queued::new(SendId(0), Record::default());
+            let record = || QueuedRecord::new(SendId(0), Record::default());
             let mut batch = Batch::new(BatchId(id), Instant::ZERO, record());
             (1..*count).for_each(|_| batch.push(record()));
             queue.batches.push_back(batch);
@@ -209,7 +210,7 @@ mod tests {
         queue.close_gap(&rejected);
         assert_eq!(sequences(&queue), [(0, 0), (0, 2)]);
         assert!(queue.batches[1].was_sequence_reset && !queue.batches[0].was_sequence_reset);
-        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
+        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, QueuedRecord::new(SendId(0), Record::default())));
         queue.mark_sent(2, ID);
         assert_eq!(sequences(&queue), [(0, 0), (0, 2), (0, 6)]);
     }
@@ -239,7 +240,7 @@ mod tests {
         for _ in 1..5 {
             queue.acknowledge(1, 0);
         }
-        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
+        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, QueuedRecord::new(SendId(0), Record::default())));
         assert!(queue.is_within_window(0, 5) && !queue.is_within_window(1, 5));
         queue.acknowledge(0, 0);
         assert!(queue.is_within_window(0, 5));
@@ -248,7 +249,7 @@ mod tests {
     #[test]
     fn a_new_epoch_starts_when_all_batches_of_the_old_one_have_a_result() {
         let mut queue = sent(&[1, 1]);
-        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
+        queue.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, QueuedRecord::new(SendId(0), Record::default())));
         assert!(queue.may_send(2, ID));
         assert!(!queue.may_send(2, NEXT_ID));
         queue.reset_sequences(NEXT_ID);
@@ -258,7 +259,11 @@ mod tests {
 
     impl PartitionQueue {
         fn may_send_new(&mut self) -> bool {
-            self.batches.push_back(Batch::new(BatchId(9), Instant::ZERO, Queued::new(SendId(0), Record::default())));
+            self.batches.push_back(Batch::new(
+                BatchId(9),
+                Instant::ZERO,
+                QueuedRecord::new(SendId(0), Record::default()),
+            ));
             let may = self.may_send(self.batches.len() - 1, ID);
             self.batches.pop_back();
             may

@@ -7,7 +7,7 @@ use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceDa
 use shore_wire::messages::{KafkaMessage, ProduceRequest, StrBytes, Uuid};
 
 use super::batch::BatchId;
-use super::identity::Identity;
+use super::identity::ProducerIdentity;
 use super::queue::PartitionQueue;
 use super::{Acks, AppendInfo, Producer, Purpose};
 use crate::cluster::TopicPartition;
@@ -16,8 +16,8 @@ use crate::network::{ReportLevel, Target};
 
 /// A batch in flight.
 #[derive(Clone, Debug)]
-pub(super) struct Sent {
-    pub at: TopicPartition,
+pub(super) struct InFlightBatch {
+    pub tp: TopicPartition,
     pub batch: BatchId,
 }
 
@@ -45,9 +45,9 @@ impl Producer {
         for (topic, queue) in &self.topics {
             for (partition, queue) in (0..).zip(&queue.partitions) {
                 let Some(leader) = self.network.cluster.leader(topic, partition) else { continue };
-                let behind_others = queue.next_unsent().filter(|index| *index > 0);
+                let first_waiting = queue.next_unsent().filter(|index| *index > 0);
                 *sizes.entry(leader.leader).or_default() +=
-                    behind_others.map_or(0, |index| queue.batches.len() - index) as u32;
+                    first_waiting.map_or(0, |index| queue.batches.len() - index) as u32;
             }
         }
         for (leader, size) in sizes {
@@ -63,8 +63,8 @@ impl Producer {
                 let Some(index) = self.ready_batch(topic, partition, queue) else { continue };
                 match self.network.cluster.leader(topic, partition) {
                     Some(leader) => {
-                        let at = TopicPartition::new(topic.clone(), partition);
-                        by_leader.entry(leader.leader).or_default().push((at, index));
+                        let tp = TopicPartition::new(topic.clone(), partition);
+                        by_leader.entry(leader.leader).or_default().push((tp, index));
                     }
                     None => self.network.refresh_metadata(),
                 }
@@ -101,9 +101,9 @@ impl Producer {
     /// Sends a request with one batch per partition. Returns whether one was sent.
     fn send_to(&mut self, target: Target, batches: Vec<(TopicPartition, usize)>) -> bool {
         let Some(version) = self.produce_version(target, &batches) else {
-            for (at, _) in batches {
-                while let Some(batch) = self.queue(&at).batches.pop_front() {
-                    self.fail(&at, batch, ClientError::Unsupported(ProduceRequest::NAME), false);
+            for (tp, _) in batches {
+                while let Some(batch) = self.queue(&tp).batches.pop_front() {
+                    self.fail(&tp, batch, ClientError::Unsupported(ProduceRequest::NAME), false);
                 }
             }
             return false;
@@ -117,30 +117,30 @@ impl Producer {
         request.transactional_id = self.transactions.as_ref().map(|transactions| transactions.id());
         request.acks = options.acks.code();
         request.timeout_ms = options.timeout.as_millis() as i32;
-        let mut sent: Vec<Sent> = Vec::new();
+        let mut sent: Vec<InFlightBatch> = Vec::new();
         let mut bytes = 0;
-        for (at, index) in batches {
-            if self.queue(&at).batches[index].options != own_options {
+        for (tp, index) in batches {
+            if self.queue(&tp).batches[index].options != own_options {
                 continue;
             }
-            let size = self.queue(&at).batches[index].size;
+            let size = self.queue(&tp).batches[index].size;
             if !sent.is_empty() && bytes + size > u64::from(self.config.max_request_size) {
                 break;
             }
             bytes += size;
-            let batch = self.queue(&at).mark_sent(index, identity);
+            let batch = self.queue(&tp).mark_sent(index, identity);
             let mut data = PartitionProduceData::default();
-            data.index = at.partition;
+            data.index = tp.partition;
             data.records = Some(batch.encode(options.compression, transactional));
             let batch = batch.id;
-            self.add_to_request(&mut request, version, &at.topic, data);
-            sent.push(Sent { at, batch });
+            self.add_to_request(&mut request, version, &tp.topic, data);
+            sent.push(InFlightBatch { tp, batch });
         }
         if options.acks == Acks::None {
             let result = self.network.send_without_response(self.now, target, version, &request);
             for sent in sent {
                 if let Some(batch) = self.take(&sent) {
-                    self.finish(&sent.at, batch, result.clone().map(|()| AppendInfo::NONE));
+                    self.finish(&sent.tp, batch, result.clone().map(|()| AppendInfo::NONE));
                 }
             }
         } else if let Err(error) =
@@ -153,16 +153,16 @@ impl Producer {
 
     fn produce_version(&self, target: Target, batches: &[(TopicPartition, usize)]) -> Option<i16> {
         let cluster = &self.network.cluster;
-        let cap = if self.transactions.as_ref().is_some_and(|transactions| !transactions.adds_implicitly()) {
+        let max_version = if self.transactions.as_ref().is_some_and(|transactions| !transactions.adds_implicitly()) {
             // From version 12 on, brokers add the partition to the transaction.
             11
-        } else if batches.iter().any(|(at, _)| cluster.topic_id(&at.topic).is_zero()) {
+        } else if batches.iter().any(|(tp, _)| cluster.topic_id(&tp.topic).is_zero()) {
             // From version 13 on, topics are identified by id.
             12
         } else {
             13
         };
-        self.network.version::<ProduceRequest>(target, cap)
+        self.network.version::<ProduceRequest>(target, max_version)
     }
 
     fn add_to_request(&self, request: &mut ProduceRequest, version: i16, topic: &str, data: PartitionProduceData) {
@@ -183,43 +183,43 @@ impl Producer {
         }
     }
 
-    pub(super) fn queue(&mut self, at: &TopicPartition) -> &mut PartitionQueue {
-        let topic = self.topics.get_mut(&at.topic).expect("the topic of a batch exists");
-        &mut topic.partitions[at.partition as usize]
+    pub(super) fn queue(&mut self, tp: &TopicPartition) -> &mut PartitionQueue {
+        let topic = self.topics.get_mut(&tp.topic).expect("the topic of a batch exists");
+        &mut topic.partitions[tp.partition as usize]
     }
 
-    /// When a timeout, a backoff or `linger` expires next, and which.
+    /// The next expiry of a timeout, a backoff or `linger`, with its reason.
     pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
         let mut due: Option<(Instant, &'static str)> = None;
-        let mut at = |instant: Instant, reason| {
+        let mut consider = |instant: Instant, reason| {
             if due.is_none_or(|(soonest, _)| instant < soonest) {
                 due = Some((instant, reason));
             }
         };
-        if let Identity::Waiting { until, .. } = self.identity
+        if let ProducerIdentity::Waiting { until, .. } = self.identity
             && until > self.now
         {
-            at(until, "request a producer id");
+            consider(until, "request a producer id");
         }
-        if let Some(until) = self.transactions.as_ref().and_then(|transactions| transactions.next_try())
+        if let Some(until) = self.transactions.as_ref().and_then(|transactions| transactions.next_retry())
             && until > self.now
         {
-            at(until, "retry a transaction step");
+            consider(until, "retry a transaction step");
         }
         for queue in self.topics.values() {
             if let Some((deadline, _)) = queue.waiting.front() {
-                at(*deadline, "max.block.ms");
+                consider(*deadline, "max.block.ms");
             }
             for queue in &queue.partitions {
                 if let Some(batch) = queue.batches.front() {
-                    at(batch.created + self.config.delivery_timeout, "delivery.timeout.ms");
+                    consider(batch.created + self.config.delivery_timeout, "delivery.timeout.ms");
                 }
                 let Some(batch) = queue.next_unsent().map(|index| &queue.batches[index]) else { continue };
                 // A batch that is due but cannot be sent waits for a response, not for time to pass.
                 if batch.attempts > 0 && batch.not_before > self.now {
-                    at(batch.not_before, "retry a batch");
+                    consider(batch.not_before, "retry a batch");
                 } else if batch.attempts == 0 && batch.created + self.config.linger > self.now {
-                    at(batch.created + self.config.linger, "linger.ms");
+                    consider(batch.created + self.config.linger, "linger.ms");
                 }
             }
         }

@@ -87,13 +87,13 @@ impl Fixture {
                 match output {
                     Output::Dial { conn, .. } => self.producer.handle(self.now, Input::Connected { conn }),
                     Output::Send { conn, frame } => self.respond(conn, &frame),
-                    Output::Hangup { .. } => {}
+                    Output::Disconnect { .. } => {}
                     Output::Event(event) => self.events.push(event),
                 }
             }
             match self.producer.next_wake() {
-                Some((at, _)) if at <= end => {
-                    self.now = self.now.max(at);
+                Some((due, _)) if due <= end => {
+                    self.now = self.now.max(due);
                     self.producer.handle(self.now, Input::Wake);
                 }
                 _ => return,
@@ -327,43 +327,43 @@ fn calls_in_the_wrong_state_are_rejected() {
 fn errors_are_retried_abortable_or_fatal_as_in_java() {
     use ApiKey::*;
     use ErrorCode::*;
-    const FINE: &str = "ready";
+    const READY: &str = "ready";
     const ABORTABLE: &str = "waiting for an abort";
     const FATAL: &str = "failed";
     let cases = [
-        (InitProducerId, CoordinatorNotAvailable, FINE),
-        (InitProducerId, NotCoordinator, FINE),
-        (InitProducerId, ConcurrentTransactions, FINE),
-        (InitProducerId, CoordinatorLoadInProgress, FINE),
+        (InitProducerId, CoordinatorNotAvailable, READY),
+        (InitProducerId, NotCoordinator, READY),
+        (InitProducerId, ConcurrentTransactions, READY),
+        (InitProducerId, CoordinatorLoadInProgress, READY),
         (InitProducerId, ProducerFenced, FATAL),
         (InitProducerId, InvalidProducerEpoch, FATAL),
         (InitProducerId, InvalidTransactionTimeout, FATAL),
         (InitProducerId, TransactionalIdAuthorizationFailed, "uninitialized"),
-        (FindCoordinator, CoordinatorNotAvailable, FINE),
+        (FindCoordinator, CoordinatorNotAvailable, READY),
         (FindCoordinator, TransactionalIdAuthorizationFailed, FATAL),
-        (AddPartitionsToTxn, ConcurrentTransactions, FINE),
-        (AddPartitionsToTxn, NotCoordinator, FINE),
-        (AddPartitionsToTxn, UnknownTopicOrPartition, FINE),
+        (AddPartitionsToTxn, ConcurrentTransactions, READY),
+        (AddPartitionsToTxn, NotCoordinator, READY),
+        (AddPartitionsToTxn, UnknownTopicOrPartition, READY),
         (AddPartitionsToTxn, ProducerFenced, FATAL),
         (AddPartitionsToTxn, InvalidTxnState, FATAL),
         (AddPartitionsToTxn, InvalidProducerIdMapping, FATAL),
         (AddPartitionsToTxn, TopicAuthorizationFailed, ABORTABLE),
         (AddPartitionsToTxn, UnknownProducerId, ABORTABLE),
         (AddPartitionsToTxn, TransactionAbortable, ABORTABLE),
-        (AddOffsetsToTxn, ConcurrentTransactions, FINE),
+        (AddOffsetsToTxn, ConcurrentTransactions, READY),
         (AddOffsetsToTxn, GroupAuthorizationFailed, ABORTABLE),
         (AddOffsetsToTxn, UnknownProducerId, ABORTABLE),
         (AddOffsetsToTxn, InvalidProducerEpoch, FATAL),
-        (TxnOffsetCommit, UnknownTopicOrPartition, FINE),
-        (TxnOffsetCommit, NotCoordinator, FINE),
-        (TxnOffsetCommit, RequestTimedOut, FINE),
+        (TxnOffsetCommit, UnknownTopicOrPartition, READY),
+        (TxnOffsetCommit, NotCoordinator, READY),
+        (TxnOffsetCommit, RequestTimedOut, READY),
         (TxnOffsetCommit, IllegalGeneration, ABORTABLE),
         (TxnOffsetCommit, UnknownMemberId, ABORTABLE),
         (TxnOffsetCommit, FencedInstanceId, ABORTABLE),
         (TxnOffsetCommit, ProducerFenced, FATAL),
         (TxnOffsetCommit, InvalidTxnState, FATAL),
-        (Produce, ConcurrentTransactions, FINE),
-        (Produce, NotLeaderOrFollower, FINE),
+        (Produce, ConcurrentTransactions, READY),
+        (Produce, NotLeaderOrFollower, READY),
         (Produce, InvalidProducerEpoch, ABORTABLE),
         (Produce, InvalidTxnState, ABORTABLE),
         (Produce, OutOfOrderSequenceNumber, ABORTABLE),
@@ -371,8 +371,8 @@ fn errors_are_retried_abortable_or_fatal_as_in_java() {
         (Produce, TransactionAbortable, ABORTABLE),
         (Produce, ProducerFenced, FATAL),
         (Produce, InvalidProducerIdMapping, FATAL),
-        (EndTxn, ConcurrentTransactions, FINE),
-        (EndTxn, CoordinatorLoadInProgress, FINE),
+        (EndTxn, ConcurrentTransactions, READY),
+        (EndTxn, CoordinatorLoadInProgress, READY),
         (EndTxn, TransactionAbortable, ABORTABLE),
         (EndTxn, UnknownProducerId, ABORTABLE),
         (EndTxn, InvalidTxnState, FATAL),
@@ -401,7 +401,7 @@ fn errors_are_retried_abortable_or_fatal_as_in_java() {
             fixture.producer.abort_transaction(fixture.now).expect("the transaction can be aborted");
             fixture.settle();
             let state = fixture.producer.transaction_state().expect("the producer is transactional").name();
-            assert_eq!(state, FINE, "{} {}: aborted: {:?}", api.name(), error.name(), fixture.requests);
+            assert_eq!(state, READY, "{} {}: aborted: {:?}", api.name(), error.name(), fixture.requests);
             fixture.events.clear();
             transaction(&mut fixture);
         }
@@ -447,8 +447,8 @@ fn the_first_partition_is_retried_after_20_ms_while_the_previous_transaction_end
         if fixture.requests.len() > 1 {
             break;
         }
-        let (at, _) = fixture.producer.next_wake().expect("a retry is scheduled");
-        fixture.now = fixture.now.max(at);
+        let (due, _) = fixture.producer.next_wake().expect("a retry is scheduled");
+        fixture.now = fixture.now.max(due);
         fixture.producer.handle(fixture.now, Input::Wake);
     }
     assert_eq!(fixture.requests[..2], ["AddPartitionsToTxn 3", "AddPartitionsToTxn 3"]);

@@ -369,7 +369,7 @@ pub fn results(result: AdminResult) -> AdminCallResult {
     let outcome = |name: Option<&StrBytes>, error_code: i16, message: Option<&StrBytes>| CallOutcome {
         name: name.map(ToString::to_string).unwrap_or_default(),
         partition: None,
-        error: Failure::of_code(error_code, message),
+        error: Failure::from_code(error_code, message),
     };
     match result {
         AdminResult::CreateTopics(response) => AdminCallResult::Outcomes(
@@ -390,7 +390,7 @@ pub fn results(result: AdminResult) -> AdminCallResult {
         AdminResult::DescribeTopics(response) => {
             let topic = |topic: shore_wire::messages::metadata_response::MetadataResponseTopic| TopicDescription {
                 name: topic.name.map(|name| name.into_string()).unwrap_or_default(),
-                error: Failure::of_code(topic.error_code, None),
+                error: Failure::from_code(topic.error_code, None),
                 partitions: (topic.partitions.into_iter())
                     .map(|partition| PartitionDescription {
                         partition_error_code: partition.error_code,
@@ -427,7 +427,7 @@ pub fn results(result: AdminResult) -> AdminCallResult {
                 config_synonyms: config.synonyms.into_iter().map(synonym).collect(),
             };
             let resource = |resource: DescribeConfigsResult| ResourceConfigs {
-                error: Failure::of_code(resource.error_code, resource.error_message.as_ref()),
+                error: Failure::from_code(resource.error_code, resource.error_message.as_ref()),
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.into_string(),
                 config_entries: resource.configs.into_iter().map(entry).collect(),
@@ -435,8 +435,8 @@ pub fn results(result: AdminResult) -> AdminCallResult {
             AdminCallResult::Configs(response.results.into_iter().map(resource).collect())
         }
         AdminResult::ReplaceConfigs(response) => {
-            let replaced = |one: &AlterConfigsResourceResponse| {
-                outcome(Some(&one.resource_name), one.error_code, one.error_message.as_ref())
+            let replaced = |resource: &AlterConfigsResourceResponse| {
+                outcome(Some(&resource.resource_name), resource.error_code, resource.error_message.as_ref())
             };
             AdminCallResult::Outcomes(response.responses.iter().map(replaced).collect())
         }
@@ -455,14 +455,16 @@ pub fn results(result: AdminResult) -> AdminCallResult {
             AdminCallResult::Outcomes(vec![outcome(None, response.error_code, None)])
         }
         AdminResult::Reassign(response) => {
-            let all = outcome(None, response.error_code, response.error_message.as_ref());
-            let partitions =
-                response.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
-            let partitions = partitions.map(|(topic, at)| CallOutcome {
-                partition: Some(at.partition_index),
-                ..outcome(Some(&topic.name), at.error_code, at.error_message.as_ref())
+            let top_level = outcome(None, response.error_code, response.error_message.as_ref());
+            let partitions = response
+                .responses
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
+            let partitions = partitions.map(|(topic, partition)| CallOutcome {
+                partition: Some(partition.partition_index),
+                ..outcome(Some(&topic.name), partition.error_code, partition.error_message.as_ref())
             });
-            AdminCallResult::Outcomes(std::iter::once(all).chain(partitions).collect())
+            AdminCallResult::Outcomes(std::iter::once(top_level).chain(partitions).collect())
         }
         AdminResult::ListReassignments(response) => {
             let partitions = response.topics.into_iter().flat_map(|topic| {
@@ -512,29 +514,33 @@ pub fn results(result: AdminResult) -> AdminCallResult {
                     partition: partition.partition_index,
                     offset: partition.committed_offset.to_string(),
                     metadata: partition.metadata.map(|metadata| metadata.into_string()),
-                    error: Failure::of_code(partition.error_code, None),
+                    error: Failure::from_code(partition.error_code, None),
                 })
             });
             AdminCallResult::GroupOffsets(offsets.collect())
         }
         AdminResult::AlterGroupOffsets(response) => {
-            let partitions =
-                response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
+            let partitions = response
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
             let outcomes = partitions.map(|(topic, partition)| outcome(Some(&topic.name), partition.error_code, None));
             AdminCallResult::Outcomes(outcomes.collect())
         }
         AdminResult::DeleteRecords(response) => {
-            let partitions =
-                response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |at| (topic, at)));
+            let partitions = response
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
             let outcomes = partitions.map(|(topic, partition)| outcome(Some(&topic.name), partition.error_code, None));
             AdminCallResult::Outcomes(outcomes.collect())
         }
         AdminResult::ListOffsets(offsets) => AdminCallResult::Offsets(
             (offsets.into_iter())
-                .map(|(at, found)| ListedOffset {
-                    partition: at.partition,
+                .map(|(tp, found)| ListedOffset {
+                    partition: tp.partition,
                     offset: found.map_or(-1, |(offset, _)| offset).to_string(),
-                    error: found.err().and_then(|code| Failure::of_code(code, None)),
+                    error: found.err().and_then(|code| Failure::from_code(code, None)),
                 })
                 .collect(),
         ),

@@ -57,8 +57,8 @@ impl OffsetEntry {
 
     fn into_commit(mut self) -> Commit {
         let metadata = self.metadata.take().unwrap_or_default();
-        let (at, offset) = self.into_pair();
-        Commit { at, offset, metadata }
+        let (tp, offset) = self.into_pair();
+        Commit { tp, offset, metadata }
     }
 }
 
@@ -75,7 +75,11 @@ impl Cluster {
             ProgramClient::Consumer(Box::new(Consumer::new(ConsumerConfig {
                 client,
                 group_id: Some(options.group_id),
-                topic_offset_resets: options.topics.into_iter().map(|(topic, first)| (topic, reset(first))).collect(),
+                topic_offset_resets: options
+                    .topics
+                    .into_iter()
+                    .map(|(topic, is_earliest)| (topic, reset(is_earliest)))
+                    .collect(),
                 isolation: if options.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted },
                 // The JavaScript side commits offsets and assigns partitions.
                 auto_commit: None,
@@ -105,9 +109,14 @@ impl Cluster {
     pub fn poll_records(&self, consumer: u32) -> Option<Vec<u8>> {
         self.with_consumer(consumer, |consumer, now| {
             let mut buffer = Vec::new();
-            for taken in consumer.poll_records(now)? {
-                let (position, high_watermark) = (consumer.position(&taken.at), consumer.high_watermark(&taken.at));
-                records::encode(&mut buffer, &taken, position.unwrap_or_default(), high_watermark.unwrap_or_default());
+            for fetched in consumer.poll_records(now)? {
+                let (position, high_watermark) = (consumer.position(&fetched.tp), consumer.high_watermark(&fetched.tp));
+                records::encode(
+                    &mut buffer,
+                    &fetched,
+                    position.unwrap_or_default(),
+                    high_watermark.unwrap_or_default(),
+                );
             }
             Some(buffer)
         })?
@@ -115,12 +124,12 @@ impl Cluster {
 
     /// Seeks to this offset. A negative offset applies the topic's offset reset policy.
     pub fn seek(&self, consumer: u32, topic: &str, partition: i32, offset: f64) {
-        let at = TopicPartition::new(topic, partition);
+        let tp = TopicPartition::new(topic, partition);
         self.with_consumer(consumer, |consumer, now| {
             if offset < 0.0 {
-                consumer.seek_to_reset(now, &at);
+                consumer.seek_to_reset(now, &tp);
             } else {
-                let _ = consumer.seek(now, &at, offset as i64);
+                let _ = consumer.seek(now, &tp, offset as i64);
             }
         });
     }

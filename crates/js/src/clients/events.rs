@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use serde_bytes::ByteBuf;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_client::{ClientError, ConsumerEvent, ProducerEvent, Report, ReportKind, RequestInfo};
 use shore_sim::ProgramEvent;
 use shore_wire::api::ApiKey;
@@ -101,20 +101,20 @@ pub struct SentRequest {
 
 impl ClientEvent {
     /// `None` if JavaScript does not need the event. `start` is the wall clock at the start of the world.
-    pub fn of(event: ProgramEvent, start: Wall) -> Option<Self> {
+    pub fn of(event: ProgramEvent, start: WallTime) -> Option<Self> {
         Some(match event {
-            ProgramEvent::Producer(event) => Self::of_producer(event),
-            ProgramEvent::Consumer(event) => Self::Notification(Notification::of_consumer(event)?),
+            ProgramEvent::Producer(event) => Self::from_producer_event(event),
+            ProgramEvent::Consumer(event) => Self::Notification(Notification::from_consumer_event(event)?),
             ProgramEvent::Admin(event) => {
                 Self::completion(event.call.0 as f64, event.result.map(results).map(CallResult::Admin))
             }
-            ProgramEvent::Network(report) => Self::Notification(Notification::of_report(report, start)),
+            ProgramEvent::Network(report) => Self::Notification(Notification::from_report(report, start)),
             ProgramEvent::HasRecords => Self::Notification(Notification::HasRecords),
             ProgramEvent::Closed => Self::Notification(Notification::Closed),
         })
     }
 
-    fn of_producer(event: ProducerEvent) -> Self {
+    fn from_producer_event(event: ProducerEvent) -> Self {
         match event {
             ProducerEvent::Delivered { partition, base_offset, log_append_time, log_start_offset, records, .. } => {
                 let numbers = [partition.into(), base_offset, log_append_time, log_start_offset];
@@ -136,7 +136,7 @@ impl ClientEvent {
 }
 
 impl Notification {
-    fn of_consumer(event: ConsumerEvent) -> Option<Self> {
+    fn from_consumer_event(event: ConsumerEvent) -> Option<Self> {
         Some(match event {
             ConsumerEvent::NeedsProtocols => Self::NeedsProtocols,
             ConsumerEvent::NeedsAssignment { generation, protocol, members } => {
@@ -157,7 +157,7 @@ impl Notification {
         })
     }
 
-    fn of_report(Report { node, address: broker, kind }: Report, start: Wall) -> Self {
+    fn from_report(Report { node, address: broker, kind }: Report, start: WallTime) -> Self {
         let describe = |request: RequestInfo| SentRequest {
             node_id: node,
             broker: broker.clone(),
@@ -191,7 +191,7 @@ pub struct Failure {
 
 impl Failure {
     /// The failure for an error code, with the broker's message if there is one. `None` for the code 0.
-    pub fn of_code(code: i16, message: Option<&StrBytes>) -> Option<Self> {
+    pub fn from_code(code: i16, message: Option<&StrBytes>) -> Option<Self> {
         (code != 0).then(|| {
             let failure = Self::from(ClientError::from_code(code));
             Self { message: message.map_or(failure.message, ToString::to_string), ..failure }

@@ -81,7 +81,7 @@ impl Cluster {
         compression: i16,
         timeout: u32,
     ) -> Result<Ts<StartResult>, String> {
-        let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|known| known.code() == acks);
+        let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|candidate| candidate.code() == acks);
         let compression = Codec::ALL.into_iter().find(|codec| codec.id() == compression);
         let options = SendOptions {
             acks: acks.ok_or("acks must be -1, 0 or 1")?,

@@ -35,11 +35,11 @@ fn get_bytes(buffer: &mut Bytes) -> Option<Bytes> {
 }
 
 /// Appends the records of a partition. `position` is the offset after them.
-pub fn encode(buffer: &mut Vec<u8>, Records { at, records }: &Records, position: i64, high_watermark: i64) {
+pub fn encode(buffer: &mut Vec<u8>, Records { tp, records }: &Records, position: i64, high_watermark: i64) {
     let len = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
     buffer.reserve(records.iter().map(|record| 40 + len(&record.key) + len(&record.value)).sum());
-    put_bytes(buffer, Some(at.topic.as_bytes()));
-    buffer.put_i32_le(at.partition);
+    put_bytes(buffer, Some(tp.topic.as_bytes()));
+    buffer.put_i32_le(tp.partition);
     buffer.put_f64_le(position as f64);
     buffer.put_f64_le(high_watermark as f64);
     buffer.put_u32_le(records.len() as u32);

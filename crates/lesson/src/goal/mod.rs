@@ -26,7 +26,7 @@ pub enum Goal {
         goals: Vec<Goal>,
         has_held: bool,
     },
-    /// The goals hold without a break for some time.
+    /// The goals have held continuously for `time`.
     For {
         time: Duration,
         goals: Vec<Goal>,
@@ -46,8 +46,8 @@ pub struct Comparison {
 pub struct Query {
     fact: &'static Fact,
     /// The main argument, for example a topic. Can be empty.
-    about: String,
-    /// Further arguments. Those without a value, such as `keyed`, have an empty one.
+    argument: String,
+    /// Further arguments. Flags such as `keyed` have an empty value.
     options: Vec<(String, String)>,
 }
 
@@ -114,18 +114,24 @@ fn check_all(goals: &mut [Goal], cluster: &ClusterState) -> Status {
 impl Comparison {
     fn check(&self, cluster: &ClusterState) -> Status {
         let value = self.left.evaluate(cluster);
-        let wanted = match &self.right {
+        let expected = match &self.right {
             Operand::Value(value) => value.clone(),
             Operand::Query(query) => query.evaluate(cluster),
         };
-        let is_met = self.operator.holds(&value, &wanted);
+        let is_met = self.operator.holds(&value, &expected);
         let subject = self.left.subject();
         let text = match (is_met, &self.right) {
             (true, _) => format!("{subject}: {value}"),
-            (false, Operand::Value(_)) => format!("{subject}: {value}, must be {}{wanted}", self.operator.words()),
+            (false, Operand::Value(_)) => {
+                format!("{subject}: {value}, must be {}{expected}", self.operator.description())
+            }
             (false, Operand::Query(other)) => {
                 let other = other.subject();
-                format!("{subject}: {value}, must be {}{wanted}, as {}", self.operator.words(), lower_first(&other))
+                format!(
+                    "{subject}: {value}, must be {}{expected}, as {}",
+                    self.operator.description(),
+                    lower_first(&other)
+                )
             }
         };
         Status { is_met, text }
@@ -141,14 +147,14 @@ impl Query {
         self.options.iter().find(|(option, _)| option == name).map(|(_, value)| &**value)
     }
 
-    /// `Records in orders with the value tea`
+    /// The label for the page, such as `Records in orders with the value tea`.
     fn subject(&self) -> String {
-        let about = match self.about.strip_suffix("-*") {
+        let argument = match self.argument.strip_suffix("-*") {
             Some(topic) => format!("each partition of {topic}"),
-            None if self.about == "*" => "each broker".to_owned(),
-            None => self.about.trim_end_matches('*').trim_end_matches('-').to_owned(),
+            None if self.argument == "*" => "each broker".to_owned(),
+            None => self.argument.trim_end_matches('*').trim_end_matches('-').to_owned(),
         };
-        let mut text = self.fact.subject.replace("{}", &about);
+        let mut text = self.fact.subject.replace("{}", &argument);
         for (name, value) in &self.options {
             text += &match (name.as_str(), value.as_str()) {
                 ("by", client) => format!(" by {client}"),
@@ -163,8 +169,8 @@ impl Query {
 }
 
 fn lower_first(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map(|first| first.to_lowercase().chain(letters).collect()).unwrap_or_default()
+    let mut chars = text.chars();
+    chars.next().map(|first| first.to_lowercase().chain(chars).collect()).unwrap_or_default()
 }
 
 impl Operator {
@@ -195,7 +201,7 @@ impl Operator {
         }
     }
 
-    fn words(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             Self::Equal => "",
             Self::Unequal => "other than ",

@@ -12,16 +12,16 @@ use shore_sim::snapshot::NodeState;
 use shore_wire::error::ErrorCode;
 
 use super::{Query, Value};
-use crate::facts::{Facts, Handled, RecordPosition, Sent};
+use crate::facts::{Facts, HandledRecords, RecordPosition, SentRecord};
 use crate::records::{self, Record};
 
 /// Something that a goal can ask for, such as the number of records in a topic.
 pub struct Fact {
     pub name: &'static str,
-    /// How the page names it. `{}` is the argument.
+    /// The label on the page. `{}` is the argument.
     pub subject: &'static str,
-    /// For docs/LESSONS.md.
-    pub about: &'static str,
+    /// The description in docs/goals.md.
+    pub doc: &'static str,
     pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
 }
 
@@ -43,43 +43,45 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "partitions",
         subject: "Partitions of {}",
-        about: "`partitions(t)`: how many there are; 0 without the topic",
-        evaluate: |cluster, query| Value::count(cluster.topic(&query.about).map_or(0, |topic| topic.partitions.len())),
+        doc: "`partitions(t)`: how many there are; 0 without the topic",
+        evaluate: |cluster, query| {
+            Value::count(cluster.topic(&query.argument).map_or(0, |topic| topic.partitions.len()))
+        },
     },
     Fact {
         name: "start",
         subject: "First offset of {}",
-        about: "`start(t-p)`: the first offset that can be read",
+        doc: "`start(t-p)`: the first offset that can be read",
         evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.start_offset),
     },
     Fact {
         name: "end",
         subject: "Next offset of {}",
-        about: "`end(t-p)`: the high watermark",
+        doc: "`end(t-p)`: the high watermark",
         evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.high_watermark),
     },
     Fact {
         name: "records",
         subject: "Records in {}",
-        about: "`records(t)`: what a consumer with `read_committed` finds. `value=v` and `key=k` count only some records, `keyed` those with a key",
+        doc: "`records(t)`: what a consumer with `read_committed` finds. `value=v` and `key=k` count only some records, `keyed` those with a key",
         evaluate: |cluster, query| {
             cluster.aggregate(query, |records, _| {
                 let text = |bytes: &Option<Bytes>| {
                     bytes.as_ref().map(|bytes| String::from_utf8_lossy(bytes).into_owned()).unwrap_or_default()
                 };
-                let counts = |record: &&Record| {
+                let is_match = |record: &&Record| {
                     query.option("value").is_none_or(|value| text(&record.value) == value)
                         && query.option("key").is_none_or(|key| text(&record.key) == key)
                         && (query.option("keyed").is_none() || record.key.is_some())
                 };
-                records().iter().filter(counts).count() as i64
+                records().iter().filter(is_match).count() as i64
             })
         },
     },
     Fact {
         name: "home",
         subject: "Partition of the newest record in {}",
-        about: "`home(t, key=k, by=c)`: the partition of the key's newest record, or `none`; `by` looks only at the records of one client",
+        doc: "`home(t, key=k, by=c)`: the partition of the key's newest record, or `none`; `by` looks only at the records of one client",
         evaluate: |cluster, query| {
             let newest = cluster.newest(query);
             newest.map_or(Value::text("none"), |(partition, _)| Value::count(partition))
@@ -88,7 +90,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "latest",
         subject: "Newest value in {}",
-        about: "`latest(t, key=k)`: the key's newest value, or `none` after a tombstone",
+        doc: "`latest(t, key=k)`: the key's newest value, or `none` after a tombstone",
         evaluate: |cluster, query| {
             let value = cluster.newest(query).and_then(|(_, record)| record.value);
             value.map_or(Value::text("none"), |value| Value::text(String::from_utf8_lossy(&value)))
@@ -97,28 +99,29 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "lost",
         subject: "Lost records of {}",
-        about: "`lost(t)`: records that were acknowledged at least 5 s ago, but that the leader does not have",
+        doc: "`lost(t)`: records that were acknowledged at least 5 s ago, but that the leader does not have",
         evaluate: |cluster, query| {
             let stored: BTreeSet<Bytes> =
-                cluster.records_of(&query.about).into_iter().filter_map(|(_, record)| record.value).collect();
+                cluster.records_of(&query.argument).into_iter().filter_map(|(_, record)| record.value).collect();
             // Newer records may be on their way to the leader, or to its followers.
             let is_settled = |at: Instant| at + LOST_AFTER <= cluster.now();
-            let is_lost = |sent: &&Sent| sent.acknowledged_at.is_some_and(is_settled) && !stored.contains(&sent.value);
-            Value::count(cluster.facts.sent_to(&query.about).filter(is_lost).count())
+            let is_lost =
+                |sent: &&SentRecord| sent.acknowledged_at.is_some_and(is_settled) && !stored.contains(&sent.value);
+            Value::count(cluster.facts.sent_to(&query.argument).filter(is_lost).count())
         },
     },
     Fact {
         name: "doubled",
         subject: "Repeated records in {}",
-        about: "`doubled(t, by=c)`: records that a retry has duplicated",
+        doc: "`doubled(t, by=c)`: records that a retry has duplicated",
         evaluate: |cluster, query| {
             let mut stored: BTreeMap<Bytes, i64> = BTreeMap::new();
-            for (_, record) in cluster.records_of(&query.about) {
+            for (_, record) in cluster.records_of(&query.argument) {
                 *stored.entry(record.value.unwrap_or_default()).or_default() += 1;
             }
             let by = query.option("by");
             let mut sent: BTreeMap<&Bytes, i64> = BTreeMap::new();
-            for record in cluster.facts.sent_to(&query.about).filter(|sent| by.is_none_or(|by| sent.client == by)) {
+            for record in cluster.facts.sent_to(&query.argument).filter(|sent| by.is_none_or(|by| sent.client == by)) {
                 *sent.entry(&record.value).or_default() += 1;
             }
             let repeated =
@@ -129,65 +132,69 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "rate",
         subject: "Records per second of {}",
-        about: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
-        evaluate: |cluster, query| Value::Number(cluster.facts.rate(&query.about, cluster.now())),
+        doc: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
+        evaluate: |cluster, query| Value::Number(cluster.facts.rate(&query.argument, cluster.now())),
     },
     Fact {
         name: "batch",
         subject: "Records per batch of {}",
-        about: "`batch(c)`: the average size of a producer's batches, in the last 10 s",
-        evaluate: |cluster, query| Value::Number(cluster.facts.records_per_batch(&query.about, cluster.now())),
+        doc: "`batch(c)`: the average size of a producer's batches, in the last 10 s",
+        evaluate: |cluster, query| Value::Number(cluster.facts.records_per_batch(&query.argument, cluster.now())),
     },
     Fact {
         name: "retried",
         subject: "Batches that {} has sent again",
-        about: "`retried(c)`: batches that a producer has sent again",
-        evaluate: |cluster, query| Value::count(cluster.facts.retried.get(&query.about).copied().unwrap_or_default()),
+        doc: "`retried(c)`: batches that a producer has sent again",
+        evaluate: |cluster, query| {
+            Value::count(cluster.facts.retried.get(&query.argument).copied().unwrap_or_default())
+        },
     },
     Fact {
         name: "refused",
         subject: "Responses with {}",
-        about: "`refused(NOT_ENOUGH_REPLICAS)`: how often producers got this error",
+        doc: "`refused(NOT_ENOUGH_REPLICAS)`: how often producers got this error",
         evaluate: |cluster, query| {
-            let of_code = |(code, _): &(&i16, &u64)| {
-                ErrorCode::from_code(**code).is_some_and(|error| error.name() == query.about)
+            let has_code = |(code, _): &(&i16, &u64)| {
+                ErrorCode::from_code(**code).is_some_and(|error| error.name() == query.argument)
             };
-            Value::count(cluster.facts.refused.iter().filter(of_code).map(|(_, count)| *count).sum::<u64>())
+            Value::count(cluster.facts.produce_errors.iter().filter(has_code).map(|(_, count)| *count).sum::<u64>())
         },
     },
     Fact {
         name: "members",
         subject: "Members of {}",
-        about: "`members(g)`: how many a group has",
-        evaluate: |cluster, query| Value::count(cluster.group(&query.about).map_or(0, |group| group.members.len())),
+        doc: "`members(g)`: how many a group has",
+        evaluate: |cluster, query| Value::count(cluster.group(&query.argument).map_or(0, |group| group.members.len())),
     },
     Fact {
         name: "owned",
         subject: "Partitions of each member of {}",
-        about: "`owned(g)`: the partitions of each member, largest first, such as `2+1`; `none` during a rebalance",
+        doc: "`owned(g)`: the partitions of each member, largest first, such as `2+1`; `none` during a rebalance",
         evaluate: |cluster, query| {
-            let Some(group) = cluster.group(&query.about).filter(|group| group.state == StateName::Stable) else {
+            let Some(group) = cluster.group(&query.argument).filter(|group| group.state == StateName::Stable) else {
                 return Value::text("none");
             };
             let mut owned: Vec<usize> = group.members.iter().map(|member| member.assignment.len()).collect();
             owned.sort_unstable_by(|one, other| other.cmp(one));
             let text = owned.iter().map(usize::to_string).collect::<Vec<_>>().join("+");
-            // A single member has a plain number.
+            // With a single member, the value is a number.
             text.parse().map_or(Value::Text(text), Value::Number)
         },
     },
     Fact {
         name: "moved",
         subject: "Partitions that {} has given back",
-        about: "`moved(g)`: partitions that were revoked since a member last joined or left",
-        evaluate: |cluster, query| Value::count(cluster.facts.moved.get(&query.about).copied().unwrap_or_default()),
+        doc: "`moved(g)`: partitions that were revoked since a member last joined or left",
+        evaluate: |cluster, query| {
+            Value::count(cluster.facts.revoked_partitions.get(&query.argument).copied().unwrap_or_default())
+        },
     },
     Fact {
         name: "lag",
         subject: "Lag of {}",
-        about: "`lag(g)`: records that the group has not committed yet, as kafka-consumer-groups.sh counts them",
+        doc: "`lag(g)`: records that the group has not committed yet, as kafka-consumer-groups.sh counts them",
         evaluate: |cluster, query| {
-            let offsets = cluster.group(&query.about).map_or(&[][..], |group| &group.offsets);
+            let offsets = cluster.group(&query.argument).map_or(&[][..], |group| &group.offsets);
             let lag = offsets.iter().filter_map(|committed| {
                 let (_, log) = cluster.log(&committed.topic, committed.partition)?;
                 Some((log.high_watermark - committed.offset).max(0))
@@ -198,26 +205,30 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "handled",
         subject: "Records that {} has read",
-        about: "`handled(g)`: records that the group has handled, each counted once",
-        evaluate: |cluster, query| Value::count(cluster.facts.handled.get(&query.about).map_or(0, Handled::count)),
+        doc: "`handled(g)`: records that the group has handled, each counted once",
+        evaluate: |cluster, query| {
+            Value::count(cluster.facts.handled.get(&query.argument).map_or(0, HandledRecords::count))
+        },
     },
     Fact {
         name: "repeated",
         subject: "Records that {} has read again",
-        about: "`repeated(g)`: how often the group has handled a record again",
+        doc: "`repeated(g)`: how often the group has handled a record again",
         evaluate: |cluster, query| {
-            Value::count(cluster.facts.handled.get(&query.about).map_or(0, |handled| handled.repeated))
+            Value::count(cluster.facts.handled.get(&query.argument).map_or(0, |handled| handled.repeated))
         },
     },
     Fact {
         name: "missed",
         subject: "Records that {} has skipped",
-        about: "`missed(g)`: records that the group has committed, but whose consumer crashed before it had handled them",
+        doc: "`missed(g)`: records that the group has committed, but whose consumer crashed before it had handled them",
         evaluate: |cluster, query| {
-            let offsets = cluster.group(&query.about).map_or(&[][..], |group| &group.offsets);
-            let unhandled = cluster.facts.handled.get(&query.about).into_iter().flat_map(|handled| &handled.unhandled);
+            let offsets = cluster.group(&query.argument).map_or(&[][..], |group| &group.offsets);
+            let unhandled =
+                cluster.facts.handled.get(&query.argument).into_iter().flat_map(|handled| &handled.unhandled);
             let is_committed = |(topic, partition, offset): &&RecordPosition| {
-                let committed = offsets.iter().find(|known| *known.topic == **topic && known.partition == *partition);
+                let committed =
+                    offsets.iter().find(|candidate| *candidate.topic == **topic && candidate.partition == *partition);
                 committed.is_some_and(|committed| *offset < committed.offset)
             };
             Value::count(unhandled.filter(is_committed).count())
@@ -226,40 +237,40 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "among",
         subject: "Records among the last 50 of {}",
-        about: "`among(g, swapped)` and `among(g, aborted)`: of the last 50 records that the group has handled, those that came after a later step of their order, and those from aborted transactions",
+        doc: "`among(g, swapped)` and `among(g, aborted)`: of the last 50 records that the group has handled, those that came after a later step of their order, and those from aborted transactions",
         evaluate: |cluster, query| {
-            let group = &query.about;
+            let group = &query.argument;
             Value::count(match query.option("aborted") {
                 Some(_) => cluster.facts.aborted_among(group),
-                None => cluster.facts.handled.get(group).map_or(0, Handled::swapped),
+                None => cluster.facts.handled.get(group).map_or(0, HandledRecords::out_of_order_count),
             })
         },
     },
     Fact {
         name: "crashes",
         subject: "Crashes of {}",
-        about: "`crashes(c)`: how often a client has crashed",
+        doc: "`crashes(c)`: how often a client has crashed",
         evaluate: |cluster, query| {
-            let of_client = |(name, _): &(&String, &u64)| matches(&query.about, name);
-            Value::count(cluster.facts.crashes.iter().filter(of_client).map(|(_, count)| *count).sum::<u64>())
+            let is_from_client = |(name, _): &(&String, &u64)| matches(&query.argument, name);
+            Value::count(cluster.facts.crashes.iter().filter(is_from_client).map(|(_, count)| *count).sum::<u64>())
         },
     },
     Fact {
         name: "starts",
         subject: "Starts of {}",
-        about: "`starts(n)`: how often a node has started since the lesson began; `starts(*)` is the least of all brokers",
+        doc: "`starts(n)`: how often a node has started since the lesson began; `starts(*)` is the least of all brokers",
         evaluate: |cluster, query| {
             let snapshot = cluster.world.snapshot();
             let brokers = snapshot.nodes.iter().filter(|node| node.is_broker).map(|node| node.id.0);
-            let chosen = brokers.filter(|id| matches(&query.about, &id.to_string()));
-            let starts = chosen.map(|id| cluster.facts.starts.get(&id).copied().unwrap_or_default());
+            let selected = brokers.filter(|id| matches(&query.argument, &id.to_string()));
+            let starts = selected.map(|id| cluster.facts.starts.get(&id).copied().unwrap_or_default());
             Value::count(starts.min().unwrap_or_default())
         },
     },
     Fact {
         name: "brokers",
         subject: "Running brokers",
-        about: "`brokers()`: how many are running",
+        doc: "`brokers()`: how many are running",
         evaluate: |cluster, _| {
             let nodes = cluster.world.snapshot().nodes;
             Value::count(nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).count())
@@ -268,19 +279,19 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "controller",
         subject: "Active controller",
-        about: "`controller()`: the id of the active controller, or `none`",
+        doc: "`controller()`: the id of the active controller, or `none`",
         evaluate: |cluster, _| {
-            let leads = |view: &&NodeView| view.controller.leader == Some(view.node_id.0);
-            let active = cluster.views.iter().filter(leads).max_by_key(|view| view.controller.epoch);
+            let is_leader = |view: &&NodeView| view.controller.leader == Some(view.node_id.0);
+            let active = cluster.views.iter().filter(is_leader).max_by_key(|view| view.controller.epoch);
             active.map_or(Value::text("none"), |view| Value::count(view.node_id.0))
         },
     },
     Fact {
         name: "isr",
         subject: "Brokers in sync for {}",
-        about: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
+        doc: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
         evaluate: |cluster, query| {
-            let (topic, partition) = query.about.rsplit_once('-').unwrap_or((&query.about, "0"));
+            let (topic, partition) = query.argument.rsplit_once('-').unwrap_or((&query.argument, "0"));
             let found = partition.parse().ok().and_then(|partition| cluster.partition(topic, partition));
             let mut isr = found.map(|partition| partition.isr.clone()).unwrap_or_default();
             isr.sort_unstable();
@@ -291,19 +302,19 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "insync",
         subject: "In-sync replicas of {}",
-        about: "`insync(t)`: how many replicas are in sync, in the worst partition",
+        doc: "`insync(t)`: how many replicas are in sync, in the worst partition",
         evaluate: |cluster, query| {
-            let partitions = cluster.topic(&query.about).map_or(&[][..], |topic| &topic.partitions);
+            let partitions = cluster.topic(&query.argument).map_or(&[][..], |topic| &topic.partitions);
             Value::count(partitions.iter().map(|partition| partition.isr.len()).min().unwrap_or_default())
         },
     },
     Fact {
         name: "offline",
         subject: "Partitions of {} without a leader",
-        about: "`offline(t)`: how many partitions have no running leader",
+        doc: "`offline(t)`: how many partitions have no running leader",
         evaluate: |cluster, query| {
-            let partitions = cluster.topic(&query.about).map_or(&[][..], |topic| &topic.partitions);
-            let is_offline = |partition: &&PartitionView| cluster.log(&query.about, partition.partition).is_none();
+            let partitions = cluster.topic(&query.argument).map_or(&[][..], |topic| &topic.partitions);
+            let is_offline = |partition: &&PartitionView| cluster.log(&query.argument, partition.partition).is_none();
             Value::count(partitions.iter().filter(is_offline).count())
         },
     },
@@ -312,9 +323,9 @@ pub const FACTS: &[Fact] = &[
 /// After this time, an acknowledged record that cannot be found is lost.
 const LOST_AFTER: Duration = Duration::from_secs(5);
 
-/// Whether a name is `pattern`, or begins with it if the pattern ends with `*`.
+/// Matches a name against a pattern, in which a trailing `*` is a wildcard.
 fn matches(pattern: &str, name: &str) -> bool {
-    pattern.strip_suffix('*').map_or(pattern == name, |beginning| name.starts_with(beginning))
+    pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
 }
 
 /// The state of a cluster at one point in time.
@@ -341,15 +352,15 @@ impl<'a> ClusterState<'a> {
     }
 
     fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionView> {
-        self.topic(topic)?.partitions.iter().find(|known| known.partition == partition)
+        self.topic(topic)?.partitions.iter().find(|candidate| candidate.partition == partition)
     }
 
     /// The log of a partition's leader, if it is running.
     fn log(&self, topic: &str, partition: i32) -> Option<(&NodeView, &LogView)> {
         let leader = self.partition(topic, partition)?.leader;
         let view = self.views.iter().find(|view| view.node_id.0 == leader && view.is_ready)?;
-        let topic = view.topics.iter().find(|known| &*known.name == topic)?;
-        let partition = topic.partitions.iter().find(|known| known.partition == partition)?;
+        let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
+        let partition = topic.partitions.iter().find(|candidate| candidate.partition == partition)?;
         Some((view, partition.log.as_ref()?))
     }
 
@@ -365,42 +376,44 @@ impl<'a> ClusterState<'a> {
     /// All records of a topic with their partitions.
     fn records_of(&self, topic: &str) -> Vec<(i32, Record)> {
         let partitions = self.topic(topic).map_or(&[][..], |topic| &topic.partitions);
-        let of = |partition: &PartitionView| {
+        let read_partition = |partition: &PartitionView| {
             let partition = partition.partition;
             self.records(topic, partition).into_iter().map(move |record| (partition, record))
         };
-        partitions.iter().flat_map(of).collect()
+        partitions.iter().flat_map(read_partition).collect()
     }
 
     /// The newest record with the key of a query.
     fn newest(&self, query: &Query) -> Option<(i32, Record)> {
         let key = query.option("key")?;
         let by = query.option("by");
-        let of_client = |record: &Record| by.is_none_or(|by| self.facts.has_sent(by, record.batch_crc));
-        let mut records = self.records_of(&query.about);
-        records.retain(|(_, record)| record.key.as_deref() == Some(key.as_bytes()) && of_client(record));
-        records.into_iter().max_by_key(|(_, record)| record.at)
+        let is_from_client = |record: &Record| by.is_none_or(|by| self.facts.has_sent(by, record.batch_crc));
+        let mut records = self.records_of(&query.argument);
+        records.retain(|(_, record)| record.key.as_deref() == Some(key.as_bytes()) && is_from_client(record));
+        records.into_iter().max_by_key(|(_, record)| record.timestamp)
     }
 
-    /// Adds up a number over the partitions of a topic (`orders`), or returns that of one (`orders-0`) or the least of
-    /// all (`orders-*`).
+    /// Computes a number per partition, and returns the sum (`orders`), one partition's value (`orders-0`) or the
+    /// minimum (`orders-*`).
     fn aggregate(&self, query: &Query, number: impl Fn(&dyn Fn() -> Vec<Record>, &LogView) -> i64) -> Value {
-        let about = &*query.about;
-        let (name, only) = match about.strip_suffix("-*") {
+        let argument = &*query.argument;
+        let (name, selected_partition) = match argument.strip_suffix("-*") {
             Some(name) => (name, None),
-            None if self.topic(about).is_some() => (about, None),
-            None => match about.rsplit_once('-').map(|(name, partition)| (name, partition.parse::<i32>())) {
+            None if self.topic(argument).is_some() => (argument, None),
+            None => match argument.rsplit_once('-').map(|(name, partition)| (name, partition.parse::<i32>())) {
                 Some((name, Ok(partition))) => (name, Some(partition)),
-                _ => (about, None),
+                _ => (argument, None),
             },
         };
         let partitions = self.topic(name).map_or(&[][..], |topic| &topic.partitions);
-        let chosen =
-            partitions.iter().map(|known| known.partition).filter(|known| only.is_none_or(|only| only == *known));
-        let numbers = chosen.map(|partition| {
+        let selected = partitions
+            .iter()
+            .map(|candidate| candidate.partition)
+            .filter(|index| selected_partition.is_none_or(|selected| selected == *index));
+        let numbers = selected.map(|partition| {
             self.log(name, partition).map_or(0, |(_, log)| number(&|| self.records(name, partition), log))
         });
-        Value::count(if about.ends_with("-*") { numbers.min().unwrap_or_default() } else { numbers.sum() })
+        Value::count(if argument.ends_with("-*") { numbers.min().unwrap_or_default() } else { numbers.sum() })
     }
 
     fn group(&self, name: &str) -> Option<&GroupView> {

@@ -1,7 +1,7 @@
 //! Decides which records compaction keeps, and rewrites the batches.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{self, BatchBuilder, BatchError, BatchOptions, BatchView, Record};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
@@ -17,12 +17,12 @@ pub(crate) struct Filter {
     pub map: OffsetMap,
     pub transactions: CleanedTransactions,
     /// The time at which the round began.
-    pub now: Wall,
+    pub now: WallTime,
     pub delete_retention_ms: i64,
     /// The batch that ends here is kept even without records, to preserve the end offset of the last segment.
     pub first_uncleanable: i64,
-    /// Whether to keep each record of the current batch. A field, so that the memory is reused.
-    kept: Vec<bool>,
+    /// Scratch buffer, reused across batches: whether to keep each record of the current batch.
+    keep_flags: Vec<bool>,
 }
 
 /// A batch after filtering.
@@ -54,11 +54,11 @@ impl Filter {
     pub fn new(
         map: OffsetMap,
         transactions: CleanedTransactions,
-        now: Wall,
+        now: WallTime,
         delete_retention_ms: i64,
         first_uncleanable: i64,
     ) -> Self {
-        Self { map, transactions, now, delete_retention_ms, first_uncleanable, kept: Vec::new() }
+        Self { map, transactions, now, delete_retention_ms, first_uncleanable, keep_flags: Vec::new() }
     }
 
     pub fn filter(&mut self, batch: &BatchView<'_>, producers: &ProducerStates) -> Result<Filtered, BatchError> {
@@ -78,14 +78,14 @@ impl Filter {
             return filtered(FilteredBatch::Deleted, 0);
         }
         let records = batch.records(MAX_DECOMPRESSED)?;
-        self.kept.clear();
+        self.keep_flags.clear();
         let (mut kept, mut has_tombstone) = (0, false);
         for record in &records {
             let record = record?;
             let keep = !delete_all && (batch.is_control() || self.should_keep(&record, is_past_horizon));
             kept += u64::from(keep);
             has_tombstone |= keep && record.value.is_none();
-            self.kept.push(keep);
+            self.keep_flags.push(keep);
         }
         if kept == 0 {
             return match retention {
@@ -98,7 +98,7 @@ impl Filter {
             };
         }
         let needs_horizon = (has_tombstone || (is_obsolete && batch.is_control())) && batch.delete_horizon().is_none();
-        if kept == self.kept.len() as u64 && !needs_horizon {
+        if kept == self.keep_flags.len() as u64 && !needs_horizon {
             return filtered(FilteredBatch::Unchanged, kept);
         }
         let horizon = if needs_horizon {
@@ -134,7 +134,7 @@ impl Filter {
         is_latest && (record.value.is_some() || !is_past_horizon)
     }
 
-    /// Builds the batch again with the kept records at their old offsets.
+    /// Rebuilds the batch from the retained records, which keep their offsets.
     fn rewrite(
         &self,
         batch: &BatchView<'_>,
@@ -154,7 +154,7 @@ impl Filter {
             control: batch.is_control(),
             delete_horizon,
         });
-        for (record, _) in records.iter().zip(&self.kept).filter(|(_, keep)| **keep) {
+        for (record, _) in records.iter().zip(&self.keep_flags).filter(|(_, keep)| **keep) {
             let record = record?;
             builder.append_at(record.offset_delta, record.timestamp, record.key, record.value, record.headers);
         }

@@ -16,7 +16,7 @@ mod transactions;
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{self, BatchError, BatchView};
 
 use crate::header::BatchHeader;
@@ -87,7 +87,7 @@ enum Phase {
         position: u64,
         transactions: CleanedTransactions,
     },
-    /// Writing the segment that will replace a group. `groups` are the following ones.
+    /// Writing the segment that will replace a group. `groups` are still to be rewritten.
     Rewriting {
         output: Box<Output>,
         groups: VecDeque<Vec<i64>>,
@@ -126,7 +126,7 @@ const READ_SIZE: u64 = 1 << 20;
 
 impl Log {
     /// Begins a round of compaction. No segment is deleted until it is done or abandoned.
-    pub fn begin_cleaning(&mut self, range: CleanableRange, limits: MapLimits, now: Wall) -> Cleaning {
+    pub fn begin_cleaning(&mut self, range: CleanableRange, limits: MapLimits, now: WallTime) -> Cleaning {
         self.is_cleaning = true;
         let aborted = |from| CleanedTransactions::new(self.aborted_between(from, range.first_uncleanable));
         let first = self.segment_at(range.first_dirty);
@@ -149,9 +149,9 @@ impl Log {
         let max_index = u64::from(self.config.segment_index_bytes);
         let mut groups: VecDeque<Vec<i64>> = VecDeque::new();
         let (mut size, mut offsets, mut times) = (0, 0, 0);
-        for (at, segment) in segments.iter().enumerate() {
+        for (index, segment) in segments.iter().enumerate() {
             let (offsets_len, times_len) = index_sizes(segment);
-            let last = segments.get(at + 1).map_or(first_uncleanable, |next| next.base_offset) - 1;
+            let last = segments.get(index + 1).map_or(first_uncleanable, |next| next.base_offset) - 1;
             let fits = |group: &&mut Vec<i64>| {
                 size + segment.size <= u64::from(self.config.segment_bytes)
                     && offsets + offsets_len <= max_index
@@ -207,7 +207,7 @@ impl Cleaning {
         }
     }
 
-    /// Takes the bytes of [`CleanStep::Load`].
+    /// Accepts the bytes that [`CleanStep::Load`] requested.
     pub fn add_loaded(&mut self, range: &ReadRange, bytes: Bytes) {
         if let Some((segment, _)) = crate::segment::FileKind::parse(range.file.base_name()) {
             self.loaded = Some(Chunk { segment, position: range.position, bytes });
@@ -221,7 +221,7 @@ impl Cleaning {
     }
 
     /// Reports that the ops of [`CleanStep::Store`] are stored.
-    pub fn handle_stored(&mut self, log: &mut Log, now: Wall) {
+    pub fn handle_stored(&mut self, log: &mut Log, now: WallTime) {
         match std::mem::replace(&mut self.phase, Phase::Done) {
             Phase::Swapping { output, groups } => {
                 self.result.segments_before += output.group.len();
@@ -243,7 +243,7 @@ impl Cleaning {
         }
     }
 
-    /// Maps the keys of the next bytes.
+    /// Adds the keys of the next chunk to the offset map.
     fn map(&mut self, log: &Log) -> Result<Progress, CleanError> {
         let Phase::Mapping { segment: index, position, .. } = &self.phase else { return Ok(Progress::Read(0)) };
         let (index, position) = (*index, *position);
@@ -277,10 +277,10 @@ impl Cleaning {
         Ok(Progress::Read(read as u64))
     }
 
-    fn continue_mapping(&mut self, to: usize, at: u64) {
+    fn continue_mapping(&mut self, new_segment: usize, new_position: u64) {
         if let Phase::Mapping { segment, position, .. } = &mut self.phase {
-            *segment = to;
-            *position = at;
+            *segment = new_segment;
+            *position = new_position;
         }
     }
 
@@ -299,7 +299,7 @@ impl Cleaning {
         };
     }
 
-    /// Writes the remaining records of the next bytes, or completes the new segment.
+    /// Writes the retained records of the next chunk, or completes the new segment.
     fn rewrite(&mut self, log: &mut Log) -> Result<Progress, CleanError> {
         let Phase::Rewriting { output, .. } = &mut self.phase else { return Ok(Progress::Read(0)) };
         let Some(&base) = output.group.get(output.read) else { return Ok(self.begin_swap(log)) };
@@ -319,8 +319,9 @@ impl Cleaning {
         let (mut kept, mut read) = (BytesMut::new(), 0);
         for view in batch::batches(&bytes) {
             let Some(view) = self.check_batch(view, &segment, position + read as u64)? else { break };
-            let at = position + read as u64;
-            let filtered = self.filter.filter(&view, &log.producers).map_err(|error| corrupt(&segment, at, &error))?;
+            let batch_position = position + read as u64;
+            let filtered =
+                self.filter.filter(&view, &log.producers).map_err(|error| corrupt(&segment, batch_position, &error))?;
             self.result.records_before += u64::try_from(view.count()).unwrap_or(0);
             self.result.records_after += filtered.records_kept;
             read += view.size();
@@ -351,7 +352,7 @@ impl Cleaning {
         let Phase::Rewriting { mut output, groups } = std::mem::replace(&mut self.phase, Phase::Done) else {
             return Progress::Read(0);
         };
-        output.segment.index_time();
+        output.segment.update_time_index();
         let ops = swap::replace_ops(log, &output.segment, &output.group);
         self.phase = Phase::Swapping { output, groups };
         Progress::Needs(CleanStep::Store(ops))
@@ -375,12 +376,12 @@ impl Cleaning {
         }
     }
 
-    /// Checks a batch of the read bytes. Returns `None` if the bytes end within it.
+    /// Validates a batch of the current chunk. Returns `None` if the chunk ends within the batch.
     fn check_batch<'a>(
         &mut self,
         view: Result<BatchView<'a>, BatchError>,
         segment: &Segment,
-        at: u64,
+        batch_position: u64,
     ) -> Result<Option<BatchView<'a>>, CleanError> {
         match view {
             Ok(view) if view.crc_matches() => {
@@ -389,13 +390,13 @@ impl Cleaning {
             }
             Ok(view) => {
                 let error = BatchError::Crc { stored: view.crc(), computed: view.computed_crc() };
-                Err(corrupt(segment, at, &error))
+                Err(corrupt(segment, batch_position, &error))
             }
-            Err(BatchError::Torn { needed, .. }) if at + needed as u64 <= segment.size => {
+            Err(BatchError::Torn { needed, .. }) if batch_position + needed as u64 <= segment.size => {
                 self.read_size = READ_SIZE.max(needed as u64);
                 Ok(None)
             }
-            Err(error) => Err(corrupt(segment, at, &error)),
+            Err(error) => Err(corrupt(segment, batch_position, &error)),
         }
     }
 }

@@ -73,17 +73,17 @@ impl OffsetMap {
         }
         let hash = siphash128(key);
         let slots = Arc::make_mut(&mut self.slots);
-        let at = find_slot(slots, hash);
-        self.len += usize::from(slots[at].offset < 0);
-        slots[at] = Slot { hash, offset };
+        let index = find_slot(slots, hash);
+        self.len += usize::from(slots[index].offset < 0);
+        slots[index] = Slot { hash, offset };
         self.latest_offset = offset;
     }
 
     fn grow(&mut self) {
         let mut slots = vec![FREE; (self.slots.len() * 2).min(self.max_slots)];
         for slot in self.slots.iter().filter(|slot| slot.offset >= 0) {
-            let at = find_slot(&slots, slot.hash);
-            slots[at] = *slot;
+            let index = find_slot(&slots, slot.hash);
+            slots[index] = *slot;
         }
         self.slots = Arc::new(slots);
     }
@@ -91,11 +91,11 @@ impl OffsetMap {
 
 /// Returns the slot of a hash, or the free slot where it belongs.
 fn find_slot(slots: &[Slot], hash: [u64; 2]) -> usize {
-    let mut at = ((u128::from(hash[0]) * slots.len() as u128) >> 64) as usize;
-    while slots[at].offset >= 0 && slots[at].hash != hash {
-        at = if at + 1 == slots.len() { 0 } else { at + 1 };
+    let mut index = ((u128::from(hash[0]) * slots.len() as u128) >> 64) as usize;
+    while slots[index].offset >= 0 && slots[index].hash != hash {
+        index = if index + 1 == slots.len() { 0 } else { index + 1 };
     }
-    at
+    index
 }
 
 /// SipHash-2-4 with 128 bits of output and a fixed key.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shore_base::Wall;
+use shore_base::WallTime;
 
 use crate::log::Log;
 use crate::segment::Segment;
@@ -43,14 +43,14 @@ const BILLION: u128 = 1_000_000_000;
 impl Log {
     /// Returns the part of the log that could be cleaned now, or `None` if the log cannot be compacted. `cleaned_to` is
     /// the offset that the last round reached.
-    pub fn cleanable_range(&self, cleaned_to: Option<i64>, now: Wall) -> Option<CleanableRange> {
+    pub fn cleanable_range(&self, cleaned_to: Option<i64>, now: WallTime) -> Option<CleanableRange> {
         if !self.config.cleanup_policy.compact || self.is_cleaning || self.is_repairing {
             return None;
         }
-        let known = self.start_offset..=self.end_offset;
-        let first_dirty = cleaned_to.filter(|to| known.contains(to)).unwrap_or(self.start_offset);
+        let log_range = self.start_offset..=self.end_offset;
+        let first_dirty = cleaned_to.filter(|to| log_range.contains(to)).unwrap_or(self.start_offset);
         // Only stored segments can be cleaned.
-        let (last, _) = self.stored_to();
+        let (last, _) = self.stored_position();
         let (closed, last) = (&self.segments[..last], self.segments[last].base_offset);
         let dirty = &closed[self.segment_at(first_dirty).min(closed.len())..];
         let before = |lag: i64| now.as_millis().saturating_sub(lag.max(0));
@@ -59,18 +59,18 @@ impl Log {
         let bound = self.last_stable_offset().min(last).min(too_new.map_or(i64::MAX, |segment| segment.base_offset));
         let bound = bound.max(first_dirty);
         // Only complete segments are cleaned.
-        let uncleanable = if bound >= last { closed.len() } else { self.segment_at(bound) };
-        let first_uncleanable = self.segments[uncleanable].base_offset;
+        let uncleanable_index = if bound >= last { closed.len() } else { self.segment_at(bound) };
+        let first_uncleanable = self.segments[uncleanable_index].base_offset;
         let sizes = |segments: &[Arc<Segment>]| segments.iter().map(|segment| segment.size).sum::<u64>();
-        let first = self.segment_at(first_dirty.min(first_uncleanable)).min(uncleanable);
-        let overdue = before(self.config.max_compaction_lag_ms);
+        let first = self.segment_at(first_dirty.min(first_uncleanable)).min(uncleanable_index);
+        let overdue_before = before(self.config.max_compaction_lag_ms);
         let first_timestamp = |segment: &Arc<Segment>| segment.first_timestamp.unwrap_or(segment.max_timestamp);
         Some(CleanableRange {
             first_dirty,
             first_uncleanable,
             clean_bytes: sizes(&self.segments[..self.segments.partition_point(|it| it.base_offset < first_dirty)]),
-            dirty_bytes: sizes(&self.segments[first..uncleanable]),
-            is_overdue: dirty.iter().map(first_timestamp).any(|first| first > 0 && first < overdue),
+            dirty_bytes: sizes(&self.segments[first..uncleanable_index]),
+            is_overdue: dirty.iter().map(first_timestamp).any(|first| first > 0 && first < overdue_before),
         })
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 
 use crate::log::{DELETED_SUFFIX, Log};
 use crate::segment::{FileKind, Indexes, Segment};
@@ -15,7 +15,7 @@ pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 /// The suffix of finished files. Recovery replaces the old segments by them.
 pub(crate) const SWAP_SUFFIX: &str = ".swap";
 
-const PARTS: [FileKind; 4] = [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
+const SEGMENT_FILE_KINDS: [FileKind; 4] = [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
 
 fn add_suffix(file: &FileName, suffix: &str) -> FileName {
     FileName::new(format!("{file}{suffix}"))
@@ -52,7 +52,7 @@ pub(super) fn replace_ops(log: &Log, new: &Segment, group: &[i64]) -> Vec<StoreO
         ops.push(StoreOp::Replace { file: add_suffix(&file(kind), CLEANED_SUFFIX), bytes });
     }
     ops.push(StoreOp::Sync);
-    for kind in PARTS {
+    for kind in SEGMENT_FILE_KINDS {
         let file = file(kind);
         ops.push(StoreOp::Rename { from: add_suffix(&file, CLEANED_SUFFIX), to: add_suffix(&file, SWAP_SUFFIX) });
     }
@@ -64,7 +64,7 @@ pub(super) fn replace_ops(log: &Log, new: &Segment, group: &[i64]) -> Vec<StoreO
     if new.aborted.is_empty() {
         ops.push(StoreOp::Delete { file: file(FileKind::TxnIndex) });
     }
-    for kind in PARTS {
+    for kind in SEGMENT_FILE_KINDS {
         let file = file(kind);
         ops.push(StoreOp::Rename { from: add_suffix(&file, SWAP_SUFFIX), to: file });
     }
@@ -79,7 +79,7 @@ fn other_files<'a>(log: &'a Log, group: &'a [i64]) -> impl Iterator<Item = FileN
 
 impl Log {
     /// Replaces a group of segments in memory after the store has replaced their files.
-    pub(super) fn replace_segments(&mut self, mut new: Segment, group: &[i64], now: Wall) {
+    pub(super) fn replace_segments(&mut self, mut new: Segment, group: &[i64], now: WallTime) {
         let first = self.segment_at(group[0]);
         let deleted: Vec<FileName> = other_files(self, group).map(|file| add_suffix(&file, DELETED_SUFFIX)).collect();
         group[1..].iter().for_each(|base| {
@@ -91,7 +91,7 @@ impl Log {
         }
         self.segments.splice(first..first + group.len(), [Arc::new(new)]);
         if !deleted.is_empty() {
-            let due = Wall::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
+            let due = WallTime::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
             self.pending_deletions.push_back((due, deleted));
         }
         self.arena.shrink();

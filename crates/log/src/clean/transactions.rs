@@ -11,7 +11,7 @@ pub(crate) struct CleanedTransactions {
     /// Sorted by first offset.
     aborted: Vec<AbortedTransaction>,
     /// The number of aborted transactions that have begun.
-    begun: usize,
+    begun_count: usize,
     /// The aborted transactions whose marker was not read yet, by producer id, and whether they have records.
     ongoing_aborted: BTreeMap<i64, (AbortedTransaction, bool)>,
     /// The producer ids of committed transactions whose marker was not read yet.
@@ -30,14 +30,14 @@ pub(crate) enum ControlBatch {
 impl CleanedTransactions {
     pub fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_by_key(|transaction| transaction.first_offset);
-        Self { aborted, begun: 0, ongoing_aborted: BTreeMap::new(), ongoing_committed: BTreeSet::new() }
+        Self { aborted, begun_count: 0, ongoing_aborted: BTreeMap::new(), ongoing_committed: BTreeSet::new() }
     }
 
     /// Begins the aborted transactions whose first offset is at most `offset`.
     fn begin_up_to(&mut self, offset: i64) {
-        while let Some(next) = self.aborted.get(self.begun).filter(|next| next.first_offset <= offset) {
+        while let Some(next) = self.aborted.get(self.begun_count).filter(|next| next.first_offset <= offset) {
             self.ongoing_aborted.entry(next.producer_id).or_insert((*next, false));
-            self.begun += 1;
+            self.begun_count += 1;
         }
     }
 

@@ -16,7 +16,7 @@ use crate::verification::Verifications;
 pub use checks::ProducerError;
 
 /// The number of batches to remember per producer. Idempotent producers have at most this many requests in flight.
-const BATCHES: usize = 5;
+const RETAINED_BATCHES: usize = 5;
 
 /// An appended batch of a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,12 +52,18 @@ pub struct ProducerEntry {
     /// The first offset of the open transaction.
     pub transaction_start: Option<i64>,
     /// The latest batches of the current epoch, oldest first.
-    batches: [Option<BatchMetadata>; BATCHES],
+    batches: [Option<BatchMetadata>; RETAINED_BATCHES],
 }
 
 impl ProducerEntry {
     fn new(epoch: i16) -> Self {
-        Self { epoch, coordinator_epoch: -1, last_timestamp: -1, transaction_start: None, batches: [None; BATCHES] }
+        Self {
+            epoch,
+            coordinator_epoch: -1,
+            last_timestamp: -1,
+            transaction_start: None,
+            batches: [None; RETAINED_BATCHES],
+        }
     }
 
     pub fn batches(&self) -> impl Iterator<Item = &BatchMetadata> {
@@ -75,7 +81,7 @@ impl ProducerEntry {
     fn set_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.epoch = epoch;
-            self.batches = [None; BATCHES];
+            self.batches = [None; RETAINED_BATCHES];
         }
     }
 
@@ -84,7 +90,7 @@ impl ProducerEntry {
             Some(free) => *free = Some(batch),
             None => {
                 self.batches.rotate_left(1);
-                self.batches[BATCHES - 1] = Some(batch);
+                self.batches[RETAINED_BATCHES - 1] = Some(batch);
             }
         }
     }
@@ -225,14 +231,14 @@ impl ProducerStates {
         open.into_iter().chain(unreplicated).min()
     }
 
-    /// Forgets ended transactions whose marker is below the high watermark.
-    pub(crate) fn forget_stable_transactions(&mut self, high_watermark: i64) {
+    /// Removes ended transactions whose marker is below the high watermark.
+    pub(crate) fn remove_stable_transactions(&mut self, high_watermark: i64) {
         if !self.ended.is_empty() {
             self.ended.retain(|_, &mut marker| marker >= high_watermark);
         }
     }
 
-    /// Forgets producers that have not written for `expiration_ms`, except those with an open transaction.
+    /// Removes producers that have not written for `expiration_ms`, except those with an open transaction.
     pub(crate) fn expire(&mut self, now_ms: i64, expiration_ms: i64) {
         let expired = |entry: &ProducerEntry| {
             entry.transaction_start.is_none() && now_ms.saturating_sub(entry.last_timestamp) >= expiration_ms

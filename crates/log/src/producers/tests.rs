@@ -64,9 +64,9 @@ fn sequence_numbers_must_be_consecutive_within_an_epoch() {
 fn retries_of_the_last_five_batches_are_detected() {
     let batches: Vec<_> = (0..7).map(|n| batch(0, n * 2, i64::from(n) * 2, 2)).collect();
     let states = states_after(&batches);
-    for (n, repeated) in batches.iter().enumerate() {
-        let known = states.duplicate_of(repeated).map(|known| known.first_offset());
-        assert_eq!(known, (n >= 2).then_some(repeated.base_offset), "batch {n}");
+    for (n, retry) in batches.iter().enumerate() {
+        let original = states.duplicate_of(retry).map(|original| original.first_offset());
+        assert_eq!(original, (n >= 2).then_some(retry.base_offset), "batch {n}");
     }
     assert_eq!(states.duplicate_of(&batch(0, 12, 0, 1)), None, "a part of a batch is not a retry");
     assert_eq!(states.duplicate_of(&batch(1, 12, 0, 2)), None, "a batch of another epoch is not a retry");

@@ -17,13 +17,13 @@ use crate::segment::{FileKind, Indexes, Segment};
 use crate::storage::{FileEntry, ReadRange, StoreOp};
 use crate::txn_index::{self, AbortedTransaction, TxnIndex};
 
-/// The purpose of a small read.
+/// Identifies one of the small reads that precede the scan.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SmallRead {
     Epochs,
     Metadata,
     /// The last entry of a closed segment's time index.
-    LastTime {
+    LastTimeEntry {
         segment: usize,
     },
     /// The first header of a closed segment, whose timestamp compaction needs.
@@ -33,17 +33,17 @@ pub(super) enum SmallRead {
     Aborted {
         segment: usize,
     },
-    ActiveOffsets,
-    ActiveTimes,
-    ActiveFirst,
+    ActiveOffsetIndex,
+    ActiveTimeIndex,
+    ActiveFirstHeader,
 }
 
-/// The maximum size to load of a text file. Undamaged files are always smaller.
+/// The maximum number of bytes to load from a text file. Undamaged files are always smaller.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 
 impl Recovery {
     /// Finds the snapshots and the files of each segment. Deletes leftovers.
-    pub(super) fn sort_files(&mut self, files: &[FileEntry]) {
+    pub(super) fn classify_files(&mut self, files: &[FileEntry]) {
         for entry in files {
             let name = entry.file.base_name();
             match FileKind::parse(name) {
@@ -109,26 +109,26 @@ impl Recovery {
                 reads.push((kind, ReadRange { file, position: 0, len: entry.len.min(MAX_TEXT_BYTES) }));
             }
         }
-        for (segment, held) in self.log.segments.iter().enumerate() {
-            if let Some(len) = self.sizes.get(&held.base_offset).and_then(|files| files.aborted) {
-                let file = FileKind::TxnIndex.file(dir, held.base_offset);
-                reads.push((SmallRead::Aborted { segment }, ReadRange { file, position: 0, len }));
+        for (index, segment) in self.log.segments.iter().enumerate() {
+            if let Some(len) = self.sizes.get(&segment.base_offset).and_then(|files| files.aborted) {
+                let file = FileKind::TxnIndex.file(dir, segment.base_offset);
+                reads.push((SmallRead::Aborted { segment: index }, ReadRange { file, position: 0, len }));
             }
         }
         let last = self.log.segments.len() - 1;
-        for (segment, held) in self.log.segments[..last].iter().enumerate() {
-            if self.log.config.cleanup_policy.compact && held.size > 0 {
-                let file = FileKind::Log.file(dir, held.base_offset);
+        for (index, segment) in self.log.segments[..last].iter().enumerate() {
+            if self.log.config.cleanup_policy.compact && segment.size > 0 {
+                let file = FileKind::Log.file(dir, segment.base_offset);
                 reads.push((
-                    SmallRead::FirstHeader { segment },
+                    SmallRead::FirstHeader { segment: index },
                     ReadRange { file, position: 0, len: BATCH_HEADER as u64 },
                 ));
             }
-            if let Indexes::OnDisk { times_len, .. } = held.indexes {
-                let file = FileKind::TimeIndex.file(dir, held.base_offset);
+            if let Indexes::OnDisk { times_len, .. } = segment.indexes {
+                let file = FileKind::TimeIndex.file(dir, segment.base_offset);
                 let len = TimeEntry::LEN as u64;
                 if let Some(position) = times_len.checked_sub(len) {
-                    reads.push((SmallRead::LastTime { segment }, ReadRange { file, position, len }));
+                    reads.push((SmallRead::LastTimeEntry { segment: index }, ReadRange { file, position, len }));
                 }
             }
         }
@@ -136,16 +136,16 @@ impl Recovery {
         let on_disk = self.sizes.get(&base).copied().unwrap_or_default();
         if let (Some(offsets), Some(times)) = (on_disk.offsets, on_disk.times) {
             let file = FileKind::Index.file(dir, base);
-            reads.push((SmallRead::ActiveOffsets, ReadRange { file, position: 0, len: offsets }));
+            reads.push((SmallRead::ActiveOffsetIndex, ReadRange { file, position: 0, len: offsets }));
             let file = FileKind::TimeIndex.file(dir, base);
-            reads.push((SmallRead::ActiveTimes, ReadRange { file, position: 0, len: times }));
+            reads.push((SmallRead::ActiveTimeIndex, ReadRange { file, position: 0, len: times }));
             let file = FileKind::Log.file(dir, base);
-            reads.push((SmallRead::ActiveFirst, ReadRange { file, position: 0, len: BATCH_HEADER as u64 }));
+            reads.push((SmallRead::ActiveFirstHeader, ReadRange { file, position: 0, len: BATCH_HEADER as u64 }));
         }
         reads
     }
 
-    pub(super) fn add_small(&mut self, kind: SmallRead, bytes: Bytes) {
+    pub(super) fn add_small_read(&mut self, kind: SmallRead, bytes: Bytes) {
         match kind {
             SmallRead::Epochs => {
                 if let Some(epochs) = EpochCache::decode(&bytes) {
@@ -154,7 +154,7 @@ impl Recovery {
                 }
             }
             SmallRead::Metadata => self.log.topic_id = parse_topic_id(&bytes),
-            SmallRead::LastTime { segment } => {
+            SmallRead::LastTimeEntry { segment } => {
                 let segment = Arc::make_mut(&mut self.log.segments[segment]);
                 match <[u8; TimeEntry::LEN]>::try_from(&bytes[..]) {
                     Ok(entry) => {
@@ -170,9 +170,9 @@ impl Recovery {
                 Arc::make_mut(&mut self.log.segments[segment]).first_timestamp = first.map(|first| first.max_timestamp);
             }
             SmallRead::Aborted { segment } => self.add_aborted(segment, bytes),
-            SmallRead::ActiveOffsets => self.active_offsets = Some(bytes),
-            SmallRead::ActiveTimes => self.active_times = Some(bytes),
-            SmallRead::ActiveFirst => self.active_first = Some(bytes),
+            SmallRead::ActiveOffsetIndex => self.active_offset_index = Some(bytes),
+            SmallRead::ActiveTimeIndex => self.active_time_index = Some(bytes),
+            SmallRead::ActiveFirstHeader => self.active_first_header = Some(bytes),
         }
     }
 

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 
 use crate::config::LogConfig;
 use crate::log::Log;
@@ -30,7 +30,7 @@ use swaps::{Swapped, Swaps};
 #[derive(Clone, Debug)]
 pub struct Recovery {
     log: Log,
-    now: Wall,
+    now: WallTime,
     stage: Stage,
     /// Records before this offset were deleted.
     start_offset: i64,
@@ -51,9 +51,9 @@ pub struct Recovery {
     aborted: BTreeMap<i64, (Bytes, TxnIndex)>,
     has_valid_epochs: bool,
     /// The index files of the active segment and the header of its first batch.
-    active_offsets: Option<Bytes>,
-    active_times: Option<Bytes>,
-    active_first: Option<Bytes>,
+    active_offset_index: Option<Bytes>,
+    active_time_index: Option<Bytes>,
+    active_first_header: Option<Bytes>,
     /// The index entry at which the scan of the active segment begins: position and last offset of the batch.
     scan_start: Option<(u64, i64)>,
     /// The sizes of the segment files by base offset.
@@ -99,7 +99,7 @@ enum Stage {
 impl Recovery {
     /// Starts the recovery of the log in `dir`, which contains `files`. `start_offset` comes from the
     /// `log-start-offset-checkpoint` of the disk.
-    pub fn start(dir: FileName, config: LogConfig, start_offset: i64, files: &[FileEntry], now: Wall) -> Self {
+    pub fn start(dir: FileName, config: LogConfig, start_offset: i64, files: &[FileEntry], now: WallTime) -> Self {
         Self::truncate(dir, config, start_offset..i64::MAX, files, now)
     }
 
@@ -110,14 +110,14 @@ impl Recovery {
         config: LogConfig,
         offsets: std::ops::Range<i64>,
         files: &[FileEntry],
-        now: Wall,
+        now: WallTime,
     ) -> Self {
-        let own: Vec<FileEntry> =
+        let log_files: Vec<FileEntry> =
             files.iter().filter(|entry| entry.file == dir.join(entry.file.base_name())).cloned().collect();
         let mut recovery = Self {
             log: Log::empty(dir, config, now),
             now,
-            stage: Stage::Swaps(Box::new(Swaps::new(&own))),
+            stage: Stage::Swaps(Box::new(Swaps::new(&log_files))),
             start_offset: offsets.start,
             limit: offsets.end,
             current_names: BTreeMap::new(),
@@ -127,9 +127,9 @@ impl Recovery {
             replay_from: offsets.end,
             aborted: BTreeMap::new(),
             has_valid_epochs: false,
-            active_offsets: None,
-            active_times: None,
-            active_first: None,
+            active_offset_index: None,
+            active_time_index: None,
+            active_first_header: None,
             scan_start: None,
             sizes: BTreeMap::new(),
             report: RecoveryReport::default(),
@@ -148,7 +148,7 @@ impl Recovery {
         let Swapped { files, current_names, ops } = swaps.finish();
         self.current_names = current_names;
         self.log.ops = ops;
-        self.sort_files(&files);
+        self.classify_files(&files);
         self.create_segments();
         self.stage = Stage::SmallReads(self.small_reads(&files));
         if self.next_reads().is_empty() {
@@ -180,7 +180,7 @@ impl Recovery {
         }
     }
 
-    /// Takes the loaded bytes, one entry per range.
+    /// Accepts the loaded bytes, one entry per range.
     pub fn add_loaded(&mut self, bytes: Vec<Bytes>) {
         match std::mem::replace(&mut self.stage, Stage::Done) {
             Stage::Swaps(mut swaps) => {
@@ -190,7 +190,7 @@ impl Recovery {
             }
             Stage::SmallReads(reads) => {
                 for ((kind, _), bytes) in reads.into_iter().zip(bytes) {
-                    self.add_small(kind, bytes);
+                    self.add_small_read(kind, bytes);
                 }
                 if !self.has_valid_epochs {
                     self.rescan_from = i64::MIN;
@@ -232,7 +232,7 @@ impl Recovery {
         }
         log.producers.expire(self.now.as_millis(), log.config.producer_id_expiration_ms);
         if log.start_offset == log.end_offset && log.producers.iter().next().is_some() {
-            self.forget_producers();
+            self.clear_producers();
         }
         (self.log, self.report)
     }
@@ -249,12 +249,12 @@ impl Recovery {
         log.ops.push(StoreOp::Append { file: first.log.clone(), position: 0, bytes: Bytes::new() });
         log.segments.push(Arc::new(first));
         log.flushed_entries = None;
-        self.forget_producers();
+        self.clear_producers();
     }
 
     /// Removes all producers and snapshots. Like Apache Kafka, ignores snapshots if the log has no records, so
     /// producers may continue with any sequence number.
-    fn forget_producers(&mut self) {
+    fn clear_producers(&mut self) {
         for offset in std::mem::take(&mut self.log.snapshots) {
             self.log.ops.push(StoreOp::Delete { file: FileKind::Snapshot.file(&self.log.dir, offset) });
         }

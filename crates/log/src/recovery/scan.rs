@@ -32,7 +32,7 @@ impl Recovery {
     /// Restores the active segment from its indexes up to the last indexed batch before `from`. Returns the position of
     /// that batch, at which the scan begins.
     fn restore_active(&mut self, from: i64) -> u64 {
-        let (Some(offsets), Some(times)) = (&self.active_offsets, &self.active_times) else { return 0 };
+        let (Some(offsets), Some(times)) = (&self.active_offset_index, &self.active_time_index) else { return 0 };
         // The last entry of an index may be truncated.
         let complete = |bytes: &Bytes, len: usize| bytes.slice(..bytes.len() - bytes.len() % len);
         let (Some(mut offsets), Some(mut times)) =
@@ -40,12 +40,12 @@ impl Recovery {
         else {
             return 0;
         };
-        let first = self.active_first.as_deref().and_then(|bytes| BatchHeader::parse(bytes.try_into().ok()?));
+        let first = self.active_first_header.as_deref().and_then(|bytes| BatchHeader::parse(bytes.try_into().ok()?));
         let log_len = self.sizes[&self.log.active().base_offset].log.unwrap_or(0);
         let interval = self.log.config.index_interval_bytes;
         let segment = self.log.active_mut();
         let base = segment.base_offset;
-        let before = offsets.count_where(|entry: &OffsetEntry| base + i64::from(entry.relative_offset) < from);
+        let before = offsets.count_matching(|entry: &OffsetEntry| base + i64::from(entry.relative_offset) < from);
         let (Some(first), Some(entry)) = (first, before.checked_sub(1).and_then(|index| offsets.get(index))) else {
             return 0;
         };
@@ -54,7 +54,7 @@ impl Recovery {
         }
         // The scan adds the batch again, and with it its index entry.
         offsets.truncate(before - 1);
-        times.truncate(times.count_where(|time| time.relative_offset <= entry.relative_offset));
+        times.truncate(times.count_matching(|time| time.relative_offset <= entry.relative_offset));
         if let Some(latest) = times.last() {
             segment.max_timestamp = latest.timestamp;
             segment.max_timestamp_offset = base + i64::from(latest.relative_offset);
@@ -79,7 +79,7 @@ impl Recovery {
     fn restore_aborted(&mut self, index: usize) {
         let Some((_, aborted)) = self.aborted.get(&self.log.segments[index].base_offset) else { return };
         let mut aborted = aborted.clone();
-        aborted.truncate(aborted.count_where(|entry| entry.last_offset < self.snapshot));
+        aborted.truncate(aborted.count_matching(|entry| entry.last_offset < self.snapshot));
         Arc::make_mut(&mut self.log.segments[index]).aborted = aborted;
     }
 
@@ -118,23 +118,23 @@ impl Recovery {
         let mut rest = &bytes[..];
         while !rest.is_empty() {
             let size = match rest.first_chunk().map(BatchHeader::parse) {
-                Some(Some(header)) if header.last_offset >= self.limit => return self.cut(index, position),
+                Some(Some(header)) if header.last_offset >= self.limit => return self.truncate_at(index, position),
                 Some(Some(header)) => header.size as usize,
                 // The header is damaged.
-                Some(None) => return self.cut(index, position),
+                Some(None) => return self.truncate_at(index, position),
                 None => BATCH_HEADER,
             };
             let Some((batch, after)) = rest.split_at_checked(size) else {
                 // The loaded bytes end within the batch. Load the whole batch if the file has it.
                 if (bytes.len() as u64) < len || position + size as u64 > self.log_len(index) {
-                    return self.cut(index, position);
+                    return self.truncate_at(index, position);
                 }
                 self.report.scanned_bytes += bytes.len() as u64 - (end - position);
                 self.stage = Stage::Scan { segment: index, position, len: (size as u64).max(SCAN_BYTES) };
                 return;
             };
             if !self.add_batch(index, batch) {
-                return self.cut(index, position);
+                return self.truncate_at(index, position);
             }
             position += size as u64;
             rest = after;
@@ -142,7 +142,7 @@ impl Recovery {
         self.report.scanned_bytes += bytes.len() as u64;
         if bytes.is_empty() {
             // The file is shorter than listed.
-            return self.cut(index, position);
+            return self.truncate_at(index, position);
         }
         self.continue_scan(index, position);
     }
@@ -166,7 +166,7 @@ impl Recovery {
     }
 
     /// Truncates the log at `position` of a segment, because the batch there is invalid or must be removed.
-    fn cut(&mut self, index: usize, position: u64) {
+    fn truncate_at(&mut self, index: usize, position: u64) {
         let file = self.log.segments[index].log.clone();
         self.report.truncated_bytes += self.log_len(index) - position;
         self.log.ops.push(StoreOp::Truncate { file, len: position });
@@ -178,8 +178,8 @@ impl Recovery {
             }
         }
         // The index files belong to another segment or to a longer version of this one.
-        self.active_offsets = None;
-        self.active_times = None;
+        self.active_offset_index = None;
+        self.active_time_index = None;
         self.finish_segment(index);
         self.finish_scan();
     }
@@ -188,7 +188,7 @@ impl Recovery {
     fn finish_segment(&mut self, index: usize) {
         let is_active = index + 1 == self.log.segments.len();
         let segment = Arc::make_mut(&mut self.log.segments[index]);
-        segment.index_time();
+        segment.update_time_index();
         let found = segment.aborted.encode_from(0);
         if self.aborted.get(&segment.base_offset).map_or(&[][..], |(on_disk, _)| on_disk) != found {
             self.log.ops.push(replace_txn_index_op(&self.log.dir, segment));
@@ -197,7 +197,8 @@ impl Recovery {
         let Indexes::InMemory { offsets, times } = &segment.indexes else { return };
         let (offsets, times) = (offsets.encode_from(0), times.encode_from(0));
         if is_active {
-            let same = self.active_offsets.as_ref() == Some(&offsets) && self.active_times.as_ref() == Some(&times);
+            let same =
+                self.active_offset_index.as_ref() == Some(&offsets) && self.active_time_index.as_ref() == Some(&times);
             self.log.flushed_entries = same.then(|| segment.index_lens());
         } else {
             let base = segment.base_offset;

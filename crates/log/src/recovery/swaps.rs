@@ -21,7 +21,7 @@ pub(super) struct Swaps {
     files: Vec<FileEntry>,
     /// The new segments whose end offset is not known yet.
     pending: VecDeque<SwapLog>,
-    /// The range of offsets of the other new segments.
+    /// The offset range covered by the new segments whose end offset is known.
     from: i64,
     to: i64,
     ops: Vec<StoreOp>,
@@ -49,7 +49,7 @@ pub(super) struct Swapped {
 
 const SCAN_BYTES: u64 = 1 << 20;
 
-/// Removes a suffix. Returns the final name of the file and its meaning, or `None` if the file does not have the
+/// Removes a suffix. Returns the file's final name, base offset and kind, or `None` if the file does not have the
 /// suffix.
 fn strip_suffix(entry: &FileEntry, suffix: &str) -> Option<(FileName, i64, FileKind)> {
     let name = entry.file.as_str().strip_suffix(suffix)?;
@@ -125,22 +125,22 @@ impl Swaps {
             files.into_iter().partition(|entry| strip_suffix(entry, SWAP_SUFFIX).is_some());
         // The snapshot at the start of the new segments is still valid.
         let is_replaced = |(base, kind)| (from..to).contains(&base) && !(kind == FileKind::Snapshot && base == from);
-        let mut stay = BTreeMap::new();
+        let mut remaining = BTreeMap::new();
         for entry in others {
             if FileKind::parse(entry.file.base_name()).is_some_and(is_replaced) {
                 ops.push(StoreOp::Delete { file: entry.file });
             } else {
-                stay.insert(entry.file, entry.len);
+                remaining.insert(entry.file, entry.len);
             }
         }
         let mut current_names = BTreeMap::new();
         for entry in swaps {
             let Some((name, ..)) = strip_suffix(&entry, SWAP_SUFFIX) else { continue };
             ops.push(StoreOp::Rename { from: entry.file.clone(), to: name.clone() });
-            stay.insert(name.clone(), entry.len);
+            remaining.insert(name.clone(), entry.len);
             current_names.insert(name, entry.file);
         }
-        let files = stay.into_iter().map(|(file, len)| FileEntry { file, len }).collect();
+        let files = remaining.into_iter().map(|(file, len)| FileEntry { file, len }).collect();
         Swapped { files, current_names, ops }
     }
 }

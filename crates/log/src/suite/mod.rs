@@ -90,7 +90,7 @@ pub fn reply_text(reply: &StoreReply) -> String {
     match reply {
         StoreReply::Stored { result: Ok(()), .. } => "stored".to_owned(),
         StoreReply::Loaded { result: Ok(loaded), .. } => {
-            let parts: Vec<String> = loaded.iter().map(|bytes| bytes_text(bytes)).collect();
+            let parts: Vec<String> = loaded.iter().map(|bytes| format_bytes(bytes)).collect();
             format!("loaded {}", parts.join(" | "))
         }
         StoreReply::Listed { result: Ok(entries), .. } => {
@@ -166,7 +166,7 @@ fn parse_bytes(text: &str) -> Bytes {
 }
 
 /// Formats bytes as in `cases.txt`. Eight or more equal bytes are written as `x*8`.
-fn bytes_text(bytes: &[u8]) -> String {
+fn format_bytes(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return "-".to_owned();
     }

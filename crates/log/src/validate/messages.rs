@@ -1,14 +1,14 @@
 //! Converts message sets of old clients to record batches, as Apache Kafka 3.9 did.
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{self, BatchBuilder, BatchError, BatchOptions};
 use shore_wire::compress::MAX_DECOMPRESSED;
 use shore_wire::error::ErrorCode;
 use shore_wire::message_set::{MessageSet, messages};
 
 use super::records::{CheckedRecords, RejectedRecords, SentTimestampType};
-use super::{target_codec, too_large, unreadable};
+use super::{target_codec, too_large, unreadable_error};
 use crate::append::AppendError;
 use crate::config::LogConfig;
 
@@ -18,7 +18,7 @@ pub(super) fn convert(
     config: &LogConfig,
     records: &[u8],
     partition: &str,
-    now: Wall,
+    now: WallTime,
 ) -> Result<(Bytes, CheckedRecords), AppendError> {
     let reject = |error: BatchError| message_error(&error, partition);
     for message in messages(records) {
@@ -30,12 +30,12 @@ pub(super) fn convert(
     let set = MessageSet::open(records, MAX_DECOMPRESSED).map_err(reject)?;
     let (codec, level) = target_codec(config.compression, set.codec);
     let mut batch = BatchBuilder::new(BatchOptions { codec, level, ..BatchOptions::default() });
-    let mut found = CheckedRecords { count: 0, max_timestamp: -1, has_consecutive_offsets: true, marker: None };
+    let mut checked = CheckedRecords { count: 0, max_timestamp: -1, has_consecutive_offsets: true, marker: None };
     let mut rejected = RejectedRecords::default();
-    let sent = SentTimestampType::new(set.timestamp_type, false);
+    let sent_type = SentTimestampType::new(set.timestamp_type, false);
     for record in set.records() {
         let record = record.map_err(reject)?;
-        rejected.check(config, &record, found.count, sent, partition, now);
+        rejected.check(config, &record, checked.count, sent_type, partition, now);
         if !set.is_compressed() && !rejected.errors.is_empty() {
             // Kafka treats each uncompressed message as a separate batch and stops at the first invalid one.
             break;
@@ -45,17 +45,17 @@ pub(super) fn convert(
             return Err(AppendError::new(ErrorCode::UnknownServerError, message));
         }
         batch.append(record.timestamp, record.key, record.value, []);
-        found.max_timestamp = found.max_timestamp.max(record.timestamp);
-        found.count += 1;
+        checked.max_timestamp = checked.max_timestamp.max(record.timestamp);
+        checked.count += 1;
     }
     rejected.finish()?;
-    Ok((batch.finish(), found))
+    Ok((batch.finish(), checked))
 }
 
 /// The error for messages that cannot be read. Damaged messages get CORRUPT_MESSAGE, whereas damaged batches get
 /// INVALID_RECORD.
 fn message_error(error: &BatchError, partition: &str) -> AppendError {
-    let mut result = unreadable(error, partition);
+    let mut result = unreadable_error(error, partition);
     result.code = match error {
         BatchError::Crc { .. } | BatchError::BadLength { .. } => ErrorCode::CorruptMessage,
         // A record batch within a message set gets INVALID_RECORD, an unknown format CORRUPT_MESSAGE.

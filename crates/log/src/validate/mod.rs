@@ -5,7 +5,7 @@ mod records;
 mod stored;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{self, BatchBuilder, BatchError, BatchOptions, BatchView, TimestampType};
 use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
 use shore_wire::error::ErrorCode;
@@ -34,7 +34,7 @@ pub(crate) struct ValidBatch<'a> {
 pub(crate) enum BatchBytes<'a> {
     /// The batch as the producer sent it.
     Original(&'a [u8]),
-    /// The batch after it was compressed or converted again.
+    /// The batch after recompression or format conversion.
     Rebuilt(Bytes),
 }
 
@@ -75,37 +75,38 @@ pub(crate) fn check_leader_batch<'a>(
     records: &'a [u8],
     leader_epoch: i32,
     from_client: bool,
-    now: Wall,
+    now: WallTime,
 ) -> Result<ValidBatch<'a>, AppendError> {
     let partition = log.dir.base_name();
     if from_client && let Some(0 | 1) = message_set::first_magic(records) {
-        let (batch, found) = messages::convert(&log.config, records, partition, now)?;
-        return prepare(log, BatchBytes::Rebuilt(batch), found, leader_epoch, now);
+        let (batch, checked) = messages::convert(&log.config, records, partition, now)?;
+        return prepare(log, BatchBytes::Rebuilt(batch), checked, leader_epoch, now);
     }
     let view = single_batch(records, partition)?;
     check_header(&log.config, &view, from_client, partition)?;
-    let found = check_records(&log.config, &view, partition, now)?;
+    let checked = check_records(&log.config, &view, partition, now)?;
 
-    let unknown = || unreadable(&BatchError::UnknownCodec { id: view.attributes() & 0x07 }, partition);
+    let unknown = || unreadable_error(&BatchError::UnknownCodec { id: view.attributes() & 0x07 }, partition);
     let source = view.codec().ok_or_else(unknown)?;
     let (target, level) = target_codec(log.config.compression, source);
-    // Some old clients write wrong offsets into compressed batches. Building the batch again corrects them.
-    let rebuild = (source != target && !view.is_control()) || (source != Codec::None && !found.has_consecutive_offsets);
+    // Some old clients write wrong offsets into compressed batches. Rebuilding the batch corrects them.
+    let rebuild =
+        (source != target && !view.is_control()) || (source != Codec::None && !checked.has_consecutive_offsets);
     let bytes = if rebuild {
-        BatchBytes::Rebuilt(rebuild_batch(&view, target, level).map_err(|error| unreadable(&error, partition))?)
+        BatchBytes::Rebuilt(rebuild_batch(&view, target, level).map_err(|error| unreadable_error(&error, partition))?)
     } else {
         BatchBytes::Original(view.bytes())
     };
-    prepare(log, bytes, found, leader_epoch, now)
+    prepare(log, bytes, checked, leader_epoch, now)
 }
 
 /// Assigns the offsets of a valid batch and determines the changes to the log's copy.
 fn prepare<'a>(
     log: &Log,
     bytes: BatchBytes<'a>,
-    found: CheckedRecords,
+    checked: CheckedRecords,
     leader_epoch: i32,
-    now: Wall,
+    now: WallTime,
 ) -> Result<ValidBatch<'a>, AppendError> {
     let partition = log.dir.base_name();
     let mut header = header_of(&bytes).ok_or_else(|| corrupt(partition))?;
@@ -113,7 +114,7 @@ fn prepare<'a>(
         return Err(too_large(header.size, partition, log.config.max_message_bytes));
     }
     let is_log_append_time = log.config.timestamp_type == TimestampType::LogAppendTime;
-    let max_timestamp = if is_log_append_time { now.as_millis() } else { found.max_timestamp };
+    let max_timestamp = if is_log_append_time { now.as_millis() } else { checked.max_timestamp };
     let change = if is_log_append_time {
         Change::LogAppendTime
     } else if header.max_timestamp != max_timestamp || header.has_log_append_time() {
@@ -123,11 +124,11 @@ fn prepare<'a>(
     };
     header.leader_epoch = leader_epoch;
     header.base_offset = log.end_offset;
-    header.last_offset = log.end_offset + i64::from(found.count) - 1;
+    header.last_offset = log.end_offset + i64::from(checked.count) - 1;
     header.max_timestamp = max_timestamp;
     header.set_log_append_time(is_log_append_time);
     let log_append_time = if is_log_append_time { now.as_millis() } else { -1 };
-    Ok(ValidBatch { bytes, header, change, marker: found.marker, log_append_time })
+    Ok(ValidBatch { bytes, header, change, marker: checked.marker, log_append_time })
 }
 
 /// Returns the only batch of a request. Like Kafka, ignores invalid bytes after it.
@@ -210,7 +211,7 @@ fn target_codec(compression: Compression, source: Codec) -> (Codec, Option<i32>)
     }
 }
 
-/// Builds the batch again with another codec and consecutive offsets.
+/// Rebuilds the batch with another codec and consecutive offsets.
 fn rebuild_batch(view: &BatchView<'_>, codec: Codec, level: Option<i32>) -> Result<Bytes, BatchError> {
     let mut builder = BatchBuilder::new(BatchOptions {
         codec,
@@ -248,7 +249,7 @@ fn corrupt(partition: &str) -> AppendError {
 
 /// The error for records that cannot be read. As in Kafka, unknown codecs and decompression errors are unexpected
 /// server errors.
-fn unreadable(error: &BatchError, partition: &str) -> AppendError {
+fn unreadable_error(error: &BatchError, partition: &str) -> AppendError {
     let code = match error {
         BatchError::UnknownCodec { .. } | BatchError::Compression(_) => ErrorCode::UnknownServerError,
         _ => ErrorCode::InvalidRecord,

@@ -1,12 +1,12 @@
 //! Checks the records of a batch: their keys and their timestamps.
 
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_wire::batch::{BatchView, Record, RecordSummary, TimestampType};
 use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
 use shore_wire::error::ErrorCode;
 
 use super::stored::parse_marker;
-use super::{target_codec, unreadable};
+use super::{target_codec, unreadable_error};
 use crate::append::{AppendError, RecordError};
 use crate::config::LogConfig;
 use crate::producers::EndMarker;
@@ -52,13 +52,13 @@ pub(super) fn check_records(
     config: &LogConfig,
     view: &BatchView<'_>,
     partition: &str,
-    now: Wall,
+    now: WallTime,
 ) -> Result<CheckedRecords, AppendError> {
     let stays_compressed =
         |codec: &Codec| *codec != Codec::None && target_codec(config.compression, *codec).0 == *codec;
-    let sent = SentTimestampType::new(view.timestamp_type(), view.codec().as_ref().is_some_and(stays_compressed));
-    let records = view.records(MAX_DECOMPRESSED).map_err(|error| unreadable(&error, partition))?;
-    if sent == SentTimestampType::CreateTime
+    let sent_type = SentTimestampType::new(view.timestamp_type(), view.codec().as_ref().is_some_and(stays_compressed));
+    let records = view.records(MAX_DECOMPRESSED).map_err(|error| unreadable_error(&error, partition))?;
+    if sent_type == SentTimestampType::CreateTime
         && !view.is_control()
         && let Some(summary) = records.summarize()
         && is_acceptable(config, &summary, now)
@@ -67,24 +67,24 @@ pub(super) fn check_records(
         return Ok(CheckedRecords { count: records.count(), max_timestamp, has_consecutive_offsets, marker: None });
     }
     // The summary is not sufficient to accept the batch, so check each record.
-    let mut found = CheckedRecords { count: 0, max_timestamp: -1, has_consecutive_offsets: true, marker: None };
+    let mut checked = CheckedRecords { count: 0, max_timestamp: -1, has_consecutive_offsets: true, marker: None };
     let mut rejected = RejectedRecords::default();
     for record in &records {
-        let record = record.map_err(|error| unreadable(&error, partition))?;
-        rejected.check(config, &record, found.count, sent, partition, now);
-        if view.is_control() && found.count == 0 {
-            found.marker = parse_marker(&record);
+        let record = record.map_err(|error| unreadable_error(&error, partition))?;
+        rejected.check(config, &record, checked.count, sent_type, partition, now);
+        if view.is_control() && checked.count == 0 {
+            checked.marker = parse_marker(&record);
         }
-        found.has_consecutive_offsets &= record.offset_delta == found.count;
-        found.max_timestamp = found.max_timestamp.max(record.timestamp);
-        found.count += 1;
+        checked.has_consecutive_offsets &= record.offset_delta == checked.count;
+        checked.max_timestamp = checked.max_timestamp.max(record.timestamp);
+        checked.count += 1;
     }
     rejected.finish()?;
-    Ok(found)
+    Ok(checked)
 }
 
 /// Whether the summary proves that all records are valid.
-fn is_acceptable(config: &LogConfig, summary: &RecordSummary, now: Wall) -> bool {
+fn is_acceptable(config: &LogConfig, summary: &RecordSummary, now: WallTime) -> bool {
     let in_range = |timestamp| is_in_range(config, timestamp, now);
     (summary.all_have_keys || !config.cleanup_policy.compact)
         && (config.timestamp_type == TimestampType::LogAppendTime
@@ -93,7 +93,7 @@ fn is_acceptable(config: &LogConfig, summary: &RecordSummary, now: Wall) -> bool
 }
 
 /// Whether a timestamp of a producer is within the limits of the topic.
-fn is_in_range(config: &LogConfig, timestamp: i64, now: Wall) -> bool {
+fn is_in_range(config: &LogConfig, timestamp: i64, now: WallTime) -> bool {
     let age = now.as_millis().saturating_sub(timestamp);
     age <= config.timestamp_before_max_ms && age.saturating_neg() <= config.timestamp_after_max_ms
 }
@@ -105,14 +105,14 @@ impl RejectedRecords {
         config: &LogConfig,
         record: &Record<'_>,
         index: i32,
-        sent: SentTimestampType,
+        sent_type: SentTimestampType,
         partition: &str,
-        now: Wall,
+        now: WallTime,
     ) {
         if config.cleanup_policy.compact && record.key.is_none() {
             let message = format!("Compacted topic cannot accept message without key in topic partition {partition}");
             self.errors.push(RecordError { index, message });
-        } else if let Some(message) = check_timestamp(config, record, sent, now) {
+        } else if let Some(message) = check_timestamp(config, record, sent_type, now) {
             self.has_bad_timestamp = true;
             self.errors.push(RecordError { index, message });
         }
@@ -139,7 +139,12 @@ impl RejectedRecords {
 }
 
 /// Returns an error message if the timestamp of a record is invalid.
-fn check_timestamp(config: &LogConfig, record: &Record<'_>, sent: SentTimestampType, now: Wall) -> Option<String> {
+fn check_timestamp(
+    config: &LogConfig,
+    record: &Record<'_>,
+    sent_type: SentTimestampType,
+    now: WallTime,
+) -> Option<String> {
     let timestamp = record.timestamp;
     if config.timestamp_type == TimestampType::CreateTime && timestamp != -1 {
         return (!is_in_range(config, timestamp, now)).then(|| {
@@ -152,7 +157,7 @@ fn check_timestamp(config: &LogConfig, record: &Record<'_>, sent: SentTimestampT
             )
         });
     }
-    let SentTimestampType::LogAppendTime { stays_compressed } = sent else { return None };
+    let SentTimestampType::LogAppendTime { stays_compressed } = sent_type else { return None };
     // Kafka's message contains the Java class of the record. If a batch stays compressed, Kafka does not read keys and
     // values.
     let (class, missing) = if stays_compressed { ("PartialDefaultRecord", -1) } else { ("DefaultRecord", 0) };

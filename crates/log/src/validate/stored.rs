@@ -15,7 +15,7 @@ pub(crate) fn check_replica_batches(
     records: &[u8],
     end_offset: i64,
 ) -> Result<Vec<(BatchHeader, Option<EndMarker>)>, AppendError> {
-    let mut found = Vec::new();
+    let mut batches = Vec::new();
     let mut next = end_offset;
     for view in batch::batches(records) {
         let view = match view {
@@ -31,9 +31,9 @@ pub(crate) fn check_replica_batches(
             ));
         };
         next = batch.0.last_offset + 1;
-        found.push(batch);
+        batches.push(batch);
     }
-    Ok(found)
+    Ok(batches)
 }
 
 /// Reads a batch from the disk or from another replica. Returns `None` if it is damaged or begins below `min_offset`.

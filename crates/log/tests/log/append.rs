@@ -4,7 +4,7 @@ use shore_wire::checksum::crc32c;
 use shore_wire::compress::Codec;
 use shore_wire::error::ErrorCode;
 
-use crate::support::{Disk, NOW, at, batch, batch_at, batch_of, outline};
+use crate::support::{Disk, NOW, at, batch, batch_at, batch_ranges, idempotent_batch};
 
 fn with_valid_crc(mut bytes: Vec<u8>) -> Vec<u8> {
     let crc = crc32c(&bytes[21..]);
@@ -13,7 +13,7 @@ fn with_valid_crc(mut bytes: Vec<u8>) -> Vec<u8> {
 }
 
 /// Returns a batch with changed bytes and a valid CRC.
-fn changed(at: usize, to: &[u8]) -> Vec<u8> {
+fn patched_batch(at: usize, to: &[u8]) -> Vec<u8> {
     let mut bytes = batch(3).to_vec();
     bytes[at..at + to.len()].copy_from_slice(to);
     with_valid_crc(bytes)
@@ -30,14 +30,14 @@ fn batch_with_missing_keys() -> Vec<u8> {
 #[test]
 fn offsets_and_epochs_are_assigned() {
     let mut disk = Disk::new(LogConfig::default());
-    let appended = disk.append_in(3, &batch(2));
+    let appended = disk.append_in_epoch(3, &batch(2));
     assert_eq!((appended.base_offset, appended.last_offset, appended.duplicate), (0, 1, false));
     assert_eq!(appended.log_append_time, -1);
-    disk.append_in(3, &batch(1));
-    disk.append_in(5, &batch(4));
+    disk.append_in_epoch(3, &batch(1));
+    disk.append_in_epoch(5, &batch(4));
     assert_eq!(disk.log.end_offset(), 7);
     let contents = disk.contents();
-    assert_eq!(outline(&contents), [(0, 1, 3), (2, 2, 3), (3, 6, 5)]);
+    assert_eq!(batch_ranges(&contents), [(0, 1, 3), (2, 2, 3), (3, 6, 5)]);
     assert_eq!(disk.log.end_offset_for_epoch(3), (3, 3));
     assert_eq!(disk.log.end_offset_for_epoch(5), (5, 7));
     // Only base offset and leader epoch of the batch were changed.
@@ -55,8 +55,8 @@ fn invalid_client_batches_are_rejected_with_kafkas_error_codes() {
             [&good[..43], &id.to_be_bytes(), &0_i16.to_be_bytes(), &sequence.to_be_bytes(), &good[57..]].concat(),
         )
     };
-    let unknown_codec = changed(21, &5_i16.to_be_bytes());
-    let invalid_gzip = changed(21, &1_i16.to_be_bytes());
+    let unknown_codec = patched_batch(21, &5_i16.to_be_bytes());
+    let invalid_gzip = patched_batch(21, &1_i16.to_be_bytes());
     let cases: Vec<(&str, Vec<u8>, ErrorCode)> = vec![
         ("no bytes", Vec::new(), ErrorCode::InvalidRecord),
         ("a truncated batch", good[..good.len() - 1].to_vec(), ErrorCode::InvalidRecord),
@@ -75,9 +75,9 @@ fn invalid_client_batches_are_rejected_with_kafkas_error_codes() {
         (
             "an unknown format",
             {
-                let mut never = good.clone();
-                never[16] = 3;
-                never
+                let mut unknown_format = good.clone();
+                unknown_format[16] = 3;
+                unknown_format
             },
             ErrorCode::CorruptMessage,
         ),
@@ -90,15 +90,15 @@ fn invalid_client_batches_are_rejected_with_kafkas_error_codes() {
             },
             ErrorCode::InvalidRecord,
         ),
-        ("a negative last offset", changed(23, &(-1_i32).to_be_bytes()), ErrorCode::InvalidRecord),
-        ("an offset range larger than the count", changed(23, &3_i32.to_be_bytes()), ErrorCode::InvalidRecord),
-        ("no records", changed(57, &0_i32.to_be_bytes()), ErrorCode::InvalidRecord),
-        ("a negative count", changed(57, &(-3_i32).to_be_bytes()), ErrorCode::InvalidRecord),
-        ("a count larger than the offset range", changed(57, &4_i32.to_be_bytes()), ErrorCode::InvalidRecord),
+        ("a negative last offset", patched_batch(23, &(-1_i32).to_be_bytes()), ErrorCode::InvalidRecord),
+        ("an offset range larger than the count", patched_batch(23, &3_i32.to_be_bytes()), ErrorCode::InvalidRecord),
+        ("no records", patched_batch(57, &0_i32.to_be_bytes()), ErrorCode::InvalidRecord),
+        ("a negative count", patched_batch(57, &(-3_i32).to_be_bytes()), ErrorCode::InvalidRecord),
+        ("a count larger than the offset range", patched_batch(57, &4_i32.to_be_bytes()), ErrorCode::InvalidRecord),
         (
             "a count and an offset range larger than the number of records",
             {
-                let bytes = changed(57, &4_i32.to_be_bytes());
+                let bytes = patched_batch(57, &4_i32.to_be_bytes());
                 with_valid_crc([&bytes[..23], &3_i32.to_be_bytes(), &bytes[27..]].concat())
             },
             ErrorCode::InvalidRecord,
@@ -124,12 +124,12 @@ fn an_incomplete_second_batch_is_ignored() {
     let mut disk = Disk::new(LogConfig::default());
     let bytes = [&batch(3)[..], &batch(3)[..20]].concat();
     assert_eq!(disk.append(&bytes).expect("one complete batch").bytes, batch(3).len());
-    assert_eq!(outline(&disk.contents()), [(0, 2, 0)]);
+    assert_eq!(batch_ranges(&disk.contents()), [(0, 2, 0)]);
 }
 
 #[test]
 fn truncated_and_damaged_batches_are_rejected() {
-    let good = batch_of(7, 0, 0, 2).to_vec();
+    let good = idempotent_batch(7, 0, 0, 2).to_vec();
     for len in 0..good.len() {
         Disk::new(LogConfig::default()).append(&good[..len]).expect_err("a truncated batch");
     }
@@ -144,7 +144,7 @@ fn truncated_and_damaged_batches_are_rejected() {
         // With a valid checksum the batch may be accepted. Then it must be readable.
         if bit / 8 >= 21 && disk.append(&with_valid_crc(bytes)).is_ok() {
             let contents = disk.contents();
-            assert_eq!(outline(&contents).len(), 1);
+            assert_eq!(batch_ranges(&contents).len(), 1);
         }
     }
 }
@@ -210,7 +210,7 @@ fn log_append_time_replaces_all_timestamps() {
             disk.log.append(&sent, Origin::Client { leader_epoch: 0, guard: None }, at(70)).expect("a valid batch");
         assert_eq!(appended.log_append_time, at(70).as_millis());
         let contents = disk.contents();
-        assert_eq!(outline(&contents), [(0, 2, 0)]);
+        assert_eq!(batch_ranges(&contents), [(0, 2, 0)]);
         let view = BatchView::parse(&contents).expect("a batch");
         assert_eq!(view.timestamp_type(), TimestampType::LogAppendTime);
         for record in &view.records(1 << 20).expect("records") {
@@ -231,7 +231,7 @@ fn a_wrong_max_timestamp_is_corrected() {
         let mut disk = Disk::new(LogConfig::default());
         disk.append(&with_valid_crc(wrong)).expect("a batch");
         let contents = disk.contents();
-        assert_eq!(outline(&contents).len(), 1);
+        assert_eq!(batch_ranges(&contents).len(), 1);
         assert_eq!(BatchView::parse(&contents).expect("a batch").max_timestamp(), 9);
     }
 }
@@ -254,7 +254,7 @@ fn the_codec_of_the_topic_overrides_that_of_the_producer() {
             let mut disk = Disk::new(LogConfig { compression, ..LogConfig::default() });
             disk.append(&sent).expect("a valid batch");
             let contents = disk.contents();
-            assert_eq!(outline(&contents), [(0, 2, 0)]);
+            assert_eq!(batch_ranges(&contents), [(0, 2, 0)]);
             let view = BatchView::parse(&contents).expect("a batch");
             assert_eq!(view.codec(), Some(target.unwrap_or(codec)));
             assert_eq!((view.producer_id(), view.producer_epoch(), view.base_sequence()), (4, 1, 8));
@@ -292,7 +292,7 @@ fn wrong_offsets_in_compressed_batches_are_corrected() {
 fn a_follower_keeps_offsets_and_epochs() {
     let mut leader = Disk::new(LogConfig::default());
     for (epoch, records) in [(0, 2), (0, 1), (4, 3)] {
-        leader.append_in(epoch, &batch(records));
+        leader.append_in_epoch(epoch, &batch(records));
     }
     let copied = leader.contents();
     let mut follower = Disk::new(LogConfig::default());

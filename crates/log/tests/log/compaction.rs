@@ -1,4 +1,4 @@
-use shore_base::{Random, Wall};
+use shore_base::{Random, WallTime};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{CleanStep, Cleaned, CleanupPolicy, LogConfig, MapLimits, Origin};
 use shore_wire::batch::{self, BatchBuilder, BatchOptions, ControlKind, end_transaction_marker};
@@ -69,7 +69,7 @@ fn commit(disk: &mut Disk) {
 fn clean_with(
     disk: &mut Disk,
     from: Option<i64>,
-    now: Wall,
+    now: WallTime,
     map_bytes: u64,
     mut after_op: impl FnMut(&Disk),
 ) -> Option<Cleaned> {
@@ -77,7 +77,7 @@ fn clean_with(
     let limits = MapLimits { bytes: map_bytes, load_factor: 900_000_000 };
     let mut cleaning = disk.log.begin_cleaning(range, limits, now);
     loop {
-        match cleaning.step(&mut disk.log, &mut 300).expect("sound segments") {
+        match cleaning.step(&mut disk.log, &mut 300).expect("undamaged segments") {
             CleanStep::Load(range) => {
                 let request = StoreCall::Load { token: Token(0), reads: vec![range.clone()] };
                 let StoreReply::Loaded { result, .. } = disk.store.execute(request) else { panic!("a load") };
@@ -96,7 +96,7 @@ fn clean_with(
     }
 }
 
-fn clean(disk: &mut Disk, from: Option<i64>, now: Wall) -> Option<Cleaned> {
+fn clean(disk: &mut Disk, from: Option<i64>, now: WallTime) -> Option<Cleaned> {
     clean_with(disk, from, now, 1 << 20, |_| {})
 }
 
@@ -138,8 +138,8 @@ fn compaction_keeps_the_latest_record_of_each_key_at_its_offset() {
     assert_eq!(describe(&mut disk), ["0-2 2:c=1", "3-3 3:a=2", "4-5 4:b=2 5:d=1", "6-6 6:last=last", "7-7 7:a=3"]);
     assert_eq!((cleaned.to, cleaned.records_before, cleaned.records_after), (6, 6, 4));
     assert_eq!(clean(&mut disk, Some(cleaned.to), NOW), None, "the log is already clean");
-    let (mut again, report) = disk.reopened();
-    assert_eq!(describe(&mut again), describe(&mut disk));
+    let (mut reopened, report) = disk.reopen();
+    assert_eq!(describe(&mut reopened), describe(&mut disk));
     assert_eq!(report.truncated_bytes, 0);
 }
 
@@ -165,10 +165,10 @@ fn tombstones_are_deleted_after_delete_retention_ms() {
     let horizon = 5 + DAY;
     let until = format!("2-2 until +{horizon} 2:a~");
     assert_eq!(describe(&mut disk), ["0-1 1:b=1", &until, "3-3 3:c=1", "4-4 4:last=last"]);
-    let mut sooner = disk.clone();
-    roll(&mut sooner);
-    clean(&mut sooner, Some(cleaned.to), at(horizon - 1)).expect("the log is dirty");
-    assert_eq!(describe(&mut sooner)[1], until, "the horizon does not change");
+    let mut before_horizon = disk.clone();
+    roll(&mut before_horizon);
+    clean(&mut before_horizon, Some(cleaned.to), at(horizon - 1)).expect("the log is dirty");
+    assert_eq!(describe(&mut before_horizon)[1], until, "the horizon does not change");
     roll(&mut disk);
     clean(&mut disk, Some(cleaned.to), at(horizon)).expect("the log is dirty");
     assert_eq!(describe(&mut disk), ["0-1 1:b=1", "3-3 3:c=1", "4-4 4:last=last", "5-5 5:last=last"]);
@@ -236,10 +236,10 @@ fn the_last_batch_of_a_producer_is_kept_without_records() {
     for entry in disk.store.current().list(&dir()).iter().filter(|entry| entry.file.as_str().ends_with(".snapshot")) {
         disk.store.apply(StoreOp::Delete { file: entry.file.clone() }).expect("stored");
     }
-    let (mut again, _) = disk.reopened();
-    let appended = again.append(&records(idempotent(2), "a=2 b=2")).expect("a retry");
+    let (mut reopened, _) = disk.reopen();
+    let appended = reopened.append(&records(idempotent(2), "a=2 b=2")).expect("a retry");
     assert!(appended.duplicate && appended.base_offset == 2);
-    assert_eq!(again.append(&records(idempotent(4), "z=1")).expect("the next sequence number").base_offset, 7);
+    assert_eq!(reopened.append(&records(idempotent(4), "z=1")).expect("the next sequence number").base_offset, 7);
 }
 
 #[test]
@@ -284,8 +284,8 @@ fn a_log_needs_cleaning_by_dirty_ratio_or_by_age() {
     assert!(some.needs_cleaning(ratio - 1) && !some.needs_cleaning(ratio + 1));
     let late = disk.log.cleanable_range(Some(cleaned.to), at(1005)).expect("compacted");
     assert!(late.is_overdue && late.needs_cleaning(1_000_000_000));
-    let again = disk.reopened().0.log;
-    let overdue = |now| again.cleanable_range(Some(cleaned.to), now).map(|range| range.is_overdue);
+    let reopened = disk.reopen().0.log;
+    let overdue = |now| reopened.cleanable_range(Some(cleaned.to), now).map(|range| range.is_overdue);
     // After recovery nothing is committed yet, but the age of the records is known.
     assert_eq!((overdue(at(1004)), overdue(at(1005))), (Some(false), Some(true)));
 }
@@ -301,8 +301,8 @@ fn small_adjacent_segments_are_merged() {
     let cleaned = clean(&mut disk, None, NOW).expect("the log is dirty");
     assert_eq!(cleaned.segments_before, before - 1);
     // The sizes before the compaction determine the groups, so the second round merges more.
-    let again = clean(&mut disk, None, NOW).expect("the whole log counts as dirty");
-    assert_eq!((again.segments_before, again.segments_after), (cleaned.segments_after, 1));
+    let second_round = clean(&mut disk, None, NOW).expect("the whole log counts as dirty");
+    assert_eq!((second_round.segments_before, second_round.segments_after), (cleaned.segments_after, 1));
     assert_eq!(describe(&mut disk), ["37-37 37:k1=37", "38-38 38:k2=38", "39-39 39:k0=39", "40-40 40:last=last"]);
     assert_eq!(disk.log.start_offset(), 0);
     let names: Vec<_> = disk.store.current().list(&dir()).into_iter().map(|entry| entry.file).collect();
@@ -310,7 +310,7 @@ fn small_adjacent_segments_are_merged() {
     disk.log.maintain(at(60_000));
     disk.flush();
     let left = disk.store.current().list(&dir()).len();
-    assert_eq!(left, disk.reopened().0.store.current().list(&dir()).len(), "all old files are deleted");
+    assert_eq!(left, disk.reopen().0.store.current().list(&dir()).len(), "all old files are deleted");
 }
 
 /// Returns the latest committed value of each key, as a `read_committed` consumer sees them.
@@ -387,7 +387,7 @@ fn compaction_does_not_change_the_committed_values() {
             }
             let (expected, producers, end) =
                 (committed_values(&mut disk), disk.log.producers().encode(), disk.log.end_offset());
-            now = Wall::from_millis(now.as_millis() + random.below(2 * DAY as u64) as i64);
+            now = WallTime::from_millis(now.as_millis() + random.below(2 * DAY as u64) as i64);
             let before = disk.log.size_bytes();
             let cleaned = clean(&mut disk, cleaned_to, now).expect("the log is dirty");
             assert!(disk.log.size_bytes() < before);
@@ -404,9 +404,9 @@ fn compaction_does_not_change_the_committed_values() {
                     }
                 }
             }
-            let (mut again, report) = disk.reopened();
-            assert_eq!(committed_values(&mut again), expected, "seed {seed}, round {round}");
-            assert_eq!((again.log.producers().encode(), report.truncated_bytes), (producers.clone(), 0));
+            let (mut reopened, report) = disk.reopen();
+            assert_eq!(committed_values(&mut reopened), expected, "seed {seed}, round {round}");
+            assert_eq!((reopened.log.producers().encode(), report.truncated_bytes), (producers.clone(), 0));
             // Without snapshots, recovery restores the same producers from the batches.
             let mut without_snapshots = disk.clone();
             let list = without_snapshots.store.current().list(&dir());
@@ -422,7 +422,7 @@ fn compaction_does_not_change_the_committed_values() {
             }
             cleaned_to = Some(cleaned.to);
             if random.percent(30) {
-                disk = again;
+                disk = reopened;
                 commit(&mut disk);
             }
         }
@@ -447,23 +447,23 @@ fn after_a_crash_either_the_old_or_the_new_segments_exist() {
             for (kept, torn) in [(unsynced, 0), (unsynced.saturating_sub(1), 40)] {
                 let mut store = disk.store.clone();
                 store.crash_at(kept, torn);
-                let (mut again, report) = recover(store, disk.log.config().clone());
+                let (mut reopened, report) = recover(store, disk.log.config().clone());
                 assert_eq!(report.truncated_bytes, 0, "seed {seed}");
-                assert_eq!(again.log.end_offset(), end);
-                assert_eq!(committed_values(&mut again), expected, "seed {seed}");
-                let names = again.store.current().list(&dir());
-                let is_left = |name: &str| ["cleaned", "swap", "deleted"].iter().any(|end| name.ends_with(end));
-                assert!(names.iter().all(|entry| !is_left(entry.file.as_str())), "{names:?}");
-                let contents = again.contents();
-                let (third, report) = again.reopened();
-                assert_eq!((third.log.end_offset(), report.truncated_bytes), (end, 0));
+                assert_eq!(reopened.log.end_offset(), end);
+                assert_eq!(committed_values(&mut reopened), expected, "seed {seed}");
+                let names = reopened.store.current().list(&dir());
+                let is_leftover = |name: &str| ["cleaned", "swap", "deleted"].iter().any(|end| name.ends_with(end));
+                assert!(names.iter().all(|entry| !is_leftover(entry.file.as_str())), "{names:?}");
+                let contents = reopened.contents();
+                let (reopened_twice, report) = reopened.reopen();
+                assert_eq!((reopened_twice.log.end_offset(), report.truncated_bytes), (end, 0));
                 // After another round, the log is the same as without the crash.
-                commit(&mut again);
-                clean(&mut again, None, NOW);
+                commit(&mut reopened);
+                clean(&mut reopened, None, NOW);
                 if contents == old {
-                    assert_eq!(again.contents(), new, "seed {seed}");
+                    assert_eq!(reopened.contents(), new, "seed {seed}");
                 }
-                assert_eq!(committed_values(&mut again), expected, "seed {seed}");
+                assert_eq!(committed_values(&mut reopened), expected, "seed {seed}");
                 crashes += 1;
             }
         });
@@ -477,12 +477,12 @@ fn failed_ops_can_be_repeated() {
         let mut random = Random::stream(seed, "failures");
         let mut disk = Disk::new(LogConfig { segment_bytes: 700, ..compacted_topic() });
         append_random(&mut random, &mut disk, &mut [0; 4]);
-        let mut undisturbed = disk.clone();
-        clean(&mut undisturbed, None, NOW).expect("the log is dirty");
+        let mut uninterrupted = disk.clone();
+        clean(&mut uninterrupted, None, NOW).expect("the log is dirty");
         let range = disk.log.cleanable_range(None, NOW).expect("compacted");
         let mut cleaning = disk.log.begin_cleaning(range, MapLimits { bytes: 1 << 20, load_factor: 900_000_000 }, NOW);
         loop {
-            match cleaning.step(&mut disk.log, &mut { u64::MAX }).expect("sound segments") {
+            match cleaning.step(&mut disk.log, &mut { u64::MAX }).expect("undamaged segments") {
                 CleanStep::Store(ops) => {
                     while random.percent(60) {
                         for op in &ops[..random.below(ops.len() as u64 + 1) as usize] {
@@ -499,12 +499,12 @@ fn failed_ops_can_be_repeated() {
             }
         }
         disk.log.evict(0);
-        assert_eq!(disk.contents(), undisturbed.contents());
+        assert_eq!(disk.contents(), uninterrupted.contents());
         let files = |disk: &Disk| {
             let files = disk.store.current().list(&dir()).into_iter();
             files.filter(|entry| !entry.file.as_str().ends_with(".deleted")).collect::<Vec<_>>()
         };
-        assert_eq!(files(&disk), files(&undisturbed), "seed {seed}");
+        assert_eq!(files(&disk), files(&uninterrupted), "seed {seed}");
     }
 }
 

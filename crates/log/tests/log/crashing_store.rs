@@ -62,11 +62,11 @@ impl CrashingStore {
 
 #[test]
 fn the_crashing_store_passes_the_test_suite() {
-    let reopened = |mut store: CrashingStore| {
+    let reopen = |mut store: CrashingStore| {
         store.crash_at(store.unsynced(), 0);
         store
     };
-    suite::run(CrashingStore::default, CrashingStore::execute, reopened).expect("the store passes");
+    suite::run(CrashingStore::default, CrashingStore::execute, reopen).expect("the store passes");
 }
 
 #[test]

@@ -7,10 +7,10 @@ use shore_wire::error::ErrorCode;
 
 use crate::support::{Disk, at, batch as batch_of_records, recover_from, small_segments};
 
-fn filled() -> Disk {
+fn filled_log() -> Disk {
     let mut disk = Disk::new(small_segments());
     for epoch in 0..30 {
-        disk.append_in(epoch / 10, &batch_of_records(2));
+        disk.append_in_epoch(epoch / 10, &batch_of_records(2));
     }
     disk.flush();
     disk.log.set_high_watermark(50);
@@ -19,7 +19,7 @@ fn filled() -> Disk {
 
 #[test]
 fn delete_records_moves_the_start_offset_forward_only() {
-    let mut disk = filled();
+    let mut disk = filled_log();
     let out_of_range = Err(ErrorCode::OffsetOutOfRange);
     assert_eq!(disk.log.start_within_segment(), None);
     for (before, start) in [(7, Ok(7)), (3, Ok(7)), (7, Ok(7)), (51, out_of_range), (-2, out_of_range), (-1, Ok(50))] {
@@ -35,7 +35,7 @@ fn delete_records_moves_the_start_offset_forward_only() {
 fn segments_before_the_start_offset_are_deleted_under_every_cleanup_policy() {
     for config in [small_segments(), LogConfig { cleanup_policy: compact_only(), retention_ms: 0, ..small_segments() }]
     {
-        let mut disk = filled();
+        let mut disk = filled_log();
         disk.log.set_config(config);
         let bases: Vec<i64> = disk.log.segments().map(|segment| segment.base_offset).collect();
         disk.log.delete_records(bases[2] + 1).expect("below the high watermark");
@@ -54,7 +54,7 @@ fn compact_only() -> shore_log::CleanupPolicy {
 #[test]
 fn the_active_segment_is_kept_after_all_records_were_deleted() {
     let mut disk = Disk::new(LogConfig::default());
-    disk.append_in(0, &batch_of_records(5));
+    disk.append_in_epoch(0, &batch_of_records(5));
     disk.flush();
     disk.log.set_high_watermark(5);
     assert_eq!(disk.log.delete_records(-1), Ok(5));
@@ -64,7 +64,7 @@ fn the_active_segment_is_kept_after_all_records_were_deleted() {
 
 #[test]
 fn the_start_offset_survives_a_crash_at_any_point_of_a_deletion() {
-    let mut disk = filled();
+    let mut disk = filled_log();
     disk.store.apply(StoreOp::Sync).expect("stored");
     let start = disk.log.segments().nth(2).expect("a segment").base_offset + 1;
     disk.log.delete_records(start).expect("below the high watermark");
@@ -78,10 +78,13 @@ fn the_start_offset_survives_a_crash_at_any_point_of_a_deletion() {
         for kept in 0..=disk.store.unsynced() {
             let mut store = disk.store.clone();
             store.crash_at(kept, 0);
-            let (mut again, report) = recover_from(store, small_segments(), start);
-            assert_eq!((again.log.start_offset(), again.log.end_offset(), report.truncated_bytes), (start, 60, 0));
-            assert_eq!(again.log.end_offset_for_epoch(1), disk.log.end_offset_for_epoch(1));
-            let contents = again.contents();
+            let (mut reopened, report) = recover_from(store, small_segments(), start);
+            assert_eq!(
+                (reopened.log.start_offset(), reopened.log.end_offset(), report.truncated_bytes),
+                (start, 60, 0)
+            );
+            assert_eq!(reopened.log.end_offset_for_epoch(1), disk.log.end_offset_for_epoch(1));
+            let contents = reopened.contents();
             let found: Vec<_> = batch::batches(&contents).map(|view| view.expect("a batch").base_offset()).collect();
             assert_eq!(found, expected);
         }
@@ -90,11 +93,14 @@ fn the_start_offset_survives_a_crash_at_any_point_of_a_deletion() {
 
 #[test]
 fn a_log_that_ends_before_its_start_offset_is_replaced_by_an_empty_one() {
-    let disk = filled();
-    let (mut again, _) = recover_from(disk.store.clone(), small_segments(), 200);
-    assert_eq!((again.log.start_offset(), again.log.end_offset()), (200, 200));
-    assert_eq!(again.append_in(5, &batch_of_records(1)).base_offset, 200);
-    again.flush();
-    let (third, report) = recover_from(again.store.clone(), small_segments(), 200);
-    assert_eq!((third.log.start_offset(), third.log.end_offset(), report.truncated_bytes), (200, 201, 0));
+    let disk = filled_log();
+    let (mut reopened, _) = recover_from(disk.store.clone(), small_segments(), 200);
+    assert_eq!((reopened.log.start_offset(), reopened.log.end_offset()), (200, 200));
+    assert_eq!(reopened.append_in_epoch(5, &batch_of_records(1)).base_offset, 200);
+    reopened.flush();
+    let (reopened_twice, report) = recover_from(reopened.store.clone(), small_segments(), 200);
+    assert_eq!(
+        (reopened_twice.log.start_offset(), reopened_twice.log.end_offset(), report.truncated_bytes),
+        (200, 201, 0)
+    );
 }

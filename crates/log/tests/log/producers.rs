@@ -2,9 +2,9 @@ use shore_log::{LogConfig, Origin};
 use shore_wire::batch::{ControlKind, end_transaction_marker};
 use shore_wire::error::ErrorCode;
 
-use crate::support::{Disk, NOW, at, batch_of, recover_from, transactional};
+use crate::support::{Disk, NOW, at, idempotent_batch, recover_from, transactional};
 
-fn code(disk: &mut Disk, batch: &[u8]) -> Result<(i64, bool), ErrorCode> {
+fn try_append(disk: &mut Disk, batch: &[u8]) -> Result<(i64, bool), ErrorCode> {
     disk.append(batch).map(|appended| (appended.base_offset, appended.duplicate)).map_err(|error| error.code)
 }
 
@@ -12,71 +12,75 @@ fn code(disk: &mut Disk, batch: &[u8]) -> Result<(i64, bool), ErrorCode> {
 fn a_retry_gets_the_offset_of_the_original() {
     let mut disk = Disk::new(LogConfig::default());
     for n in 0..7 {
-        assert_eq!(code(&mut disk, &batch_of(1, 0, n * 2, 2)), Ok((i64::from(n) * 2, false)));
+        assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, n * 2, 2)), Ok((i64::from(n) * 2, false)));
     }
     for n in 2..7 {
-        assert_eq!(code(&mut disk, &batch_of(1, 0, n * 2, 2)), Ok((i64::from(n) * 2, true)));
+        assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, n * 2, 2)), Ok((i64::from(n) * 2, true)));
     }
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 2, 2)), Err(ErrorCode::OutOfOrderSequenceNumber));
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 15, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 2, 2)), Err(ErrorCode::OutOfOrderSequenceNumber));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 15, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
     assert_eq!(disk.log.end_offset(), 14);
     assert_eq!(
-        code(&mut disk, &batch_of(2, 0, 99, 1)),
+        try_append(&mut disk, &idempotent_batch(2, 0, 99, 1)),
         Ok((14, false)),
         "an unknown producer may begin with any sequence number"
     );
-    assert_eq!(code(&mut disk, &batch_of(1, 1, 3, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
-    assert_eq!(code(&mut disk, &batch_of(1, 1, 0, 1)), Ok((15, false)));
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 14, 1)), Err(ErrorCode::InvalidProducerEpoch));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 1, 3, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 1, 0, 1)), Ok((15, false)));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 14, 1)), Err(ErrorCode::InvalidProducerEpoch));
 }
 
 #[test]
 fn retries_are_detected_after_a_restart() {
     let mut disk = Disk::new(LogConfig::default());
     for n in 0..7 {
-        code(&mut disk, &batch_of(1, 0, n, 1)).expect("the next sequence number");
+        try_append(&mut disk, &idempotent_batch(1, 0, n, 1)).expect("the next sequence number");
     }
     disk.flush();
-    let (mut killed, _) = disk.reopened();
-    assert_eq!(code(&mut killed, &batch_of(1, 0, 2, 1)), Ok((2, true)), "restored by scanning the log");
+    let (mut killed, _) = disk.reopen();
+    assert_eq!(try_append(&mut killed, &idempotent_batch(1, 0, 2, 1)), Ok((2, true)), "restored by scanning the log");
     disk.log.close();
     disk.flush();
-    let (mut closed, _) = disk.reopened();
-    assert_eq!(code(&mut closed, &batch_of(1, 0, 6, 1)), Ok((6, true)), "restored from the snapshot");
-    assert_eq!(code(&mut closed, &batch_of(1, 0, 7, 1)), Ok((7, false)));
+    let (mut closed, _) = disk.reopen();
+    assert_eq!(try_append(&mut closed, &idempotent_batch(1, 0, 6, 1)), Ok((6, true)), "restored from the snapshot");
+    assert_eq!(try_append(&mut closed, &idempotent_batch(1, 0, 7, 1)), Ok((7, false)));
 }
 
 #[test]
-fn producers_are_forgotten_after_a_restart_of_an_empty_log() {
+fn producer_state_is_cleared_after_a_restart_of_an_empty_log() {
     let mut disk = Disk::new(LogConfig::default());
     for n in 0..3 {
-        code(&mut disk, &batch_of(1, 0, n, 1)).expect("the next sequence number");
+        try_append(&mut disk, &idempotent_batch(1, 0, n, 1)).expect("the next sequence number");
     }
     disk.log.close();
     disk.flush();
     for (start_offset, expected) in [(2, Err(ErrorCode::OutOfOrderSequenceNumber)), (3, Ok((3, false)))] {
-        let (mut again, _) = recover_from(disk.store.clone(), LogConfig::default(), start_offset);
-        assert_eq!(code(&mut again, &batch_of(1, 0, 7, 1)), expected, "the log begins at {start_offset}");
+        let (mut reopened, _) = recover_from(disk.store.clone(), LogConfig::default(), start_offset);
+        assert_eq!(
+            try_append(&mut reopened, &idempotent_batch(1, 0, 7, 1)),
+            expected,
+            "the log begins at {start_offset}"
+        );
     }
 }
 
 #[test]
 fn producers_expire() {
     let mut disk = Disk::new(LogConfig { producer_id_expiration_ms: 3_600_000, ..LogConfig::default() });
-    code(&mut disk, &batch_of(1, 0, 0, 1)).expect("the next sequence number");
+    try_append(&mut disk, &idempotent_batch(1, 0, 0, 1)).expect("the next sequence number");
     disk.log.maintain(at(3_599_999));
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 5, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 5, 1)), Err(ErrorCode::OutOfOrderSequenceNumber));
     disk.log.maintain(at(4_300_000));
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 5, 1)), Ok((1, false)));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 5, 1)), Ok((1, false)));
 }
 
 #[test]
 fn expired_producers_are_not_restored_after_a_crash() {
     let mut disk = Disk::new(LogConfig { producer_id_expiration_ms: 0, ..LogConfig::default() });
-    code(&mut disk, &batch_of(1, 0, 0, 1)).expect("the next sequence number");
+    try_append(&mut disk, &idempotent_batch(1, 0, 0, 1)).expect("the next sequence number");
     disk.flush();
-    let (mut killed, _) = disk.reopened();
-    assert_eq!(code(&mut killed, &batch_of(1, 0, 5, 1)), Ok((1, false)));
+    let (mut killed, _) = disk.reopen();
+    assert_eq!(try_append(&mut killed, &idempotent_batch(1, 0, 5, 1)), Ok((1, false)));
 }
 
 #[test]
@@ -93,13 +97,13 @@ fn the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
         disk.log.set_high_watermark(disk.log.end_offset());
         disk.log.last_stable_offset()
     };
-    disk.append(&batch_of(9, 0, 0, 1)).expect("the next sequence number");
+    disk.append(&idempotent_batch(9, 0, 0, 1)).expect("the next sequence number");
     assert_eq!(stable(&mut disk), 1);
     disk.append(&transactional(1, 0)).expect("the next sequence number");
     disk.append(&transactional(2, 0)).expect("the next sequence number");
     disk.append(&transactional(1, 1)).expect("the next sequence number");
     assert_eq!(stable(&mut disk), 1);
-    assert_eq!(code(&mut disk, &batch_of(1, 0, 2, 1)), Err(ErrorCode::InvalidTxnState));
+    assert_eq!(try_append(&mut disk, &idempotent_batch(1, 0, 2, 1)), Err(ErrorCode::InvalidTxnState));
     marker(&mut disk, 1, 5).expect("a marker");
     assert_eq!(disk.log.last_stable_offset(), 1, "the marker is not below the high watermark");
     assert_eq!(stable(&mut disk), 2);
@@ -111,13 +115,13 @@ fn the_last_stable_offset_is_the_start_of_the_first_open_transaction() {
     let open = disk.log.end_offset() - 1;
     disk.flush();
     for close in [false, true] {
-        let (mut again, _) = disk.reopened();
-        assert_eq!(stable(&mut again), open);
+        let (mut reopened, _) = disk.reopen();
+        assert_eq!(stable(&mut reopened), open);
         if close {
-            again.log.close();
-            again.flush();
-            let (mut again, _) = again.reopened();
-            assert_eq!(stable(&mut again), open);
+            reopened.log.close();
+            reopened.flush();
+            let (mut reopened, _) = reopened.reopen();
+            assert_eq!(stable(&mut reopened), open);
         }
     }
 }

@@ -6,21 +6,21 @@ use crate::support::{Disk, NOW, batch, batch_at, small_segments};
 
 /// Creates a log with random batches in many segments. Returns it with first offset, last offset and bytes of each
 /// batch.
-fn filled(random: &mut Random, batches: usize) -> (Disk, Vec<(i64, i64, Vec<u8>)>) {
+fn filled_log(random: &mut Random, batches: usize) -> (Disk, Vec<(i64, i64, Vec<u8>)>) {
     let mut disk = Disk::new(small_segments());
     for _ in 0..batches {
         let records = 1 + random.below(5) as usize;
         let timestamps: Vec<i64> =
             (0..records).map(|_| NOW.as_millis() - 5_000 + random.below(10_000) as i64).collect();
-        disk.append_in(0, &batch_at(&timestamps, BatchOptions::default()));
+        disk.append_in_epoch(0, &batch_at(&timestamps, BatchOptions::default()));
     }
     disk.flush();
     let contents = disk.contents();
-    let known = batch::batches(&contents)
+    let stored_batches = batch::batches(&contents)
         .map(|view| view.expect("a batch"))
         .map(|view| (view.base_offset(), view.last_offset(), view.bytes().to_vec()))
         .collect();
-    (disk, known)
+    (disk, stored_batches)
 }
 
 /// Removes a random part of the log from memory.
@@ -28,7 +28,7 @@ fn evict_some(disk: &mut Disk, random: &mut Random) {
     match random.below(4) {
         0 => disk.log.evict(0),
         1 => disk.log.evict(random.below(disk.log.cached_bytes() + 1)),
-        2 => *disk = disk.reopened().0,
+        2 => *disk = disk.reopen().0,
         _ => {}
     }
 }
@@ -36,19 +36,19 @@ fn evict_some(disk: &mut Disk, random: &mut Random) {
 #[test]
 fn reads_return_the_complete_batches_that_fit() {
     let mut random = Random::stream(1, "reads");
-    let (mut disk, known) = filled(&mut random, 200);
+    let (mut disk, stored_batches) = filled_log(&mut random, 200);
     let log_end = disk.log.end_offset();
     for _ in 0..3000 {
         evict_some(&mut disk, &mut random);
         let from = random.below(log_end as u64 + 1) as i64;
-        let end = known[random.below(known.len() as u64) as usize].1 + 1;
+        let end = stored_batches[random.below(stored_batches.len() as u64) as usize].1 + 1;
         let max = random.below(3000) as usize;
         let whole = random.percent(50);
         let (found, next) = disk.read(from, end, max, whole).0.expect("within the log");
 
         let mut expected = Vec::new();
         let mut expected_next = from;
-        for (base, last, bytes) in known.iter().filter(|(base, last, _)| *last >= from && *base < end) {
+        for (base, last, bytes) in stored_batches.iter().filter(|(base, last, _)| *last >= from && *base < end) {
             let fits = expected.len() + bytes.len() <= max || (expected.is_empty() && whole);
             let segment = |offset| disk.log.segments().filter(|segment| segment.base_offset <= offset).count();
             if !fits || from >= end || (!expected.is_empty() && segment(*base) != segment(expected_next - 1)) {
@@ -65,7 +65,7 @@ fn reads_return_the_complete_batches_that_fit() {
 #[test]
 fn offsets_outside_the_log_are_out_of_range() {
     let mut disk = Disk::new(LogConfig::default());
-    disk.append_in(0, &batch(3));
+    disk.append_in_epoch(0, &batch(3));
     for (from, is_valid) in [(-1, false), (0, true), (2, true), (3, true), (4, false)] {
         let outcome = disk.read(from, i64::MAX, 1000, true).0;
         assert_eq!(outcome.is_ok(), is_valid, "{from}");
@@ -80,10 +80,10 @@ fn offsets_outside_the_log_are_out_of_range() {
 #[test]
 fn reads_load_at_most_an_index_and_one_range() {
     let mut random = Random::stream(2, "reads");
-    let (disk, known) = filled(&mut random, 2000);
-    for (base, _, bytes) in known.iter().rev().step_by(97) {
-        let mut again = disk.reopened().0;
-        let (found, loads) = again.read(*base, i64::MAX, 1, true);
+    let (disk, stored_batches) = filled_log(&mut random, 2000);
+    for (base, _, bytes) in stored_batches.iter().rev().step_by(97) {
+        let mut reopened = disk.reopen().0;
+        let (found, loads) = reopened.read(*base, i64::MAX, 1, true);
         assert_eq!(found.expect("within the log").0, *bytes);
         assert!(loads <= 2, "{loads} loads");
     }
@@ -93,7 +93,7 @@ fn reads_load_at_most_an_index_and_one_range() {
 fn one_load_per_read_is_enough_and_its_memory_can_be_freed() {
     let mut disk = Disk::new(LogConfig::default());
     for _ in 0..300 {
-        disk.append_in(0, &batch(200));
+        disk.append_in_epoch(0, &batch(200));
     }
     disk.flush();
     let size = disk.log.size_bytes();
@@ -118,7 +118,7 @@ fn one_load_per_read_is_enough_and_its_memory_can_be_freed() {
 fn no_byte_is_loaded_twice() {
     let mut disk = Disk::new(LogConfig::default());
     for _ in 0..300 {
-        disk.append_in(0, &batch(200));
+        disk.append_in_epoch(0, &batch(200));
     }
     disk.flush();
     disk.log.evict(0);
@@ -138,8 +138,8 @@ fn no_byte_is_loaded_twice() {
 #[test]
 fn lookups_find_the_first_record_at_or_after_a_timestamp() {
     let mut random = Random::stream(3, "times");
-    let (mut disk, known) = filled(&mut random, 120);
-    let records: Vec<(i64, i64)> = known
+    let (mut disk, stored_batches) = filled_log(&mut random, 120);
+    let records: Vec<(i64, i64)> = stored_batches
         .iter()
         .flat_map(|(_, _, bytes)| {
             let view = batch::BatchView::parse(bytes).expect("a batch");
@@ -153,10 +153,10 @@ fn lookups_find_the_first_record_at_or_after_a_timestamp() {
         .collect();
     for round in 0..400 {
         evict_some(&mut disk, &mut random);
-        let wanted = NOW.as_millis() - 5_200 + random.below(10_400) as i64;
-        let expected = records.iter().find(|(_, timestamp)| *timestamp >= wanted).copied();
-        let found = disk.look_up(|log| log.offset_for_timestamp(wanted));
-        assert_eq!(found.map(|found| (found.offset, found.timestamp)), expected, "round {round}: {wanted}");
+        let target = NOW.as_millis() - 5_200 + random.below(10_400) as i64;
+        let expected = records.iter().find(|(_, timestamp)| *timestamp >= target).copied();
+        let found = disk.look_up(|log| log.offset_for_timestamp(target));
+        assert_eq!(found.map(|found| (found.offset, found.timestamp)), expected, "round {round}: {target}");
     }
     let latest = records.iter().map(|(_, timestamp)| *timestamp).max().expect("records");
     let expected = records.iter().find(|(_, timestamp)| *timestamp == latest).copied();
@@ -172,7 +172,7 @@ fn the_record_with_the_largest_timestamp_may_be_before_the_start_offset() {
     let mut disk = Disk::new(LogConfig::default());
     let now = NOW.as_millis();
     for timestamps in [[now, now + 1], [now - 2, now - 1]] {
-        disk.append_in(0, &batch_at(&timestamps, BatchOptions::default()));
+        disk.append_in_epoch(0, &batch_at(&timestamps, BatchOptions::default()));
     }
     disk.flush();
     let end = disk.log.end_offset();
@@ -193,12 +193,12 @@ fn timestamp_lookups_in_an_empty_log_find_nothing() {
 #[test]
 fn damaged_files_do_not_cause_panics() {
     let mut random = Random::stream(4, "damaged");
-    let (disk, known) = filled(&mut random, 30);
+    let (disk, stored_batches) = filled_log(&mut random, 30);
     for _ in 0..300 {
-        let mut again = disk.reopened().0;
-        let from = known[random.below(known.len() as u64) as usize].0;
+        let mut reopened = disk.reopen().0;
+        let from = stored_batches[random.below(stored_batches.len() as u64) as usize].0;
         for _ in 0..100 {
-            match again.log.read(from, i64::MAX, 2000, true) {
+            match reopened.log.read(from, i64::MAX, 2000, true) {
                 Ok(shore_log::Read::Load(ranges)) => {
                     let garbage: Vec<bytes::Bytes> = ranges
                         .iter()
@@ -208,7 +208,7 @@ fn damaged_files_do_not_cause_panics() {
                             bytes.into()
                         })
                         .collect();
-                    again.log.add_loaded(&ranges, &garbage);
+                    reopened.log.add_loaded(&ranges, &garbage);
                 }
                 _ => break,
             }
@@ -219,10 +219,10 @@ fn damaged_files_do_not_cause_panics() {
 #[test]
 fn clones_are_independent() {
     let mut one = Disk::new(LogConfig::default());
-    one.append_in(0, &batch(3));
+    one.append_in_epoch(0, &batch(3));
     let mut other = one.clone();
-    one.append_in(0, &batch(1));
-    other.append_in(1, &batch(2));
-    assert_eq!(crate::support::outline(&one.contents()), [(0, 2, 0), (3, 3, 0)]);
-    assert_eq!(crate::support::outline(&other.contents()), [(0, 2, 0), (3, 4, 1)]);
+    one.append_in_epoch(0, &batch(1));
+    other.append_in_epoch(1, &batch(2));
+    assert_eq!(crate::support::batch_ranges(&one.contents()), [(0, 2, 0), (3, 3, 0)]);
+    assert_eq!(crate::support::batch_ranges(&other.contents()), [(0, 2, 0), (3, 4, 1)]);
 }

@@ -6,7 +6,9 @@ use shore_log::storage::{ReadRange, StoreOp};
 use shore_log::{AbortedTransaction, LogConfig, Origin};
 use shore_wire::batch::{self, ControlKind, end_transaction_marker};
 
-use crate::support::{Disk, NOW, at, batch_of, dir, outline, recover, recover_range, small_segments, transactional};
+use crate::support::{
+    Disk, NOW, at, batch_ranges, dir, idempotent_batch, recover, recover_range, small_segments, transactional,
+};
 
 /// The state of a log by its end offset.
 type States = BTreeMap<i64, State>;
@@ -36,8 +38,8 @@ fn run_workload(seed: u64, mut after_op: impl FnMut(&Disk, &States, bool)) {
             let producer = random.below(3) as usize;
             let records = 1 + random.below(4) as usize;
             // Producer 0 does not use transactions.
-            let batch = if producer == 0 { batch_of } else { transactional };
-            let appended = disk.append_in(step / 12, &batch(producer as i64, 0, sequences[producer], records));
+            let batch = if producer == 0 { idempotent_batch } else { transactional };
+            let appended = disk.append_in_epoch(step / 12, &batch(producer as i64, 0, sequences[producer], records));
             sequences[producer] += records as i32;
             states.insert(appended.last_offset + 1, state(&disk));
         }
@@ -90,7 +92,7 @@ fn check(disk: &Disk, written: &mut Disk, states: &States) {
     if disk.log.start_offset() >= written.log.start_offset() {
         assert!(everything[from..].starts_with(&contents), "the batches differ");
     }
-    let batches = outline(&contents);
+    let batches = batch_ranges(&contents);
     assert!(batches.windows(2).all(|pair| pair[0].1 + 1 == pair[1].0), "{batches:?}");
     let (producers, epochs, aborted) = states.get(&end).expect("the log ends at the end of a batch");
     assert_eq!(disk.log.producers().encode(), *producers, "producers at {end}");
@@ -120,14 +122,14 @@ fn a_log_can_be_opened_after_a_crash_at_any_point() {
                 for torn in [0, 1, 60, 100] {
                     let mut store = disk.store.clone();
                     store.crash_at(kept, torn);
-                    let (again, _) = recover(store, small_segments());
-                    assert!(again.log.end_offset() >= last_end, "more surviving ops must not lead to a shorter log");
-                    last_end = again.log.end_offset();
-                    check(&again, &mut written, states);
+                    let (reopened, _) = recover(store, small_segments());
+                    assert!(reopened.log.end_offset() >= last_end, "more surviving ops must not lead to a shorter log");
+                    last_end = reopened.log.end_offset();
+                    check(&reopened, &mut written, states);
                     // After a recovery there is nothing left to repair.
-                    let (third, report) = again.reopened();
+                    let (reopened_twice, report) = reopened.reopen();
                     assert_eq!(report.truncated_bytes, 0);
-                    assert_eq!(third.log.end_offset(), again.log.end_offset());
+                    assert_eq!(reopened_twice.log.end_offset(), reopened.log.end_offset());
                     cases += 1;
                 }
             }
@@ -154,23 +156,23 @@ fn a_log_can_be_truncated_at_any_offset() {
         let (mut written, states) = last.expect("a store call");
         let start = written.log.start_offset();
         for limit in start..=written.log.end_offset() {
-            let (again, _) = recover_range(written.store.clone(), small_segments(), start..limit);
+            let (reopened, _) = recover_range(written.store.clone(), small_segments(), start..limit);
             let whole_batches = states.keys().copied().filter(|&end| end <= limit).max();
-            assert_eq!(Some(again.log.end_offset()), whole_batches, "truncated at {limit}");
-            // An empty log forgets its producers.
-            if again.log.end_offset() > start {
-                check(&again, &mut written, &states);
+            assert_eq!(Some(reopened.log.end_offset()), whole_batches, "truncated at {limit}");
+            // An empty log has no producer state.
+            if reopened.log.end_offset() > start {
+                check(&reopened, &mut written, &states);
             }
-            let (mut third, report) = again.reopened();
-            assert_eq!((third.log.end_offset(), report.truncated_bytes), (again.log.end_offset(), 0));
-            let next = third.log.end_offset();
-            assert_eq!(third.append_in(9, &batch_of(7, 0, 0, 1)).base_offset, next);
+            let (mut reopened_twice, report) = reopened.reopen();
+            assert_eq!((reopened_twice.log.end_offset(), report.truncated_bytes), (reopened.log.end_offset(), 0));
+            let next = reopened_twice.log.end_offset();
+            assert_eq!(reopened_twice.append_in_epoch(9, &idempotent_batch(7, 0, 0, 1)).base_offset, next);
         }
         // The leader has none of these records: the log becomes empty.
         for (offsets, expected) in [(3..3, 3), (5_000..i64::MAX, 5_000)] {
-            let (again, _) = recover_range(written.store.clone(), small_segments(), offsets);
-            assert_eq!((again.log.start_offset(), again.log.end_offset()), (expected, expected));
-            assert_eq!(again.reopened().0.log.end_offset(), expected);
+            let (reopened, _) = recover_range(written.store.clone(), small_segments(), offsets);
+            assert_eq!((reopened.log.start_offset(), reopened.log.end_offset()), (expected, expected));
+            assert_eq!(reopened.reopen().0.log.end_offset(), expected);
         }
     }
 }
@@ -179,21 +181,21 @@ fn a_log_can_be_truncated_at_any_offset() {
 fn almost_nothing_is_scanned_after_a_clean_shutdown() {
     let mut disk = Disk::new(small_segments());
     for n in 0..100 {
-        disk.append_in(0, &batch_of(1, 0, n, 1));
+        disk.append_in_epoch(0, &idempotent_batch(1, 0, n, 1));
     }
     disk.log.close();
     disk.flush();
-    let (again, report) = disk.reopened();
+    let (reopened, report) = disk.reopen();
     assert!(report.scanned_bytes < 500, "{report:?}");
-    assert_eq!(again.log.end_offset(), 100);
-    assert!(again.store.unsynced() == disk.store.unsynced(), "there must be nothing to repair");
+    assert_eq!(reopened.log.end_offset(), 100);
+    assert!(reopened.store.unsynced() == disk.store.unsynced(), "there must be nothing to repair");
 }
 
 #[test]
 fn lost_or_damaged_indexes_and_snapshots_are_rebuilt() {
     let mut disk = Disk::new(small_segments());
     for n in 0..60 {
-        disk.append_in(n / 20, &batch_of(i64::from(n % 2), 0, n / 2, 1));
+        disk.append_in_epoch(n / 20, &idempotent_batch(i64::from(n % 2), 0, n / 2, 1));
     }
     disk.log.close();
     disk.flush();
@@ -225,12 +227,12 @@ fn lost_or_damaged_indexes_and_snapshots_are_rebuilt() {
         for damage in damages {
             let mut store = disk.store.clone();
             store.apply(damage.clone()).expect("stored");
-            let (mut again, _) = recover(store, small_segments());
-            assert_eq!(again.contents(), contents, "{damage:?}");
-            assert_eq!(state(&again), expected, "{damage:?}");
-            again.append_in(9, &batch_of(0, 0, 30, 1));
-            again.flush();
-            assert_eq!(again.reopened().0.log.end_offset(), 61, "{damage:?}");
+            let (mut reopened, _) = recover(store, small_segments());
+            assert_eq!(reopened.contents(), contents, "{damage:?}");
+            assert_eq!(state(&reopened), expected, "{damage:?}");
+            reopened.append_in_epoch(9, &idempotent_batch(0, 0, 30, 1));
+            reopened.flush();
+            assert_eq!(reopened.reopen().0.log.end_offset(), 61, "{damage:?}");
         }
     }
 }
@@ -239,7 +241,7 @@ fn lost_or_damaged_indexes_and_snapshots_are_rebuilt() {
 fn a_log_ends_before_a_damaged_batch_in_its_active_segment() {
     let mut disk = Disk::new(small_segments());
     for n in 0..20 {
-        disk.append_in(0, &batch_of(1, 0, n, 1));
+        disk.append_in_epoch(0, &idempotent_batch(1, 0, n, 1));
     }
     disk.flush();
     let active = disk.log.segments().last().expect("a segment");
@@ -249,18 +251,18 @@ fn a_log_ends_before_a_damaged_batch_in_its_active_segment() {
         .current()
         .read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX })
         .expect("the file exists");
-    let batches = outline(&whole);
+    let batches = batch_ranges(&whole);
     for at in (0..whole.len()).step_by(7) {
         let mut bytes = whole.to_vec();
         bytes[at] ^= 0x10;
         let mut store = disk.store.clone();
         store.apply(StoreOp::Replace { file: file.clone(), bytes: bytes.into() }).expect("stored");
-        let (again, report) = recover(store, small_segments());
+        let (reopened, report) = recover(store, small_segments());
         let size = whole.len() / batches.len();
         // The checksum does not cover base offset and leader epoch.
         let is_unchecked = (0..8).contains(&(at % size)) || (12..16).contains(&(at % size));
         if !is_unchecked {
-            assert_eq!(again.log.end_offset(), batches[at / size].0, "byte {at}");
+            assert_eq!(reopened.log.end_offset(), batches[at / size].0, "byte {at}");
             assert!(report.truncated_bytes > 0);
         }
     }
@@ -271,22 +273,22 @@ fn an_empty_log_keeps_its_topic_id() {
     let mut disk = Disk::new(small_segments());
     disk.log.set_topic_id(Uuid([9; 16]));
     disk.flush();
-    let (again, report) = disk.reopened();
-    assert_eq!(again.log.topic_id(), Some(Uuid([9; 16])));
-    assert_eq!((again.log.start_offset(), again.log.end_offset(), report.scanned_bytes), (0, 0, 0));
+    let (reopened, report) = disk.reopen();
+    assert_eq!(reopened.log.topic_id(), Some(Uuid([9; 16])));
+    assert_eq!((reopened.log.start_offset(), reopened.log.end_offset(), report.scanned_bytes), (0, 0, 0));
 }
 
 #[test]
 fn unknown_files_are_not_touched() {
     let mut disk = Disk::new(small_segments());
-    disk.append_in(0, &batch_of(1, 0, 0, 1));
+    disk.append_in_epoch(0, &idempotent_batch(1, 0, 0, 1));
     disk.flush();
     for name in ["notes.txt", "00000000000000000000.index.bak", "sub/00000000000000000000.log"] {
         disk.store.apply(StoreOp::Replace { file: dir().join(name), bytes: Bytes::from_static(b"x") }).expect("stored");
     }
     let before = disk.store.current().list(&dir());
-    let (again, _) = disk.reopened();
-    assert_eq!(again.log.end_offset(), 1);
-    let after = again.store.current().list(&dir());
+    let (reopened, _) = disk.reopen();
+    assert_eq!(reopened.log.end_offset(), 1);
+    let after = reopened.store.current().list(&dir());
     assert!(before.iter().all(|entry| after.contains(entry)));
 }

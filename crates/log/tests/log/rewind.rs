@@ -4,7 +4,7 @@ use shore_log::{AbortedTransaction, LogConfig, Origin};
 use shore_wire::batch::{ControlKind, end_transaction_marker};
 
 use crate::crashing_store::CrashingStore;
-use crate::support::{Disk, NOW, at, batch_of, outline, small_segments, transactional};
+use crate::support::{Disk, NOW, at, batch_ranges, idempotent_batch, small_segments, transactional};
 
 /// Executes a random number of the ops, as a failing store may do.
 fn execute_some(disk: &mut Disk, ops: Vec<StoreOp>, random: &mut Random) {
@@ -46,10 +46,10 @@ fn a_failed_store_call_undoes_appends_and_repairs_the_files() {
             for _ in 0..random.below(6) {
                 let records = 1 + random.below(4) as i32;
                 // Producer 1 is idempotent. Producer 2 begins transactions that are aborted.
-                disk.append_in(step / 10, &batch_of(1, 0, sequence, records as usize));
+                disk.append_in_epoch(step / 10, &idempotent_batch(1, 0, sequence, records as usize));
                 sequence += records;
                 if random.percent(50) {
-                    disk.append_in(step / 10, &transactional(2, 0, transactions, 1));
+                    disk.append_in_epoch(step / 10, &transactional(2, 0, transactions, 1));
                     transactions += 1;
                 }
                 if random.percent(30) {
@@ -80,32 +80,32 @@ fn a_failed_store_call_undoes_appends_and_repairs_the_files() {
             }
             disk.flush();
             assert_eq!(disk.contents(), expected.contents());
-            let (mut again, report) = disk.reopened();
-            assert_eq!(again.log.end_offset(), expected.log.end_offset(), "seed {seed}, step {step}");
-            assert!(again.contents().ends_with(&expected.contents()), "seed {seed}, step {step}");
+            let (mut reopened, report) = disk.reopen();
+            assert_eq!(reopened.log.end_offset(), expected.log.end_offset(), "seed {seed}, step {step}");
+            assert!(reopened.contents().ends_with(&expected.contents()), "seed {seed}, step {step}");
             assert_eq!(report.truncated_bytes, 0, "the files are repaired");
-            assert!(aborted(&again).ends_with(&aborted(&expected)), "seed {seed}, step {step}");
-            if again.log.start_offset() < again.log.end_offset() {
-                assert_eq!(again.log.producers().encode(), expected.log.producers().encode());
+            assert!(aborted(&reopened).ends_with(&aborted(&expected)), "seed {seed}, step {step}");
+            if reopened.log.start_offset() < reopened.log.end_offset() {
+                assert_eq!(reopened.log.producers().encode(), expected.log.producers().encode());
             }
         }
         disk.flush();
         disk.log.maintain(at(9 * 86_400_000));
         disk.flush();
-        let (mut again, contents) = (disk.reopened().0, disk.contents());
-        assert_eq!(again.log.end_offset(), disk.log.end_offset());
-        assert!(again.contents().ends_with(&contents), "seed {seed}");
+        let (mut reopened, contents) = (disk.reopen().0, disk.contents());
+        assert_eq!(reopened.log.end_offset(), disk.log.end_offset());
+        assert!(reopened.contents().ends_with(&contents), "seed {seed}");
     }
 }
 
 #[test]
 fn epochs_that_began_before_the_failed_append_are_kept() {
     let mut disk = Disk::new(small_segments());
-    disk.append_in(0, &batch_of(1, 0, 0, 1));
+    disk.append_in_epoch(0, &idempotent_batch(1, 0, 0, 1));
     disk.log.begin_epoch(4);
     disk.flush();
-    disk.append_in(4, &batch_of(1, 0, 1, 1));
-    disk.append_in(6, &batch_of(1, 0, 2, 1));
+    disk.append_in_epoch(4, &idempotent_batch(1, 0, 1, 1));
+    disk.append_in_epoch(6, &idempotent_batch(1, 0, 2, 1));
     disk.log.store_failed();
     assert_eq!((disk.log.end_offset(), disk.log.latest_epoch()), (1, Some(4)));
 }
@@ -121,10 +121,10 @@ fn all_files_are_written_after_the_first_store_call_failed() {
     disk.log.take_ops();
     disk.log.store_failed();
     disk.flush();
-    let (again, _) = disk.reopened();
-    assert_eq!(again.log.topic_id(), disk.log.topic_id());
+    let (reopened, _) = disk.reopen();
+    assert_eq!(reopened.log.topic_id(), disk.log.topic_id());
     assert_eq!(
-        again.store.current().list(&crate::support::dir()).len(),
+        reopened.store.current().list(&crate::support::dir()).len(),
         3,
         ".log, leader-epoch-checkpoint and partition.metadata"
     );
@@ -145,7 +145,7 @@ fn durable_records_are_kept_after_a_failed_store_call() {
             }
             for _ in 0..random.below(6) {
                 let records = 1 + random.below(4) as i32;
-                disk.append_in(step / 10, &batch_of(1, 0, sequence, records as usize));
+                disk.append_in_epoch(step / 10, &idempotent_batch(1, 0, sequence, records as usize));
                 sequence += records;
                 disk.log.mark_durable(disk.log.end_offset());
             }
@@ -155,7 +155,7 @@ fn durable_records_are_kept_after_a_failed_store_call() {
                 // More records are appended during a store call, which then fails.
                 0..4 => {
                     let ops = disk.log.take_ops();
-                    disk.append_in(step / 10, &batch_of(1, 0, sequence, 2));
+                    disk.append_in_epoch(step / 10, &idempotent_batch(1, 0, sequence, 2));
                     sequence += 2;
                     disk.log.mark_durable(disk.log.end_offset());
                     execute_some(&mut disk, ops, &mut random);
@@ -166,7 +166,7 @@ fn durable_records_are_kept_after_a_failed_store_call() {
                 _ => {}
             }
             // A crash at this point only loses records at the end.
-            let (mut after, _) = disk.reopened();
+            let (mut after, _) = disk.reopen();
             let expected = disk.contents();
             let surviving = after.contents();
             assert!(after.log.end_offset() <= disk.log.end_offset(), "seed {seed}, step {step}");
@@ -176,17 +176,17 @@ fn durable_records_are_kept_after_a_failed_store_call() {
             );
         }
         disk.flush();
-        let (mut again, contents) = (disk.reopened().0, disk.contents());
-        assert_eq!(again.log.end_offset(), i64::from(sequence));
-        assert!(again.contents().ends_with(&contents), "seed {seed}");
-        assert_eq!(again.log.producers().encode(), disk.log.producers().encode());
+        let (mut reopened, contents) = (disk.reopen().0, disk.contents());
+        assert_eq!(reopened.log.end_offset(), i64::from(sequence));
+        assert!(reopened.contents().ends_with(&contents), "seed {seed}");
+        assert_eq!(reopened.log.producers().encode(), disk.log.producers().encode());
     }
 }
 
 /// Whether the surviving batches are a prefix of the log without gaps. They may include older batches, which the log
 /// has deleted.
 fn is_prefix(surviving: &[u8], expected: &[u8]) -> bool {
-    let (surviving, expected) = (outline(surviving), outline(expected));
+    let (surviving, expected) = (batch_ranges(surviving), batch_ranges(expected));
     let has_no_gaps = surviving.windows(2).all(|pair| pair[0].1 + 1 == pair[1].0);
     let start = expected.first().map_or(i64::MAX, |batch| batch.0);
     let in_log: Vec<_> = surviving.into_iter().filter(|batch| batch.0 >= start).collect();

@@ -12,7 +12,7 @@ fn segments_are_rolled_by_size() {
     let size = batch(1).len() as u32;
     let mut disk = Disk::new(LogConfig { segment_bytes: 2 * size, ..LogConfig::default() });
     for _ in 0..5 {
-        disk.append_in(0, &batch(1));
+        disk.append_in_epoch(0, &batch(1));
     }
     assert_eq!(bases(&disk), [0, 2, 4]);
     disk.flush();
@@ -43,12 +43,12 @@ fn segments_are_rolled_by_age_when_records_are_appended() {
     let config = LogConfig { segment_ms: 1000, timestamp_after_max_ms: i64::MAX, ..LogConfig::default() };
     let mut disk = Disk::new(config);
     let at_time = |millis| batch_at(&[at(millis).as_millis()], BatchOptions::default());
-    disk.append_in(0, &at_time(0));
-    disk.append_in(0, &at_time(1000));
+    disk.append_in_epoch(0, &at_time(0));
+    disk.append_in_epoch(0, &at_time(1000));
     assert_eq!(bases(&disk), [0]);
     disk.log.maintain(at(100_000));
     assert_eq!(bases(&disk), [0], "no segment is rolled without an append");
-    disk.append_in(0, &at_time(1001));
+    disk.append_in_epoch(0, &at_time(1001));
     assert_eq!(bases(&disk), [0, 2]);
 }
 
@@ -57,10 +57,10 @@ fn jitter_makes_segments_roll_earlier() {
     let config = LogConfig { segment_ms: 1000, segment_jitter_ms: 400, ..LogConfig::default() };
     let mut disk = Disk::new(config);
     let at_time = |millis| batch_at(&[at(millis).as_millis()], BatchOptions::default());
-    disk.append_in(0, &at_time(0));
-    disk.append_in(0, &at_time(600));
+    disk.append_in_epoch(0, &at_time(0));
+    disk.append_in_epoch(0, &at_time(600));
     assert_eq!(bases(&disk), [0]);
-    disk.append_in(0, &at_time(1001));
+    disk.append_in_epoch(0, &at_time(1001));
     assert_eq!(bases(&disk).len(), 2);
 }
 
@@ -69,7 +69,7 @@ fn segments_are_rolled_when_an_index_is_full() {
     let config = LogConfig { segment_index_bytes: 36, index_interval_bytes: 0, ..LogConfig::default() };
     let mut disk = Disk::new(config);
     for n in 0..20 {
-        disk.append_in(0, &batch_at(&[NOW.as_millis() + n], BatchOptions::default()));
+        disk.append_in_epoch(0, &batch_at(&[NOW.as_millis() + n], BatchOptions::default()));
     }
     // The time index has room for three entries. One stays free until the segment is closed, and the first batch gets
     // none.
@@ -85,7 +85,7 @@ fn segments_are_rolled_when_an_index_is_full() {
 #[test]
 fn segments_are_rolled_before_relative_offsets_overflow() {
     let mut disk = Disk::new(LogConfig::default());
-    disk.append_in(0, &batch(1));
+    disk.append_in_epoch(0, &batch(1));
     let far = i64::from(i32::MAX) + 5;
     let mut replicated = batch(1).to_vec();
     replicated[..8].copy_from_slice(&far.to_be_bytes());
@@ -101,7 +101,7 @@ fn checkpoints_append_new_index_entries() {
     let large = batch_at(&vec![NOW.as_millis(); 8_000], BatchOptions::default());
     let mut written = Vec::new();
     for _ in 0..60 {
-        disk.append_in(0, &large);
+        disk.append_in_epoch(0, &large);
         let ops = disk.log.take_ops();
         written.extend(describe(&ops).into_iter().filter(|op| !op.contains(".log")));
     }
@@ -115,10 +115,10 @@ fn checkpoints_append_new_index_entries() {
 #[test]
 fn closing_an_unchanged_log_writes_nothing() {
     let mut disk = Disk::new(LogConfig::default());
-    disk.append_in(0, &batch(5));
+    disk.append_in_epoch(0, &batch(5));
     disk.log.close();
     disk.flush();
-    let mut again = disk.reopened().0;
-    again.log.close();
-    assert_eq!(describe(&again.log.take_ops()), ["sync"]);
+    let mut reopened = disk.reopen().0;
+    reopened.log.close();
+    assert_eq!(describe(&reopened.log.take_ops()), ["sync"]);
 }

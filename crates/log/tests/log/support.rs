@@ -3,17 +3,17 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use shore_base::Wall;
+use shore_base::WallTime;
 use shore_log::storage::{FileName, ReadRange, StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{AppendError, Appended, Log, LogConfig, Lookup, Origin, Read, ReadError, Recovery, RecoveryReport};
 use shore_wire::batch::{self, BatchBuilder, BatchOptions};
 
 use crate::crashing_store::CrashingStore;
 
-pub const NOW: Wall = Wall::from_millis(1_700_000_000_000);
+pub const NOW: WallTime = WallTime::from_millis(1_700_000_000_000);
 
-pub fn at(millis_after_now: i64) -> Wall {
-    Wall::from_millis(NOW.as_millis() + millis_after_now)
+pub fn at(millis_after_now: i64) -> WallTime {
+    WallTime::from_millis(NOW.as_millis() + millis_after_now)
 }
 
 pub fn dir() -> FileName {
@@ -45,7 +45,7 @@ impl Disk {
         self.log.append(batch, Origin::Client { leader_epoch: 0, guard: None }, NOW)
     }
 
-    pub fn append_in(&mut self, epoch: i32, batch: &[u8]) -> Appended {
+    pub fn append_in_epoch(&mut self, epoch: i32, batch: &[u8]) -> Appended {
         self.log.append(batch, Origin::Client { leader_epoch: epoch, guard: None }, NOW).expect("a valid batch")
     }
 
@@ -96,7 +96,7 @@ impl Disk {
     }
 
     /// Opens the log again from the files in its store.
-    pub fn reopened(&self) -> (Self, RecoveryReport) {
+    pub fn reopen(&self) -> (Self, RecoveryReport) {
         recover(self.store.clone(), self.log.config().clone())
     }
 }
@@ -162,7 +162,7 @@ pub fn batch(records: usize) -> Bytes {
     batch_at(&vec![NOW.as_millis(); records], BatchOptions::default())
 }
 
-pub fn batch_of(producer_id: i64, producer_epoch: i16, base_sequence: i32, records: usize) -> Bytes {
+pub fn idempotent_batch(producer_id: i64, producer_epoch: i16, base_sequence: i32, records: usize) -> Bytes {
     let options = BatchOptions { producer_id, producer_epoch, base_sequence, ..BatchOptions::default() };
     batch_at(&vec![NOW.as_millis(); records], options)
 }
@@ -174,7 +174,7 @@ pub fn transactional(producer_id: i64, producer_epoch: i16, base_sequence: i32, 
 }
 
 /// Returns base offset, last offset and leader epoch of each batch. Checks that all batches are valid.
-pub fn outline(bytes: &[u8]) -> Vec<(i64, i64, i32)> {
+pub fn batch_ranges(bytes: &[u8]) -> Vec<(i64, i64, i32)> {
     batch::batches(bytes)
         .map(|view| {
             let view = view.expect("complete batches");

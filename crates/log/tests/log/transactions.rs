@@ -5,7 +5,7 @@ use shore_wire::batch::ControlKind::{self, Abort, Commit};
 use shore_wire::batch::end_transaction_marker;
 use shore_wire::error::ErrorCode;
 
-use crate::support::{Disk, NOW, at, batch_of, dir, recover, small_segments, transactional};
+use crate::support::{Disk, NOW, at, dir, idempotent_batch, recover, small_segments, transactional};
 
 fn marker(
     disk: &mut Disk,
@@ -30,7 +30,7 @@ fn log_with(config: LogConfig, steps: &str) -> Disk {
             "a" => Abort,
             "c" => Commit,
             "-" => {
-                disk.append(&batch_of(-1, -1, -1, 1)).expect("a batch");
+                disk.append(&idempotent_batch(-1, -1, -1, 1)).expect("a batch");
                 continue;
             }
             _ => {
@@ -205,22 +205,26 @@ fn lost_or_damaged_transaction_indexes_are_rebuilt() {
                 bytes[at] = byte;
                 replaced(bytes)
             };
-            let beside = |suffix: &str| StoreOp::Delete {
+            let delete_sibling = |suffix: &str| StoreOp::Delete {
                 file: entry.file.as_str().replace("txnindex", suffix).as_str().into(),
             };
             let mut damages =
                 vec![with_byte(0, 9), with_byte(18, 0x7f), with_byte(10, 0xff), replaced(vec![0xff; whole.len()])];
             if !entry.file.base_name().starts_with(&format!("{active:020}")) {
                 damages.push(replaced(whole[..whole.len() - 1].to_vec()));
-                damages.push(vec![StoreOp::Delete { file: entry.file.clone() }, beside("index"), beside("timeindex")]);
+                damages.push(vec![
+                    StoreOp::Delete { file: entry.file.clone() },
+                    delete_sibling("index"),
+                    delete_sibling("timeindex"),
+                ]);
             }
             for damage in damages {
                 let mut store = disk.store.clone();
                 damage.iter().for_each(|op| store.apply(op.clone()).expect("stored"));
-                let (again, _) = recover(store, disk.log.config().clone());
-                assert_eq!(all(&again), expected, "{damage:?}");
-                assert_eq!(again.log.producers().encode(), disk.log.producers().encode());
-                let rebuilt = again.store.current().read(&range).expect("the file exists again");
+                let (reopened, _) = recover(store, disk.log.config().clone());
+                assert_eq!(all(&reopened), expected, "{damage:?}");
+                assert_eq!(reopened.log.producers().encode(), disk.log.producers().encode());
+                let rebuilt = reopened.store.current().read(&range).expect("the file exists again");
                 assert_eq!(rebuilt, whole, "{damage:?}");
             }
         }

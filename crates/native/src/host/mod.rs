@@ -1,5 +1,5 @@
-//! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, lets the nodes
-//! work, executes their store calls, and sends responses.
+//! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, runs the nodes,
+//! executes their store calls, and sends responses.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::io::{ErrorKind, Write};
@@ -35,11 +35,11 @@ const MAX_IDLE_SLEEP: Duration = Duration::from_secs(3600);
 /// Free buffers are dropped after this time without a request.
 const BUFFERS_EXPIRE_AFTER: Duration = Duration::from_secs(2);
 /// How long the host accepts no connections after an error, which is usually a lack of file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// How long the node may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
-/// How many connections a log line names if many are closed for the same reason.
-const MAX_NAMED_PEERS: usize = 3;
+/// The maximum number of addresses in a log line about closed connections.
+const MAX_LOGGED_PEERS: usize = 3;
 
 /// Connection limits. Each one is a Kafka broker config.
 #[derive(Clone, Copy, Debug)]
@@ -99,7 +99,7 @@ pub struct Host<'a> {
     first_broker: NodeId,
     clock: Clock,
     connections: HashMap<ConnId, Connection>,
-    /// The connections of our nodes to those of other processes.
+    /// Outbound connections to remote nodes.
     peers: HashMap<ConnId, Peer>,
     /// Connections with requests for the next iteration.
     to_receive: Vec<ConnId>,
@@ -117,8 +117,8 @@ pub struct Host<'a> {
     callers: VecDeque<NodeId>,
     topics: TopicCreator,
     on_ready: Option<Box<dyn FnOnce()>>,
-    stopping: Option<Instant>,
-    stopped: bool,
+    stopping_since: Option<Instant>,
+    has_stopped: bool,
 }
 
 impl<'a> Host<'a> {
@@ -154,16 +154,16 @@ impl<'a> Host<'a> {
             callers: VecDeque::new(),
             topics,
             on_ready: Some(Box::new(on_ready)),
-            stopping: None,
-            stopped: false,
+            stopping_since: None,
+            has_stopped: false,
         }
     }
 
     /// Runs the event loop until the nodes have stopped. Errors are fatal: the supervisor does not restart after them.
     pub fn run(mut self) -> Result<(), String> {
         let mut events = Events::with_capacity(1024);
-        self.drain()?;
-        while !self.stopped {
+        self.run_until_idle()?;
+        while !self.has_stopped {
             self.run_iteration(&mut events)?;
         }
         for (_, connection) in self.connections.drain() {
@@ -182,7 +182,7 @@ impl<'a> Host<'a> {
             _ => {}
         }
         let now = Instant::now();
-        self.pass_time(sleep);
+        self.advance_clock(sleep);
         for event in &*events {
             self.handle_event(event, now);
         }
@@ -190,7 +190,7 @@ impl<'a> Host<'a> {
         self.receive(now);
         self.apply_actions();
         self.stop_on_signal(now);
-        self.drain()?;
+        self.run_until_idle()?;
         self.send(now);
         self.close_connections(now);
         Ok(())
@@ -198,7 +198,7 @@ impl<'a> Host<'a> {
 
     /// How long to wait for events.
     fn poll_timeout(&self) -> Duration {
-        if !self.to_receive.is_empty() && !self.is_full() {
+        if !self.to_receive.is_empty() && !self.is_request_queue_full() {
             return Duration::ZERO;
         }
         let mut sleep = if self.connections.is_empty() && self.peers.is_empty() { MAX_IDLE_SLEEP } else { MAX_SLEEP };
@@ -211,10 +211,10 @@ impl<'a> Host<'a> {
         sleep
     }
 
-    fn pass_time(&mut self, slept: Duration) {
-        let (step, stood_still) = self.clock.step(slept);
+    fn advance_clock(&mut self, slept: Duration) {
+        let (step, was_suspended) = self.clock.step(slept);
         self.world.advance(self.world.now() + step);
-        if stood_still {
+        if was_suspended {
             self.world.set_wall(clock::wall());
         }
     }
@@ -249,7 +249,7 @@ impl<'a> Host<'a> {
     }
 
     fn accept(&mut self, index: usize, now: Instant) {
-        if self.on_ready.is_some() || self.stopping.is_some() {
+        if self.on_ready.is_some() || self.stopping_since.is_some() {
             return;
         }
         loop {
@@ -261,7 +261,7 @@ impl<'a> Host<'a> {
                 Err(error) if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) => continue,
                 Err(error) => {
                     log_line(format_args!("cannot accept a connection: {error}"));
-                    self.resume_accepting_at = Some(now + ACCEPT_PAUSE);
+                    self.resume_accepting_at = Some(now + ACCEPT_BACKOFF);
                     return;
                 }
             };
@@ -284,7 +284,7 @@ impl<'a> Host<'a> {
 
     /// Reads requests and passes them to the node.
     fn receive(&mut self, now: Instant) {
-        if self.is_full() {
+        if self.is_request_queue_full() {
             return;
         }
         let mut conns = std::mem::take(&mut self.to_receive);
@@ -323,19 +323,19 @@ impl<'a> Host<'a> {
             let action = line.parse::<Action>().map_err(|error| error.to_string());
             let outcome = match action.and_then(|action| self.world.act(action)) {
                 Ok(_) => "ok\n".to_owned(),
-                Err(why) => format!("error: {why}\n"),
+                Err(error) => format!("error: {error}\n"),
             };
             let _ = std::io::stdout().write_all(outcome.as_bytes());
         }
     }
 
-    /// Whether too many bytes of requests are in flight to read more.
-    fn is_full(&self) -> bool {
+    /// Whether the requests in flight exceed `queued.max.request.bytes`, so that reading must pause.
+    fn is_request_queue_full(&self) -> bool {
         self.request_bytes.in_flight > self.resources.limits.max_queued_bytes
     }
 
-    /// Lets the node and its store work until both wait.
-    fn drain(&mut self) -> Result<(), String> {
+    /// Runs the nodes and the store until both are idle.
+    fn run_until_idle(&mut self) -> Result<(), String> {
         loop {
             // Delivers the messages between nodes.
             self.world.advance(self.world.now());
@@ -363,7 +363,7 @@ impl<'a> Host<'a> {
                     self.close_peer(conn);
                 }
             }
-            WorldOutput::HangUp { conn } => self.forget_peer(conn),
+            WorldOutput::Disconnect { conn } => self.remove_peer(conn),
             WorldOutput::Store { node, call } => {
                 self.callers.push_back(node);
                 self.resources.store.start(call, &mut self.replies);
@@ -380,7 +380,7 @@ impl<'a> Host<'a> {
             WorldOutput::Stopped { .. } => {}
             // This host has no in-process clients, only TCP clients.
             WorldOutput::Program { .. } | WorldOutput::Timer(_) => {}
-            WorldOutput::ShutDown => self.stopped = true,
+            WorldOutput::ShutDown => self.has_stopped = true,
         }
         Ok(())
     }
@@ -400,7 +400,7 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Handles an event of a connection to another process.
+    /// Handles a socket event on a connection to a remote node.
     fn handle_peer(&mut self, conn: ConnId) {
         let Some(peer) = self.peers.get_mut(&conn) else { return };
         let opened = match peer.finish_connecting() {
@@ -423,11 +423,11 @@ impl<'a> Host<'a> {
 
     /// Closes the connection and tells the node, which reconnects if it needs to.
     fn close_peer(&mut self, conn: ConnId) {
-        self.forget_peer(conn);
+        self.remove_peer(conn);
         self.world.peer_closed(conn);
     }
 
-    fn forget_peer(&mut self, conn: ConnId) {
+    fn remove_peer(&mut self, conn: ConnId) {
         if let Some(mut peer) = self.peers.remove(&conn) {
             let _ = self.resources.poll.registry().deregister(&mut peer.socket);
             peer.close(&self.resources.buffers);
@@ -479,7 +479,7 @@ impl<'a> Host<'a> {
         let mut closed: BTreeMap<String, Vec<SocketAddr>> = BTreeMap::new();
         while let Some((conn, reason)) = self.to_close.pop() {
             let Some(mut connection) = self.connections.remove(&conn) else { continue };
-            if !reason.is_empty() && self.stopping.is_none() {
+            if !reason.is_empty() && self.stopping_since.is_none() {
                 closed.entry(reason).or_default().push(connection.peer);
             }
             self.request_bytes.update(connection.request_bytes(), RequestBytes::default());
@@ -489,8 +489,8 @@ impl<'a> Host<'a> {
             self.world.disconnect(conn);
         }
         for (reason, peers) in closed {
-            let names: Vec<String> = peers.iter().take(MAX_NAMED_PEERS).map(SocketAddr::to_string).collect();
-            let more = match peers.len().saturating_sub(MAX_NAMED_PEERS) {
+            let names: Vec<String> = peers.iter().take(MAX_LOGGED_PEERS).map(SocketAddr::to_string).collect();
+            let more = match peers.len().saturating_sub(MAX_LOGGED_PEERS) {
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
@@ -516,15 +516,15 @@ impl<'a> Host<'a> {
     }
 
     fn stop_on_signal(&mut self, now: Instant) {
-        match self.stopping {
+        match self.stopping_since {
             None if self.resources.stop.load(Ordering::Relaxed) => {
                 log_line(format_args!("stopping"));
-                self.stopping = Some(now);
+                self.stopping_since = Some(now);
                 self.world.shut_down();
             }
             Some(since) if now.duration_since(since) > STOP_TIMEOUT => {
                 log_line(format_args!("a node did not stop in time; the next start will recover its logs"));
-                self.stopped = true;
+                self.has_stopped = true;
             }
             _ => {}
         }

@@ -77,14 +77,14 @@ fn an_idle_node_stops_in_the_iteration_that_notices_the_signal() {
     world.boot(config, Disk::External);
     let mut host = Host::new(&mut resources, world, NODE, TopicCreator::new(Vec::new()), || {});
     let mut events = Events::with_capacity(8);
-    host.drain().unwrap();
+    host.run_until_idle().unwrap();
     while host.on_ready.is_some() {
         host.run_iteration(&mut events).unwrap();
     }
     stop.store(true, Ordering::Relaxed);
     waker.wake().unwrap();
     host.run_iteration(&mut events).unwrap();
-    assert!(host.stopped);
+    assert!(host.has_stopped);
 }
 
 /// Returns everything that a host needs to run a node.

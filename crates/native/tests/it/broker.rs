@@ -113,9 +113,9 @@ pub fn start_and_fail(args: &[&str]) -> (Option<i32>, String) {
 }
 
 /// A directory that is deleted when it is dropped.
-pub struct Scratch(PathBuf);
+pub struct TempDir(PathBuf);
 
-impl Scratch {
+impl TempDir {
     pub fn new() -> Self {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
@@ -128,12 +128,12 @@ impl Scratch {
         &self.0
     }
 
-    pub fn text(&self) -> &str {
+    pub fn as_str(&self) -> &str {
         self.0.to_str().unwrap()
     }
 }
 
-impl Drop for Scratch {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }

@@ -108,13 +108,13 @@ impl Client {
     }
 
     pub fn send_fetch(&mut self, topic: &str, partition: i32, offset: i64) {
-        let mut wanted = FetchPartition::default();
-        wanted.partition = partition;
-        wanted.fetch_offset = offset;
-        wanted.partition_max_bytes = 8 << 20;
+        let mut requested = FetchPartition::default();
+        requested.partition = partition;
+        requested.fetch_offset = offset;
+        requested.partition_max_bytes = 8 << 20;
         let mut fetch_topic = FetchTopic::default();
         fetch_topic.topic = StrBytes::from(topic.to_owned());
-        fetch_topic.partitions.push(wanted);
+        fetch_topic.partitions.push(requested);
         let mut request = FetchRequest::default();
         request.max_bytes = 8 << 20;
         request.min_bytes = 0;

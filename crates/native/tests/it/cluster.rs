@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{MetadataRequest, MetadataResponse, StrBytes};
 
-use crate::broker::{Broker, Scratch, start_and_fail};
+use crate::broker::{Broker, TempDir, start_and_fail};
 use crate::client::Client;
 
 fn brokers(broker: &Broker) -> Vec<i32> {
@@ -15,10 +15,10 @@ fn brokers(broker: &Broker) -> Vec<i32> {
 
 /// The leader of partition 0 and its address, if there is one.
 fn leader(client: &mut Client, topic: &str) -> Option<(i32, String)> {
-    let mut wanted = MetadataRequestTopic::default();
-    wanted.name = Some(StrBytes::from(topic.to_owned()));
+    let mut requested = MetadataRequestTopic::default();
+    requested.name = Some(StrBytes::from(topic.to_owned()));
     let mut request = MetadataRequest::default();
-    request.topics = Some(vec![wanted]);
+    request.topics = Some(vec![requested]);
     let response: MetadataResponse = client.call(9, &request);
     let leader = response.topics[0].partitions.first()?.leader_id;
     let broker = response.brokers.iter().find(|broker| broker.node_id == leader)?;
@@ -46,8 +46,8 @@ fn connect_to_leader(addresses: &[&str], topic: &str, old_leader: Option<i32>) -
 
 #[test]
 fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
-    let directory = Scratch::new();
-    let args = ["--brokers", "3", "--data", directory.text(), "--topic", "orders", "--actions", "-"];
+    let directory = TempDir::new();
+    let args = ["--brokers", "3", "--data", directory.as_str(), "--topic", "orders", "--actions", "-"];
     let mut cluster = Broker::start(&args);
     assert_eq!(brokers(&cluster), [1, 2, 3]);
     let ready_line = cluster.ready_line.clone();
@@ -60,23 +60,23 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
     assert_eq!(client.produce("orders", 0, b"after"), 1);
     assert_eq!(cluster.stop().0, Some(0));
 
-    let cluster = Broker::start(&["--data", directory.text()]);
+    let cluster = Broker::start(&["--data", directory.as_str()]);
     assert_eq!(brokers(&cluster), [1, 2, 3]);
     let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
     assert_eq!(client.read_all("orders", 0), [(0, b"before".to_vec()), (1, b"after".to_vec())]);
     assert_eq!(cluster.stop().0, Some(0));
-    let (code, log) = start_and_fail(&["--data", directory.text(), "--brokers", "2"]);
+    let (code, log) = start_and_fail(&["--data", directory.as_str(), "--brokers", "2"]);
     assert_eq!(code, Some(4));
     assert!(log.contains("has the files of broker 3, which is not started"), "{log}");
 }
 
 #[test]
 fn a_single_broker_can_grow_into_a_cluster() {
-    let directory = Scratch::new();
-    let single = Broker::start(&["--data", directory.text(), "--topic", "orders"]);
+    let directory = TempDir::new();
+    let single = Broker::start(&["--data", directory.as_str(), "--topic", "orders"]);
     assert_eq!(single.connect().produce("orders", 0, b"alone"), 0);
     single.stop();
-    let cluster = Broker::start(&["--data", directory.text(), "--brokers", "3", "--topic", "clicks"]);
+    let cluster = Broker::start(&["--data", directory.as_str(), "--brokers", "3", "--topic", "clicks"]);
     assert_eq!(brokers(&cluster), [1, 2, 3]);
     assert_eq!(cluster.connect().read_all("orders", 0), [(0, b"alone".to_vec())]);
     let (_, mut client) = connect_to_leader(&[&cluster.address], "clicks", None);

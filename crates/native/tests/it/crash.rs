@@ -5,24 +5,25 @@ use std::process::Stdio;
 
 use shore_base::Random;
 
-use crate::broker::{Broker, Scratch, shore};
+use crate::broker::{Broker, TempDir, shore};
 use crate::client::Client;
 
 /// The number of kills if `SHORE_KILLS` is not set.
-const KILLS: u64 = 10;
+const DEFAULT_KILLS: u64 = 10;
 const PARTITIONS: i32 = 3;
 /// The number of records in flight.
 const WINDOW: usize = 20;
 /// The size of the largest records. A kill sometimes interrupts their write.
-const LARGE: u64 = 60_000;
+const MAX_RECORD_BYTES: u64 = 60_000;
 
 #[test]
 fn acknowledged_records_survive_a_kill() {
-    let kills = std::env::var("SHORE_KILLS").map_or(KILLS, |count| count.parse().expect("SHORE_KILLS is a number"));
-    let scratch = Scratch::new();
+    let kills =
+        std::env::var("SHORE_KILLS").map_or(DEFAULT_KILLS, |count| count.parse().expect("SHORE_KILLS is a number"));
+    let dir = TempDir::new();
     // Retention would delete the records, whose timestamps are in 2023.
     let small_segments = ["--config", "log.index.size.max.bytes=128", "--config", "log.retention.ms=-1"];
-    let args = [&["--data", scratch.text(), "--topic", "orders:3"][..], &small_segments].concat();
+    let args = [&["--data", dir.as_str(), "--topic", "orders:3"][..], &small_segments].concat();
     let mut random = Random::stream(1, "kills");
     let mut acked: Acked = vec![Vec::new(); PARTITIONS as usize];
     let mut incomplete = 0;
@@ -33,16 +34,16 @@ fn acknowledged_records_survive_a_kill() {
         let broker = Broker::start(&args);
         let mut client = broker.connect();
         expect_acknowledged(&mut client, &acked, run);
-        let mut waiting = VecDeque::new();
+        let mut in_flight = VecDeque::new();
         for number in 0..50 + random.below(400) {
             let partition = random.below(PARTITIONS as u64) as i32;
-            let max_len = if random.below(10) == 0 { LARGE } else { 2_000 };
+            let max_len = if random.below(10) == 0 { MAX_RECORD_BYTES } else { 2_000 };
             let padding = vec![b'x'; random.below(max_len) as usize];
             let value = [format!("{run}/{number}/").as_bytes(), &padding].concat();
             client.send_produce("orders", partition, &value);
-            waiting.push_back((partition, value));
-            while waiting.len() >= WINDOW {
-                let (partition, value) = waiting.pop_front().unwrap();
+            in_flight.push_back((partition, value));
+            while in_flight.len() >= WINDOW {
+                let (partition, value) = in_flight.pop_front().unwrap();
                 acked[partition as usize].push((client.receive_ack().unwrap(), value));
             }
         }
@@ -50,7 +51,7 @@ fn acknowledged_records_survive_a_kill() {
         let log = broker.kill();
         incomplete += log.matches("bytes of an incomplete write").count();
         while let Some(offset) = client.receive_ack() {
-            let (partition, value) = waiting.pop_front().unwrap();
+            let (partition, value) = in_flight.pop_front().unwrap();
             acked[partition as usize].push((offset, value));
         }
     }

@@ -57,10 +57,10 @@ fn invalid_frames() -> Vec<(&'static str, Vec<u8>)> {
 #[test]
 fn invalid_frames_use_no_memory() {
     let broker = Broker::start(&["--topic", "orders:1"]);
-    let mut good = broker.connect();
-    good.produce("orders", 0, b"before");
+    let mut healthy = broker.connect();
+    healthy.produce("orders", 0, b"before");
     let before = broker.resident_bytes();
-    for (what, frame) in invalid_frames() {
+    for (description, frame) in invalid_frames() {
         // With many clients at once, the memory that each one needs briefly adds up.
         let mut clients: Vec<Client> = (0..20).map(|_| broker.connect()).collect();
         clients.iter_mut().for_each(|client| client.send(&frame));
@@ -69,11 +69,11 @@ fn invalid_frames_use_no_memory() {
             let _ = client.socket.shutdown(std::net::Shutdown::Write);
             while client.receive().is_some() {}
         }
-        assert_eq!(good.topics(), [("orders".to_owned(), 1)], "after {what}");
+        assert_eq!(healthy.topics(), [("orders".to_owned(), 1)], "after {description}");
     }
     let growth = broker.peak_resident_bytes().saturating_sub(before);
     assert!(growth < MAX_GROWTH, "{growth} bytes");
-    assert_eq!(good.produce("orders", 0, b"after"), 1);
+    assert_eq!(healthy.produce("orders", 0, b"after"), 1);
     assert_eq!(broker.stop().0, Some(0));
 }
 
@@ -105,16 +105,16 @@ fn incomplete_frames_use_only_the_memory_of_their_bytes() {
         client.send(&(100 * 1024 * 1024_i32).to_be_bytes());
         client.send(&[0; 1_000]);
     }
-    let mut good = broker.connect();
+    let mut healthy = broker.connect();
     let rest = {
         let mut frame = request(3, 1, false, &[0, 0, 0, 0]);
         let second = frame.split_off(7);
-        good.send(&frame);
+        healthy.send(&frame);
         second
     };
     assert_eq!(broker.connect().produce("orders", 0, b"meanwhile"), 0);
-    good.send(&rest);
-    assert!(good.receive().is_some());
+    healthy.send(&rest);
+    assert!(healthy.receive().is_some());
     let growth = broker.resident_bytes().saturating_sub(before);
     assert!(growth < MAX_GROWTH, "{growth} bytes for {} incomplete frames", clients.len());
 }
@@ -170,9 +170,9 @@ fn connections_above_the_limit_are_refused() {
 #[test]
 fn a_client_that_reads_no_responses_cannot_fill_the_memory() {
     let broker = Broker::start(&["--topic", "orders:1"]);
-    let mut good = broker.connect();
+    let mut healthy = broker.connect();
     for _ in 0..8 {
-        good.produce("orders", 0, &vec![7; 500_000]);
+        healthy.produce("orders", 0, &vec![7; 500_000]);
     }
     let before = broker.resident_bytes();
     // Each of 20 clients tries to send 1,000 requests for 4 MB and reads no response.
@@ -186,7 +186,7 @@ fn a_client_that_reads_no_responses_cannot_fill_the_memory() {
             }
         }
     }
-    assert_eq!(good.produce("orders", 0, b"after"), 8);
+    assert_eq!(healthy.produce("orders", 0, b"after"), 8);
     let growth = broker.resident_bytes().saturating_sub(before);
     assert!(growth < MAX_GROWTH, "{growth} bytes for unread responses");
 }

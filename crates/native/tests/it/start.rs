@@ -5,7 +5,7 @@ use std::process::Command;
 
 use shore_wire::messages::{MetadataRequest, MetadataResponse};
 
-use crate::broker::{Broker, Scratch, start_and_fail};
+use crate::broker::{Broker, TempDir, start_and_fail};
 
 /// Runs a command that must succeed, and returns its standard output.
 fn stdout_of(args: &[&str]) -> String {
@@ -53,7 +53,7 @@ fn the_ready_line_has_address_cluster_and_data() {
 }
 
 #[test]
-fn clients_are_told_to_connect_to_localhost() {
+fn the_broker_advertises_localhost() {
     let broker = Broker::start(&[]);
     let metadata: MetadataResponse = broker.connect().call(12, &MetadataRequest::default());
     let address = format!("{}:{}", metadata.brokers[0].host.as_str(), metadata.brokers[0].port);
@@ -81,23 +81,23 @@ fn a_non_loopback_listener_logs_a_warning() {
 
 #[test]
 fn startup_errors_are_reported_in_one_line() {
-    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = taken.local_addr().unwrap().port().to_string();
-    let scratch = Scratch::new();
-    let file = scratch.path().join("file");
+    let occupied = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = occupied.local_addr().unwrap().port().to_string();
+    let dir = TempDir::new();
+    let file = dir.path().join("file");
     std::fs::write(&file, "").unwrap();
     let below_a_file = file.join("data").to_str().unwrap().to_owned();
     let in_use = format!("shore: port {port} is in use; choose another with --port\n");
-    let kept = scratch.path().join("kept").to_str().unwrap().to_owned();
-    let other = format!("shore: Stored node id 7 doesn't match previous node id 8 in {kept}\n");
-    assert_eq!(Broker::start(&["--data", &kept, "--config", "node.id=7"]).stop().0, Some(0));
+    let existing_dir = dir.path().join("kept").to_str().unwrap().to_owned();
+    let other = format!("shore: Stored node id 7 doesn't match previous node id 8 in {existing_dir}\n");
+    assert_eq!(Broker::start(&["--data", &existing_dir, "--config", "node.id=7"]).stop().0, Some(0));
     let not_a_number = "shore: Invalid value many for configuration max.connections: Not a number of type INT\n";
     let cases: [(&[&str], i32, &str); 8] = [
         (&["--port", &port], 3, &in_use),
         (&["--config", "max.connections=many"], 2, not_a_number),
         (&["--config", "max.connections=0"], 2, "shore: --config max.connections must be at least 1\n"),
         (&["--config", "log.dirs=/tmp"], 2, "shore: --config log.dirs is not supported; use --data\n"),
-        (&["--data", &kept, "--config", "broker.id=8"], 4, &other),
+        (&["--data", &existing_dir, "--config", "broker.id=8"], 4, &other),
         (&["--listen", "192.0.2.1"], 3, "shore: --listen 192.0.2.1 is not an address of this machine\n"),
         (&["--data", &below_a_file], 4, "Not a directory"),
         (&["--topic", "no/such:1"], 1, "INVALID_TOPIC_EXCEPTION"),
@@ -112,9 +112,9 @@ fn startup_errors_are_reported_in_one_line() {
 
 #[test]
 fn incompatible_files_end_the_process_with_the_reason() {
-    let scratch = Scratch::new();
-    assert_eq!(Broker::start(&["--data", scratch.text()]).stop().0, Some(0));
-    let file = scratch.path().join("n1/d0/meta.properties");
+    let dir = TempDir::new();
+    assert_eq!(Broker::start(&["--data", dir.as_str()]).stop().0, Some(0));
+    let file = dir.path().join("n1/d0/meta.properties");
     let written = std::fs::read_to_string(&file).unwrap();
     let cluster = written.lines().find_map(|line| line.strip_prefix("cluster.id=")).unwrap();
     let foreign = "AAAAAAAAAAAAAAAAAAAAAQ";
@@ -125,7 +125,7 @@ fn incompatible_files_end_the_process_with_the_reason() {
     for (before, after, reason) in cases {
         std::fs::write(&file, written.replace(before, after)).unwrap();
         let message = format!("shore: cannot start: n1/d0/meta.properties has {reason}\n");
-        assert_eq!(start_and_fail(&["--data", scratch.text()]), (Some(1), message));
+        assert_eq!(start_and_fail(&["--data", dir.as_str()]), (Some(1), message));
     }
 }
 
@@ -139,18 +139,18 @@ fn connections_closed_by_a_shutdown_are_not_logged() {
 
 #[test]
 fn a_second_process_cannot_use_the_same_directory() {
-    let scratch = Scratch::new();
-    let broker = Broker::start(&["--data", scratch.text()]);
-    let (code, log) = start_and_fail(&["--data", scratch.text()]);
-    assert_eq!((code, log), (Some(5), format!("shore: {} is in use by another process\n", scratch.text())));
+    let dir = TempDir::new();
+    let broker = Broker::start(&["--data", dir.as_str()]);
+    let (code, log) = start_and_fail(&["--data", dir.as_str()]);
+    assert_eq!((code, log), (Some(5), format!("shore: {} is in use by another process\n", dir.as_str())));
     assert_eq!(broker.stop().0, Some(0));
-    assert_eq!(Broker::start(&["--data", scratch.text()]).stop().0, Some(0));
+    assert_eq!(Broker::start(&["--data", dir.as_str()]).stop().0, Some(0));
 }
 
 #[test]
 fn a_clean_restart_keeps_topics_records_and_the_cluster_id() {
-    let scratch = Scratch::new();
-    let data = ["--data", scratch.text(), "--topic", "orders:2"];
+    let dir = TempDir::new();
+    let data = ["--data", dir.as_str(), "--topic", "orders:2"];
     let broker = Broker::start(&data);
     let cluster = broker.ready_line.split(' ').nth(3).unwrap().to_owned();
     let mut client = broker.connect();
@@ -172,8 +172,8 @@ fn a_clean_restart_keeps_topics_records_and_the_cluster_id() {
 
 #[test]
 fn a_second_signal_ends_the_process_and_loses_nothing() {
-    let scratch = Scratch::new();
-    let args = ["--data", scratch.text(), "--topic", "many:200"];
+    let dir = TempDir::new();
+    let args = ["--data", dir.as_str(), "--topic", "many:200"];
     let broker = Broker::start(&args);
     let mut client = broker.connect();
     for partition in 0..200 {
@@ -184,12 +184,12 @@ fn a_second_signal_ends_the_process_and_loses_nothing() {
         broker.signal(signal);
     }
     assert_eq!(broker.wait().0, Some(130));
-    let again = Broker::start(&args);
-    let mut client = again.connect();
+    let restarted = Broker::start(&args);
+    let mut client = restarted.connect();
     for partition in 0..200 {
         assert_eq!(client.read_all("many", partition), [(0, b"acknowledged".to_vec())]);
     }
-    assert_eq!(again.stop().0, Some(0));
+    assert_eq!(restarted.stop().0, Some(0));
 }
 
 #[test]
@@ -213,19 +213,19 @@ fn the_memory_ceiling_limits_the_logs() {
 
 #[test]
 fn the_directory_keeps_the_node_id() {
-    let scratch = Scratch::new();
+    let dir = TempDir::new();
     let id = |broker: &Broker| {
         let metadata: MetadataResponse = broker.connect().call(12, &MetadataRequest::default());
         (metadata.brokers[0].node_id, metadata.controller_id)
     };
     let broker = Broker::start(&["--config", "broker.id=5"]);
     assert_eq!(id(&broker), (5, 5));
-    let broker = Broker::start(&["--data", scratch.text(), "--config", "node.id=7"]);
+    let broker = Broker::start(&["--data", dir.as_str(), "--config", "node.id=7"]);
     assert_eq!(id(&broker), (7, 7));
     assert_eq!(broker.stop().0, Some(0));
-    let text = std::fs::read_to_string(scratch.path().join("n7/d0/meta.properties")).unwrap();
+    let text = std::fs::read_to_string(dir.path().join("n7/d0/meta.properties")).unwrap();
     assert!(text.contains("\nnode.id=7\n"), "{text}");
-    for args in [&["--data", scratch.text()][..], &["--data", scratch.text(), "--config", "broker.id=7"]] {
+    for args in [&["--data", dir.as_str()][..], &["--data", dir.as_str(), "--config", "broker.id=7"]] {
         let broker = Broker::start(args);
         assert_eq!(id(&broker), (7, 7));
         assert_eq!(broker.stop().0, Some(0));

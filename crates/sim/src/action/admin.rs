@@ -16,7 +16,7 @@ use crate::world::{ADMIN, World};
 actions! {
     /// A change that the cluster's admin client requests.
     pub enum AdminAction {
-        /// `partitions` and `replication` have the broker's default if they are -1.
+        /// For `partitions` and `replication`, -1 selects the broker's default.
         "create-topic" => CreateTopic {
             name: String,
             partitions: i32 = -1,
@@ -46,7 +46,7 @@ actions! {
 
 impl AdminAction {
     /// The message to report on success.
-    fn success(&self) -> String {
+    fn success_message(&self) -> String {
         match self {
             Self::CreateTopic { name, .. } => format!("Created topic {name}"),
             Self::DeleteTopic { name } => format!("Deleted topic {name}"),
@@ -64,7 +64,7 @@ impl AdminAction {
         }
     }
 
-    fn call(self, world: &World) -> AdminCall {
+    fn into_call(self, world: &World) -> AdminCall {
         match self {
             Self::CreateTopic { name, partitions, replication, config: configs } => AdminCall::CreateTopics {
                 topics: vec![NewTopic { name, partitions, replication, replicas: Vec::new(), configs }],
@@ -86,7 +86,7 @@ impl AdminAction {
                 AdminCall::Reassign { partitions: vec![(TopicPartition::new(topic, partition), replicas)] }
             }
             Self::ResetOffsets { group, topic, offset } => {
-                AdminCall::AlterGroupOffsets { group, offsets: world.offsets_of(&topic, offset) }
+                AdminCall::AlterGroupOffsets { group, offsets: world.resolve_offsets(&topic, offset) }
             }
             Self::SpreadPartitions => AdminCall::Reassign { partitions: world.spread_partitions() },
         }
@@ -94,16 +94,16 @@ impl AdminAction {
 }
 
 impl World {
-    /// Sends a request from the admin client, and adds that client with the first request.
+    /// Sends a request from the admin client, which is created on first use.
     pub(super) fn send_admin_request(&mut self, action: AdminAction) -> ActionId {
         let id = self.next_action_id();
         let actor = self.find_actor(ADMIN).unwrap_or_else(|_| {
             let admin = AdminActor::new(self.client_config(ADMIN));
             self.add_actor(ADMIN.to_owned(), Role::Admin(Box::new(admin)))
         });
-        let (now, success, call) = (self.now, action.success(), action.call(self));
+        let (now, success_message, call) = (self.now, action.success_message(), action.into_call(self));
         if let Some(Role::Admin(admin)) = self.role_mut(actor) {
-            admin.call(now, call, id, success);
+            admin.call(now, call, id, success_message);
         }
         self.drive_actor(actor);
         id
@@ -116,17 +116,17 @@ impl World {
         ready.max_by_key(|view| (!view.topics.is_empty(), view.controller.high_watermark))
     }
 
-    /// An offset in each partition of a topic that has a leader, within the bounds of its log.
-    fn offsets_of(&self, topic: &str, offset: i64) -> BTreeMap<TopicPartition, i64> {
+    /// Clamps `offset` to the log of each of a topic's partitions. Skips partitions without a leader.
+    fn resolve_offsets(&self, topic: &str, offset: i64) -> BTreeMap<TopicPartition, i64> {
         let partitions = |view: &NodeView| {
-            let topic = view.topics.iter().find(|known| &*known.name == topic)?;
+            let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
             Some(topic.partitions.iter().map(|partition| (partition.partition, partition.leader)).collect::<Vec<_>>())
         };
         let leaders = self.newest_view().as_ref().and_then(partitions).unwrap_or_default();
-        let at = |(partition, leader): (i32, i32)| {
+        let resolve = |(partition, leader): (i32, i32)| {
             let view = self.node(NodeId(leader))?.view();
-            let topic = view.topics.iter().find(|known| &*known.name == topic)?;
-            let found = topic.partitions.iter().find(|known| known.partition == partition)?;
+            let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
+            let found = topic.partitions.iter().find(|candidate| candidate.partition == partition)?;
             let log = found.log.as_ref()?;
             let offset = match offset {
                 -1 => log.high_watermark,
@@ -134,7 +134,7 @@ impl World {
             };
             Some((TopicPartition::new(&*topic.name, partition), offset))
         };
-        leaders.into_iter().filter_map(at).collect()
+        leaders.into_iter().filter_map(resolve).collect()
     }
 
     /// The partitions that have to move to balance the running brokers.

@@ -1,4 +1,4 @@
-//! Clients: adding them, and what can be done to one.
+//! Actions that add, control and stop simulated clients.
 
 use shore_client::TopicPartition;
 use shore_wire::api::ApiKey;
@@ -9,10 +9,10 @@ use crate::actor::{ActorId, ConsumerActor, ProcessorActor, ProducerActor, Role};
 use crate::world::{ADMIN, CONSOLE, World};
 
 actions! {
-    /// What can be done to a client.
+    /// Actions on a client.
     pub enum ClientAction {
-        /// Limits the versions of an API that clients of this name use, as in older clients. Must come before the
-        /// client.
+        /// Limits the versions of an API that clients of this name use, as in older clients. Applies only to clients
+        /// that are added later.
         "limit-version" => LimitVersion { api: ApiKey, newest: i16 },
         /// Changes the rate of a producer.
         "set-rate" => SetRate { rate: Rate },
@@ -36,8 +36,8 @@ impl World {
     /// Gives a client without a name the first free one: `orders-producer-1`.
     pub(super) fn name_client(&self, client: &mut ClientSpec) {
         if client.name().is_empty() {
-            let base = client.default_name();
-            let mut names = (1..).map(|number| format!("{base}-{number}"));
+            let prefix = client.name_prefix();
+            let mut names = (1..).map(|number| format!("{prefix}-{number}"));
             client.set_name(names.find(|name| self.find_actor(name).is_err()).expect("numbers do not run out"));
         }
     }
@@ -119,7 +119,7 @@ impl World {
         Ok(())
     }
 
-    /// The actions that add the same clients to another cluster, except those that are being stopped.
+    /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
         let limits = self.version_limits.iter().flat_map(|(name, limits)| {
             let limit = |&(api, newest)| Action::Client(name.clone(), ClientAction::LimitVersion { api, newest });

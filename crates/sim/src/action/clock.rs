@@ -7,7 +7,7 @@ use super::verbs::actions;
 use crate::world::World;
 
 actions! {
-    /// What can be done to the cluster's clock. Refused unless the host has called [`World::allow_speed_changes`].
+    /// Actions on the cluster's clock. Refused unless the host has called [`World::allow_speed_changes`].
     pub enum ClockAction {
         /// Stops the clock. [`World::step`] still advances it to the next scheduled item.
         "pause" => Pause,

@@ -1,4 +1,4 @@
-//! What can be done to the links between clients and nodes.
+//! Actions on the links between clients and nodes.
 
 use core::time::Duration;
 use shore_base::NodeId;
@@ -16,18 +16,18 @@ pub enum LinkEnd {
 }
 
 actions! {
-    /// What can be done to the links between clients and nodes.
+    /// Actions on the links between clients and nodes.
     pub enum LinkAction {
         /// Holds back all messages between two ends until the link is healed. With `oneway`, only those from the first
         /// to the second.
         "cut-link" => Cut { from: LinkEnd, to: LinkEnd, oneway: bool = false },
         "heal-link" => Heal { from: LinkEnd, to: LinkEnd },
-        /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With `answers`,
+        /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With `responses`,
         /// breaks only the connection that carries a later response from `to`: 1 is the next one. The node has then
         /// executed the request, but `from` gets no response. Without `to`, this applies to all nodes.
-        "drop-connections" => DropConnections { from: LinkEnd, to: Option<LinkEnd> = None, answers: u64 = 0 },
-        /// Sets the latency of all links of a client or node, or that of every link without one of its own. Each
-        /// message takes up to `jitter` longer.
+        "drop-connections" => DropConnections { from: LinkEnd, to: Option<LinkEnd> = None, responses: u64 = 0 },
+        /// Sets the latency of all links of a client or node, or else the default latency. Each message gets a random
+        /// extra delay of up to `jitter`.
         "set-latency" => SetLatency { of: Option<LinkEnd> = None, latency: Duration, jitter: Duration = Duration::ZERO },
     }
 }
@@ -50,13 +50,13 @@ impl World {
                     self.links.heal(&mut self.queue, self.now, route);
                 }
             }
-            LinkAction::DropConnections { from, to, answers: 0 } => {
+            LinkAction::DropConnections { from, to, responses: 0 } => {
                 let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
                 self.links.between(from, to).into_iter().for_each(|conn| self.drop_connection(conn));
             }
-            LinkAction::DropConnections { from, to, answers } => {
+            LinkAction::DropConnections { from, to, responses } => {
                 let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
-                self.links.drop_at_response(from, to, answers);
+                self.links.drop_at_response(from, to, responses);
             }
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),
             LinkAction::SetLatency { of: Some(end), latency, jitter } => {
@@ -66,7 +66,7 @@ impl World {
                     .keys()
                     .chain(self.link_owners.values())
                     .map(|&actor| Endpoint::Actor(actor))
-                    .chain([Endpoint::Outside])
+                    .chain([Endpoint::External])
                     .filter(|_| matches!(end, Endpoint::Node(_)));
                 let others: Vec<Endpoint> =
                     self.nodes.keys().map(|&node| Endpoint::Node(node)).chain(clients).collect();
@@ -83,7 +83,7 @@ impl World {
             LinkEnd::Client(name) => match self.link_owners.get(name) {
                 Some(owner) => Ok(Endpoint::Actor(*owner)),
                 None => match self.find_actor(name) {
-                    Err(_) if name == "outside" => Ok(Endpoint::Outside),
+                    Err(_) if name == "outside" => Ok(Endpoint::External),
                     found => found.map(Endpoint::Actor),
                 },
             },

@@ -31,7 +31,7 @@ use syntax::{Fields, Line};
 use verbs::Verbs;
 
 use crate::event::EventKind;
-use crate::trace::Mark;
+use crate::trace::EntryKind;
 use crate::world::World;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
@@ -67,7 +67,7 @@ impl Action {
             return Ok(Self::Admin(action));
         }
         if let Some(action) = NodeAction::read(fields)? {
-            return Ok(Self::Node(fields.need("node")?, action));
+            return Ok(Self::Node(fields.require("node")?, action));
         }
         if let Some(action) = LinkAction::read(fields)? {
             return Ok(Self::Link(action));
@@ -79,7 +79,7 @@ impl Action {
             return Ok(Self::Restart(client));
         }
         if let Some(action) = ClientAction::read(fields)? {
-            return Ok(Self::Client(fields.need("actor")?, action));
+            return Ok(Self::Client(fields.require("actor")?, action));
         }
         if let Some(record) = RecordSpec::read(fields)? {
             return Ok(Self::Send(record));
@@ -138,14 +138,14 @@ impl World {
         if let Action::Add(client) = &mut action {
             self.name_client(client);
         }
-        if self.trace.is_on() {
-            self.trace.note(self.now, Mark::Action, &[], &[action.to_string().as_bytes()]);
+        if self.trace.is_enabled() {
+            self.trace.record(self.now, EntryKind::Action, &[], &[action.to_string().as_bytes()]);
         }
-        let cause = self.watch.add(self.now, || EventKind::Acted(action.clone()));
-        let before = self.watch.cause;
-        self.watch.cause = cause.or(before);
+        let cause = self.recorder.add(self.now, || EventKind::Acted(action.clone()));
+        let outer_cause = self.recorder.cause;
+        self.recorder.cause = cause.or(outer_cause);
         let result = self.perform(action);
-        self.watch.cause = before;
+        self.recorder.cause = outer_cause;
         result
     }
 

@@ -1,4 +1,4 @@
-//! What can be done to a node and its disk.
+//! Actions on a node and its disk.
 
 use core::time::Duration;
 use shore_base::NodeId;
@@ -10,7 +10,7 @@ use crate::disk::DiskFault;
 use crate::world::World;
 
 actions! {
-    /// What can be done to a node and its disk.
+    /// Actions on a node and its disk.
     pub enum NodeAction {
         /// Kills the node's process.
         "kill-node" => Kill,
@@ -21,8 +21,7 @@ actions! {
         "start-node" => Start,
         /// Kills the node during a later call to its store: 1 is the next one. With `power`, cuts its power instead.
         "crash-in-calls" => CrashInCalls { calls: u64, power: bool = false },
-        /// Makes every call to the node's store take this long. As with the next three, this ends an earlier fault of
-        /// the disk.
+        /// Makes every call to the node's store take this long. Like every disk fault, this replaces the previous one.
         "slow-disk" => SlowDisk { latency: Duration },
         /// Leaves no free space on the disk.
         "fill-disk" => FillDisk,
@@ -30,7 +29,7 @@ actions! {
         "fail-disk" => FailDisk,
         /// Refuses every write to the disk. The node can still read its files.
         "lock-disk" => LockDisk,
-        /// Ends the fault of the disk.
+        /// Clears the disk fault.
         "heal-disk" => HealDisk,
         /// Lets the node's clock run faster or slower than the others. It drives the node's timeouts and timestamps.
         "drift-clock" => DriftClock { speed: Speed },

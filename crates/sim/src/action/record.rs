@@ -1,4 +1,4 @@
-//! Records that are sent one by one.
+//! The action that sends a single record.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::world::{CONSOLE, World};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RecordSpec {
     pub topic: String,
-    /// If `None`, the key decides.
+    /// If `None`, the partitioner chooses.
     pub partition: Option<i32>,
     pub key: Option<String>,
     /// `None` for a tombstone.
@@ -34,11 +34,11 @@ impl Verbs for RecordSpec {
             return Ok(None);
         }
         Ok(Some(Self {
-            topic: fields.need("topic")?,
+            topic: fields.require("topic")?,
             partition: fields.get("partition")?,
             key: fields.get("key")?,
             value: fields.get("value")?,
-            headers: fields.need("header")?,
+            headers: fields.require("header")?,
             by: fields.get("by")?,
         }))
     }
@@ -54,7 +54,7 @@ impl Verbs for RecordSpec {
 }
 
 impl World {
-    /// Sends a record. The console producer is added with its first one.
+    /// Sends a record. The console producer is created on first use.
     pub(super) fn send_record(&mut self, record: RecordSpec) -> Result<ActionId, String> {
         let id = self.next_action_id();
         let name = record.by.clone().unwrap_or_else(|| CONSOLE.to_owned());

@@ -9,7 +9,7 @@ use super::values::{Percent, Value};
 use super::verbs::Verbs;
 use crate::actor::Generator;
 
-/// A client to add. One without a name gets one from its topic or its group, such as `orders-producer-1`.
+/// A client to add. If its name is empty, a name is derived from its topic or group, such as `orders-producer-1`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ClientSpec {
     Producer(ProducerSpec),
@@ -44,7 +44,7 @@ pub struct TransactionSpec {
     pub id: String,
     /// The number of records in each transaction.
     pub records: u32,
-    /// The share of transactions that are aborted on purpose.
+    /// The percentage of transactions that are aborted on purpose.
     pub abort_percent: u32,
     /// `transaction.timeout.ms`
     pub timeout: Duration,
@@ -69,7 +69,7 @@ pub struct ConsumerSpec {
     pub session_timeout: Duration,
     /// `group.instance.id`, which makes the consumer a static member.
     pub instance_id: Option<String>,
-    /// The application fails on records whose value contains this text.
+    /// The application fails on records whose value contains this string.
     pub fails_on: Option<String>,
     pub on_error: OnError,
 }
@@ -86,7 +86,7 @@ pub enum CommitTime {
 /// What an application does with a record that it cannot handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnError {
-    /// Reads the record again, without end.
+    /// Retries the record forever.
     Retry,
     Skip,
     /// Sends the record to the topic `NAME-dead`, and continues.
@@ -101,7 +101,7 @@ pub struct ProcessorSpec {
     pub group: String,
     pub from: String,
     pub to: String,
-    /// `records` is the maximum here. The default `id` is the client's name.
+    /// `records` is the maximum per transaction. The default `id` is the client's name.
     pub transactions: TransactionSpec,
     /// The number of records that the application processes in a second, with its transaction open; 0 for no limit.
     pub records_per_second: u64,
@@ -168,7 +168,7 @@ impl ClientSpec {
     }
 
     /// The prefix of the generated name for an unnamed client.
-    pub(super) fn default_name(&self) -> String {
+    pub(super) fn name_prefix(&self) -> String {
         match self {
             Self::Producer(spec) => format!("{}-producer", spec.topic),
             Self::Consumer(spec) => spec.group.clone(),
@@ -215,7 +215,7 @@ impl ProducerSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut spec = Self::new(read_name(fields)?, fields.need::<String>("topic")?);
+        let mut spec = Self::new(read_name(fields)?, fields.require::<String>("topic")?);
         fields.set("rate", &mut spec.rate)?;
         fields.set("generator", &mut spec.generator)?;
         fields.set("keys", &mut spec.keys)?;
@@ -294,14 +294,14 @@ impl ConsumerSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut spec = Self::new(read_name(fields)?, fields.need::<String>("group")?, "");
-        spec.topics = fields.need("topics")?;
+        let mut spec = Self::new(read_name(fields)?, fields.require::<String>("group")?, "");
+        spec.topics = fields.require("topics")?;
         fields.set("pace", &mut spec.records_per_second)?;
         fields.set("assignors", &mut spec.assignors)?;
         fields.set("reset", &mut spec.reset)?;
         fields.set("isolation", &mut spec.isolation)?;
-        if let Some(AutoCommit(every)) = fields.get("auto-commit")? {
-            spec.auto_commit = every;
+        if let Some(AutoCommit(interval)) = fields.get("auto-commit")? {
+            spec.auto_commit = interval;
         }
         fields.set("commit", &mut spec.commit)?;
         fields.set("session-timeout", &mut spec.session_timeout)?;
@@ -351,9 +351,9 @@ impl ProcessorSpec {
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
         let mut spec = Self::new(
             read_name(fields)?,
-            fields.need::<String>("group")?,
-            fields.need::<String>("from")?,
-            fields.need::<String>("to")?,
+            fields.require::<String>("group")?,
+            fields.require::<String>("from")?,
+            fields.require::<String>("to")?,
         );
         fields.set("transactional-id", &mut spec.transactions.id)?;
         if spec.transactions.id.is_empty() {
@@ -415,9 +415,9 @@ impl Value for Rate {
     fn parse(text: &str) -> Result<Self, String> {
         let (whole, decimals) = text.split_once('.').unwrap_or((text, ""));
         let thousandths = format!("{decimals:0<3}");
-        let is_short = thousandths.len() == 3 && thousandths.bytes().all(|byte| byte.is_ascii_digit());
+        let has_valid_decimals = thousandths.len() == 3 && thousandths.bytes().all(|byte| byte.is_ascii_digit());
         match (whole.parse::<u64>(), thousandths.parse::<u64>()) {
-            (Ok(whole), Ok(thousandths)) if is_short && whole <= Self::MAX_PER_SECOND => {
+            (Ok(whole), Ok(thousandths)) if has_valid_decimals && whole <= Self::MAX_PER_SECOND => {
                 Ok(Self::per_1000_seconds(whole * 1_000 + thousandths))
             }
             _ => Err(format!(
@@ -446,6 +446,6 @@ impl Value for AutoCommit {
     }
 
     fn text(&self) -> String {
-        self.0.map_or("off".to_owned(), |every| every.text())
+        self.0.map_or("off".to_owned(), |interval| interval.text())
     }
 }

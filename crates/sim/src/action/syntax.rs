@@ -1,7 +1,7 @@
 //! The text form of an action is one line: a verb and its fields, as in `set-rate actor=shop rate=2.5`.
 //!
 //! Parsing is strict. An unknown verb, an unknown or missing field and a bad value are errors that name the problem and
-//! what would be right.
+//! the expected input.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -24,19 +24,19 @@ impl fmt::Display for ParseActionError {
 
 impl std::error::Error for ParseActionError {}
 
-/// The column at which `rest`, the end of `line`, begins.
+/// The column at which the suffix `rest` begins in `line`.
 pub(crate) fn column_of(rest: &str, line: &str) -> usize {
     line[..line.len() - rest.len()].chars().count() + 1
 }
 
-/// The fields of a line that is being read. Each is taken once; a field that is left over is an error.
+/// The fields of a line that is being parsed. Reading a field consumes it; a leftover field is an error.
 pub(crate) struct Fields<'a> {
     verb: &'a str,
     verb_column: usize,
     /// The text of each field, and the column where the field begins.
     fields: BTreeMap<String, (usize, String)>,
-    /// The names of the fields that the action has.
-    known: Vec<&'static str>,
+    /// The field names that the action accepts, for error messages.
+    accepted_names: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
@@ -47,15 +47,15 @@ impl<'a> Fields<'a> {
         loop {
             rest = rest.trim_start();
             if rest.is_empty() {
-                return Ok(Self { verb, verb_column: column_of(start, line), fields, known: Vec::new() });
+                return Ok(Self { verb, verb_column: column_of(start, line), fields, accepted_names: Vec::new() });
             }
             let fail = |message| ParseActionError { column: column_of(rest, line), message };
-            let (name, value, after) = take_field(rest).map_err(fail)?;
+            let (name, value, remainder) = take_field(rest).map_err(fail)?;
             if fields.contains_key(&name) {
                 return Err(fail(format!("{name} is given twice")));
             }
             fields.insert(name, (column_of(rest, line), value));
-            rest = after;
+            rest = remainder;
         }
     }
 
@@ -73,84 +73,85 @@ impl<'a> Fields<'a> {
         T::read(self, name)
     }
 
-    pub fn need<T: Field>(&mut self, name: &'static str) -> Result<T, ParseActionError> {
+    pub fn require<T: Field>(&mut self, name: &'static str) -> Result<T, ParseActionError> {
         self.get(name)?.ok_or_else(|| self.error(format!("{} needs {name}=", self.verb)))
     }
 
     /// Overwrites `value` if the line has the field.
     pub fn set<T: Field>(&mut self, name: &'static str, value: &mut T) -> Result<(), ParseActionError> {
-        if let Some(given) = self.get(name)? {
-            *value = given;
+        if let Some(parsed) = self.get(name)? {
+            *value = parsed;
         }
         Ok(())
     }
 
-    /// Fails if a field was not taken.
+    /// Fails if the line has an unknown field.
     pub fn finish(self) -> Result<(), ParseActionError> {
         let Some((name, (column, _))) = self.fields.into_iter().min_by_key(|(_, (column, _))| *column) else {
             return Ok(());
         };
-        let known = if self.known.is_empty() { "no fields".to_owned() } else { self.known.join(", ") };
-        Err(ParseActionError { column, message: format!("{} has no {name}=: it takes {known}", self.verb) })
+        let accepted_names =
+            if self.accepted_names.is_empty() { "no fields".to_owned() } else { self.accepted_names.join(", ") };
+        Err(ParseActionError { column, message: format!("{} has no {name}=: it takes {accepted_names}", self.verb) })
     }
 
-    /// Takes a field and parses its text.
+    /// Removes a field and parses its value.
     pub fn take<T>(
         &mut self,
         name: &'static str,
         parse: impl FnOnce(&str) -> Result<T, String>,
     ) -> Result<Option<T>, ParseActionError> {
-        self.known.push(name);
+        self.accepted_names.push(name);
         let Some((column, text)) = self.fields.remove(name) else { return Ok(None) };
         match parse(&text) {
             Ok(value) => Ok(Some(value)),
-            Err(why) => Err(ParseActionError { column, message: format!("{name}={text}: {why}") }),
+            Err(reason) => Err(ParseActionError { column, message: format!("{name}={text}: {reason}") }),
         }
     }
 
-    /// Takes all fields whose name begins with `name` and a dot. Returns them by the rest of their name.
+    /// Removes all fields named `name.KEY`, and returns their values by key.
     pub fn take_entries(&mut self, name: &'static str) -> BTreeMap<String, String> {
-        self.known.push(name);
+        self.accepted_names.push(name);
         let key = |field: &str| Some(field.strip_prefix(name)?.strip_prefix('.')?.to_owned());
         let taken = self.fields.extract_if(.., |field, _| key(field).is_some());
         taken.filter_map(|(field, (_, text))| Some((key(&field)?, text))).collect()
     }
 }
 
-/// Parses the first field. Returns its name, its text and what follows.
+/// Parses the first field. Returns its name, its value and the remaining input.
 fn take_field(text: &str) -> Result<(String, String, &str), String> {
-    let (name, after) = take_text(text, |letter| letter == '=' || letter.is_whitespace())?;
-    let Some(after) = after.strip_prefix('=') else {
+    let (name, remainder) = take_string(text, |ch| ch == '=' || ch.is_whitespace())?;
+    let Some(remainder) = remainder.strip_prefix('=') else {
         return Err(format!("\"{name}\" is not name=value"));
     };
-    if after.is_empty() || after.starts_with(char::is_whitespace) {
-        return Err(format!("{name}= has no value: write {name}=\"\" for an empty text"));
+    if remainder.is_empty() || remainder.starts_with(char::is_whitespace) {
+        return Err(format!("{name}= has no value: write {name}=\"\" for an empty string"));
     }
-    let (value, after) = take_text(after, char::is_whitespace)?;
-    if !after.is_empty() && !after.starts_with(char::is_whitespace) {
-        return Err(format!("a space must follow the closing quote, not \"{after}\""));
+    let (value, remainder) = take_string(remainder, char::is_whitespace)?;
+    if !remainder.is_empty() && !remainder.starts_with(char::is_whitespace) {
+        return Err(format!("a space must follow the closing quote, not \"{remainder}\""));
     }
-    Ok((name, value, after))
+    Ok((name, value, remainder))
 }
 
-/// Parses a leading string: in double quotes, or up to the first character for which `ends` is true.
-fn take_text(text: &str, ends: fn(char) -> bool) -> Result<(String, &str), String> {
+/// Parses a leading string: in double quotes, or up to the first character for which `is_delimiter` is true.
+fn take_string(text: &str, is_delimiter: fn(char) -> bool) -> Result<(String, &str), String> {
     let Some(quoted) = text.strip_prefix('"') else {
-        let (taken, rest) = text.split_at(text.find(ends).unwrap_or(text.len()));
+        let (taken, rest) = text.split_at(text.find(is_delimiter).unwrap_or(text.len()));
         return Ok((taken.to_owned(), rest));
     };
     let mut taken = String::new();
-    let mut letters = quoted.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '"' => return Ok((taken, letters.as_str())),
-            '\\' => match letters.next() {
+    let mut chars = quoted.chars();
+    while let Some(ch) = chars.next() {
+        match ch {
+            '"' => return Ok((taken, chars.as_str())),
+            '\\' => match chars.next() {
                 Some('n') => taken.push('\n'),
                 Some('r') => taken.push('\r'),
-                Some(letter @ ('"' | '\\')) => taken.push(letter),
+                Some(ch @ ('"' | '\\')) => taken.push(ch),
                 _ => return Err("a backslash in quotes must be followed by \", \\, n or r".into()),
             },
-            letter => taken.push(letter),
+            ch => taken.push(ch),
         }
     }
     Err("a quote is not closed".into())
@@ -175,24 +176,24 @@ impl Line {
 
     pub fn push(&mut self, name: &str, value: &str) {
         self.0.push(' ');
-        self.push_text(name, name.contains('='));
+        self.push_string(name, name.contains('='));
         self.0.push('=');
-        self.push_text(value, value.is_empty());
+        self.push_string(value, value.is_empty());
     }
 
-    /// Adds a text, in double quotes if it contains characters that would end it.
-    fn push_text(&mut self, text: &str, must_quote: bool) {
-        let is_special = |letter: char| letter.is_whitespace() || letter.is_control() || letter == '"';
+    /// Appends a string, quoted if it contains whitespace, control characters or quotes.
+    fn push_string(&mut self, text: &str, must_quote: bool) {
+        let is_special = |ch: char| ch.is_whitespace() || ch.is_control() || ch == '"';
         if !must_quote && !text.contains(is_special) {
             return self.0.push_str(text);
         }
         self.0.push('"');
-        for letter in text.chars() {
-            match letter {
-                '"' | '\\' => self.0.extend(['\\', letter]),
+        for ch in text.chars() {
+            match ch {
+                '"' | '\\' => self.0.extend(['\\', ch]),
                 '\n' => self.0.push_str("\\n"),
                 '\r' => self.0.push_str("\\r"),
-                letter => self.0.push(letter),
+                ch => self.0.push(ch),
             }
         }
         self.0.push('"');

@@ -8,7 +8,7 @@ use super::*;
 use crate::actor::Generator;
 
 #[test]
-fn every_action_is_written_as_it_was_read() {
+fn every_action_round_trips_through_its_text_form() {
     let lines = [
         "create-topic name=orders partitions=3 replication=1 config.retention.bytes=1000",
         "delete-topic name=orders",
@@ -32,8 +32,8 @@ fn every_action_is_written_as_it_was_read() {
         "cut-link from=a to=1 oneway=false",
         "cut-link from=1 to=2 oneway=true",
         "heal-link from=a to=1",
-        "drop-connections from=a to=1 answers=3",
-        "drop-connections from=a answers=1",
+        "drop-connections from=a to=1 responses=3",
+        "drop-connections from=a responses=1",
         "set-latency of=a latency=1500us jitter=2ms",
         "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
         "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
@@ -66,10 +66,10 @@ fn every_action_is_written_as_it_was_read() {
 }
 
 #[test]
-fn any_text_can_be_sent() {
-    let texts =
+fn any_string_round_trips_through_quoting() {
+    let strings =
         ["", " ", "a=b", "\"", "\\", "\\n", "a\\", "\n", "\r\n", "\t", "\u{a0}", "é, 漢", "x=\"y\" z", "#", "@1s"];
-    for text in texts.map(str::to_owned) {
+    for text in strings.map(str::to_owned) {
         let record = RecordSpec {
             topic: text.clone(),
             partition: None,
@@ -84,7 +84,7 @@ fn any_text_can_be_sent() {
     }
 }
 
-/// Draws actions with random settings, to find values whose text form is not exact.
+/// Generates random actions to find values whose text form is lossy.
 #[test]
 fn random_actions_round_trip_through_their_text_form() {
     let mut random = Random::stream(1, "actions");
@@ -102,8 +102,8 @@ fn one_of<T: Clone>(random: &mut Random, values: &[T]) -> T {
     values[random.below(values.len() as u64) as usize].clone()
 }
 
-/// A time of any magnitude, from microseconds to years.
-fn random_time(random: &mut Random) -> Duration {
+/// A duration of any magnitude, from microseconds to years.
+fn random_duration(random: &mut Random) -> Duration {
     let magnitude = 10_u64.pow(random.below(18) as u32);
     Duration::from_micros(random.below(10) * magnitude + random.below(1_000))
 }
@@ -113,7 +113,7 @@ fn random_transactions(random: &mut Random) -> TransactionSpec {
         id: one_of(random, &["bank-1", "a b", "="]).into(),
         records: random.next_u32(),
         abort_percent: random.below(101) as u32,
-        timeout: random_time(random),
+        timeout: random_duration(random),
     }
 }
 
@@ -126,7 +126,7 @@ fn random_producer(random: &mut Random) -> Action {
         limit: random.percent(50).then(|| random.next_u64()),
         acks: one_of(random, &[Acks::All, Acks::Leader, Acks::None]),
         idempotence: random.percent(50),
-        linger: random_time(random),
+        linger: random_duration(random),
         batch_bytes: random.next_u32(),
         compression: one_of(random, &Codec::ALL),
         transactions: random.percent(50).then(|| random_transactions(random)),
@@ -141,8 +141,8 @@ fn random_consumer(random: &mut Random) -> Action {
         assignors: one_of(random, &[vec![Assignor::Range], Assignor::ALL.to_vec()]),
         reset: one_of(random, &[OffsetReset::Earliest, OffsetReset::Latest, OffsetReset::None]),
         isolation: one_of(random, &[Isolation::ReadCommitted, Isolation::ReadUncommitted]),
-        auto_commit: random.percent(50).then(|| random_time(random)),
-        session_timeout: random_time(random),
+        auto_commit: random.percent(50).then(|| random_duration(random)),
+        session_timeout: random_duration(random),
         instance_id: random.percent(50).then(|| "desk".to_owned()),
         commit: one_of(random, &[None, Some(CommitTime::Before), Some(CommitTime::After)]),
         fails_on: random.percent(50).then(|| "a b".to_owned()),
@@ -155,13 +155,13 @@ fn random_processor(random: &mut Random) -> Action {
     Action::add(ProcessorSpec {
         transactions: random_transactions(random),
         records_per_second: random.next_u64(),
-        session_timeout: random_time(random),
+        session_timeout: random_duration(random),
         ..ProcessorSpec::new("copy", "copies", "x", "y")
     })
 }
 
 fn random_link(random: &mut Random) -> Action {
-    let (latency, jitter) = (random_time(random), random_time(random));
+    let (latency, jitter) = (random_duration(random), random_duration(random));
     let of = random.percent(50).then(|| LinkEnd::Client(one_of(random, &["a", "7", "client:a"]).to_owned()));
     Action::Link(LinkAction::SetLatency { of, latency, jitter })
 }
@@ -176,17 +176,17 @@ fn an_error_names_the_problem() {
         ("pause node=1", "pause has no node=: it takes no fields"),
         ("kill-node 1", "\"1\" is not name=value"),
         ("kill-node node=1 node=2", "node is given twice"),
-        ("delete-topic name=", "write name=\"\" for an empty text"),
+        ("delete-topic name=", "write name=\"\" for an empty string"),
         ("set-rate actor=a rate=1.2345", "is not records per second"),
         ("send topic=x value=\"open", "a quote is not closed"),
         ("send topic=x value=\"one\"two", "a space must follow the closing quote"),
         ("add-producer name=a topic=x acks=2", "is not one of all, 1, 0"),
         ("limit-version actor=a api=Fly newest=2", "\"Fly\" is not an API"),
-        ("set-latency latency=5", "is not a time"),
+        ("set-latency latency=5", "is not a duration"),
         ("set-speed speed=0%", "is not a speed"),
         ("add-consumer name=a group=g topics=x assignors=range,best", "\"best\" is not one of range, roundrobin,"),
         ("add-producer name=a topic=x transaction-records=5", "has no transaction-records="),
-        ("add-processor name=a group=g from=x to=y transaction-aborts=101%", "is not a share such as 20%"),
+        ("add-processor name=a group=g from=x to=y transaction-aborts=101%", "is not a percentage such as 20%"),
         ("alter-configs topic=x reset=a,,b", "reset=a,,b: an item between commas is empty"),
     ];
     for (line, expected) in cases {
@@ -210,16 +210,16 @@ fn a_client_without_a_name_gets_the_first_free_one() {
     act(&mut world, "vanish actor=orders-producer-1").unwrap();
     act(&mut world, "add-producer topic=orders rate=3").unwrap();
     let lines: Vec<String> = world.client_actions().iter().map(Action::to_string).collect();
-    let beginnings = [
+    let prefixes = [
         "add-producer name=orders-producer-2 topic=orders rate=1 ",
         "add-consumer name=billing-1 group=billing ",
         "pause-consumer actor=billing-1",
         "add-processor name=orders-processor-1 group=copies from=orders to=copy transactional-id=orders-processor-1 ",
         "add-producer name=orders-producer-1 topic=orders rate=3 ",
     ];
-    assert_eq!(lines.len(), beginnings.len(), "{lines:?}");
-    for (line, beginning) in lines.iter().zip(beginnings) {
-        assert!(line.starts_with(beginning), "{line}");
+    assert_eq!(lines.len(), prefixes.len(), "{lines:?}");
+    for (line, prefix) in lines.iter().zip(prefixes) {
+        assert!(line.starts_with(prefix), "{line}");
     }
 }
 

@@ -136,12 +136,12 @@ impl Value for LinkEnd {
     }
 }
 
-/// The longest time that can be written: 30,000 years. So no sum of times overflows.
+/// The maximum duration, about 30,000 years. The limit keeps sums of durations from overflowing.
 const MAX_MICROS: u64 = 1_000_000_000_000_000_000;
 
 impl Value for Duration {
     fn parse(text: &str) -> Result<Self, String> {
-        let digits = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
+        let digits = text.trim_end_matches(|ch: char| ch.is_ascii_alphabetic());
         let unit_micros = match &text[digits.len()..] {
             "s" => Some(1_000_000),
             "ms" => Some(1_000),
@@ -152,10 +152,10 @@ impl Value for Duration {
         micros
             .filter(|micros| *micros <= MAX_MICROS)
             .map(Self::from_micros)
-            .ok_or_else(|| format!("\"{text}\" is not a time: write a whole number and s, ms or us, as in 250ms"))
+            .ok_or_else(|| format!("\"{text}\" is not a duration: write a whole number and s, ms or us, as in 250ms"))
     }
 
-    /// In the largest unit that is exact.
+    /// Uses the largest unit that loses no precision.
     fn text(&self) -> String {
         let micros = self.as_micros();
         match micros {
@@ -174,7 +174,7 @@ impl Value for Percent {
     fn parse(text: &str) -> Result<Self, String> {
         match text.strip_suffix('%').map(str::parse) {
             Some(Ok(percent)) if percent <= 100 => Ok(Self(percent)),
-            _ => Err(format!("\"{text}\" is not a share such as 20%")),
+            _ => Err(format!("\"{text}\" is not a percentage such as 20%")),
         }
     }
 
@@ -183,7 +183,7 @@ impl Value for Percent {
     }
 }
 
-/// Types whose values have fixed names.
+/// Implements [`Value`] for types with a fixed set of named values.
 macro_rules! names {
     ($($type:ty: $all:expr, $name:expr;)*) => {
         $(impl Value for $type {

@@ -2,7 +2,7 @@
 
 use super::syntax::{Fields, Line, ParseActionError};
 
-/// The text form of one kind of actions.
+/// The text form of one kind of action.
 pub(crate) trait Verbs: Sized {
     const VERBS: &'static [&'static str];
     fn verb(&self) -> &'static str;
@@ -55,7 +55,7 @@ macro_rules! actions {
             }
         }
     };
-    (@read $fields:ident, $field:ident) => { $fields.need(stringify!($field))? };
+    (@read $fields:ident, $field:ident) => { $fields.require(stringify!($field))? };
     (@read $fields:ident, $field:ident = $default:expr) => { $fields.get(stringify!($field))?.unwrap_or($default) };
 }
 pub(super) use actions;

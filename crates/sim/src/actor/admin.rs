@@ -13,25 +13,25 @@ use crate::event::ActorEvent;
 #[derive(Clone)]
 pub(crate) struct AdminActor {
     pub admin: Admin,
-    /// The action behind each call, and the report for its success.
-    awaited: BTreeMap<CallId, (ActionId, String)>,
+    /// The action that started each pending call, and its success message.
+    pending_actions: BTreeMap<CallId, (ActionId, String)>,
 }
 
 impl AdminActor {
     pub fn new(client: ClientConfig) -> Self {
-        Self { admin: Admin::new(client), awaited: BTreeMap::new() }
+        Self { admin: Admin::new(client), pending_actions: BTreeMap::new() }
     }
 
-    pub fn call(&mut self, now: Instant, call: AdminCall, action: ActionId, success: String) {
+    pub fn call(&mut self, now: Instant, call: AdminCall, action: ActionId, success_message: String) {
         let id = self.admin.call(now, call);
-        self.awaited.insert(id, (action, success));
+        self.pending_actions.insert(id, (action, success_message));
     }
 
     pub(super) fn poll(&mut self) -> Option<Output<ActorEvent>> {
         let output = self.admin.poll()?;
         Some(map_event(output, |AdminEvent { call, result }| {
-            let (action, success) = self.awaited.remove(&call).expect("every call has an action");
-            ActorEvent::Done { action, result: find_error(result).map_or(Ok(success), Err) }
+            let (action, success_message) = self.pending_actions.remove(&call).expect("every call has an action");
+            ActorEvent::Done { action, result: find_error(result).map_or(Ok(success_message), Err) }
         }))
     }
 }

@@ -27,12 +27,12 @@ pub(crate) struct ConsumerActor {
     /// The application has polled records and has not committed them yet.
     has_uncommitted: bool,
     client: ClientConfig,
-    /// Sends the records that the application cannot handle. `None` before the first one.
+    /// The producer for the dead-letter topic, created on first use.
     dead_letters: Option<Box<Producer>>,
     events: VecDeque<ActorEvent>,
 }
 
-/// How long an application waits before it reads a record again that it could not handle.
+/// The delay before the application retries a failed record.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 impl ConsumerActor {
@@ -78,13 +78,13 @@ impl ConsumerActor {
         }
     }
 
-    /// Pauses the partitions that are not paused yet. A rebalance ends the pause of a partition in the client, but the
+    /// Pauses the partitions that are not paused yet. The client resumes partitions after a rebalance, even if the
     /// application is still paused.
     fn pause_assigned(&mut self, now: Instant) {
-        let flowing = self.consumer.assignment().filter(|at| !self.consumer.is_paused(at));
-        let flowing: Vec<TopicPartition> = flowing.cloned().collect();
-        if !flowing.is_empty() {
-            self.consumer.pause(now, &flowing);
+        let unpaused = self.consumer.assignment().filter(|at| !self.consumer.is_paused(at));
+        let unpaused: Vec<TopicPartition> = unpaused.cloned().collect();
+        if !unpaused.is_empty() {
+            self.consumer.pause(now, &unpaused);
         }
     }
 
@@ -93,7 +93,7 @@ impl ConsumerActor {
     }
 
     pub(super) fn stop(&mut self, now: Instant) {
-        self.commit_at(now, CommitTime::After);
+        self.commit_if_due(now, CommitTime::After);
         self.consumer.close(now);
         if let Some(producer) = &mut self.dead_letters {
             producer.close(now);
@@ -109,11 +109,11 @@ impl ConsumerActor {
             self.pause_assigned(clock.now);
         }
         while self.busy_until <= clock.now && !self.consumer.is_closed() {
-            self.commit_at(clock.now, CommitTime::After);
-            let Some(taken) = self.consumer.poll_records(clock.now) else { return };
+            self.commit_if_due(clock.now, CommitTime::After);
+            let Some(polled) = self.consumer.poll_records(clock.now) else { return };
             let mut count = 0;
             let mut pause = Duration::ZERO;
-            for Records { at, mut records } in taken {
+            for Records { tp: at, mut records } in polled {
                 if self.handle_failures(clock, &at, &mut records) {
                     pause = RETRY_BACKOFF;
                 }
@@ -126,7 +126,7 @@ impl ConsumerActor {
                 self.events.push_back(ActorEvent::Consumed { topic, partition, records: records_read });
             }
             self.has_uncommitted = true;
-            self.commit_at(clock.now, CommitTime::Before);
+            self.commit_if_due(clock.now, CommitTime::Before);
             self.consumed += count;
             let micros = (count * 1_000_000).checked_div(self.spec.records_per_second);
             let work = Duration::from_micros(micros.unwrap_or_default());
@@ -136,8 +136,8 @@ impl ConsumerActor {
         }
     }
 
-    /// Commits what was polled if the application does so at this time.
-    fn commit_at(&mut self, now: Instant, time: CommitTime) {
+    /// Commits the polled records if `time` is the configured commit time.
+    fn commit_if_due(&mut self, now: Instant, time: CommitTime) {
         if self.spec.commit == Some(time) && core::mem::take(&mut self.has_uncommitted) {
             self.consumer.commit(now);
         }
@@ -194,15 +194,15 @@ impl ConsumerActor {
 
     pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {
         // Even without records the application must poll, because a rebalance waits for that.
-        let is_awaited = self.busy_until > Instant::ZERO && self.consumer.is_processing();
-        let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || is_awaited);
+        let has_unfinished_poll = self.busy_until > Instant::ZERO && self.consumer.is_processing();
+        let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || has_unfinished_poll);
         let next_poll = must_poll.then_some((self.busy_until, "the application is done"));
         let dead_letters = self.dead_letters.as_ref().and_then(|producer| producer.next_wake());
         next_poll.into_iter().chain(self.consumer.next_wake()).chain(dead_letters).min_by_key(|(at, _)| *at)
     }
 }
 
-/// Converts an event of the client to one for observers.
+/// Converts a consumer event to an actor event.
 pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
     let pairs = |partitions: Vec<TopicPartition>| partitions.into_iter().map(|at| (at.topic, at.partition)).collect();
     match event {
@@ -211,8 +211,8 @@ pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
         }
         ConsumerEvent::Revoked { partitions } => ActorEvent::Revoked { partitions: pairs(partitions) },
         ConsumerEvent::Lost { partitions } => ActorEvent::Lost { partitions: pairs(partitions) },
-        ConsumerEvent::Positioned { at, offset, committed } => {
-            ActorEvent::Positioned { topic: at.topic, partition: at.partition, offset, committed }
+        ConsumerEvent::Positioned { tp, offset, committed } => {
+            ActorEvent::Positioned { topic: tp.topic, partition: tp.partition, offset, committed }
         }
         ConsumerEvent::Committed { offsets } => {
             let offsets = offsets.into_iter().map(|(at, offset)| (at.topic, at.partition, offset)).collect();
@@ -222,7 +222,7 @@ pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
         ConsumerEvent::NeedsProtocols | ConsumerEvent::NeedsAssignment { .. } => {
             ActorEvent::Problem("the consumer has no assignor".to_owned())
         }
-        ConsumerEvent::NoOffset { at } => ActorEvent::Problem(format!("there is no offset to start from in {at}")),
+        ConsumerEvent::NoOffset { tp } => ActorEvent::Problem(format!("there is no offset to start from in {tp}")),
         ConsumerEvent::Failed { what, error } => ActorEvent::Problem(format!("{what}: {error}")),
     }
 }

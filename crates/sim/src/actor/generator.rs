@@ -24,17 +24,17 @@ const STEPS: [&str; 3] = ["placed", "paid", "shipped"];
 const PAGES: [&str; 6] = ["/", "/search", "/goods", "/basket", "/checkout", "/help"];
 
 impl Generator {
-    /// The key and the value of a producer's record with this number.
+    /// Generates the key and the value of record `number` of the producer `name`.
     pub fn record(self, random: &mut Random, name: &str, number: u64, keys: u32) -> (Option<Bytes>, Bytes) {
-        let who = random.below(u64::from(keys));
-        let key = |prefix: &str| (keys > 0).then(|| Bytes::from(format!("{prefix}-{who}")));
+        let key_number = random.below(u64::from(keys));
+        let key = |prefix: &str| (keys > 0).then(|| Bytes::from(format!("{prefix}-{key_number}")));
         match self {
             Self::Orders => {
                 let item = GOODS[random.below(GOODS.len() as u64) as usize];
                 let quantity = 1 + random.below(5);
                 let cents = 100 + random.below(20_000);
                 let value = format!(
-                    r#"{{"order":"{name}-{number}","customer":"customer-{who}","item":"{item}","quantity":{quantity},"total":{}.{:02}}}"#,
+                    r#"{{"order":"{name}-{number}","customer":"customer-{key_number}","item":"{item}","quantity":{quantity},"total":{}.{:02}}}"#,
                     cents / 100,
                     cents % 100
                 );
@@ -49,8 +49,9 @@ impl Generator {
             Self::Clicks => {
                 let page = PAGES[random.below(PAGES.len() as u64) as usize];
                 let millis = 5 + random.below(900);
-                let value =
-                    format!(r#"{{"view":"{name}-{number}","visitor":"visitor-{who}","page":"{page}","ms":{millis}}}"#);
+                let value = format!(
+                    r#"{{"view":"{name}-{number}","visitor":"visitor-{key_number}","page":"{page}","ms":{millis}}}"#
+                );
                 (key("visitor"), Bytes::from(value))
             }
             Self::Numbered => (key("key"), Bytes::from(format!("{name}-{number}"))),

@@ -1,4 +1,5 @@
-//! Actors: simulated clients, each with a simulated application that uses it. Other clients belong to programs outside.
+//! Actors: simulated clients, each with a simulated application that uses it. The clients of external programs are
+//! actors too.
 
 mod admin;
 mod consumer;
@@ -13,7 +14,7 @@ mod transactions;
 
 use std::collections::BTreeMap;
 
-use shore_base::{ConnId, Instant, Wall};
+use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{Input, Output};
 
 use crate::action::ClientSpec;
@@ -54,11 +55,11 @@ pub(crate) enum Role {
     Proxy(Box<Proxy>),
 }
 
-/// The current time on both clocks.
+/// The current virtual time and wall time.
 #[derive(Clone, Copy)]
 pub struct Clock {
     pub now: Instant,
-    pub wall: Wall,
+    pub wall: WallTime,
 }
 
 impl Actor {
@@ -66,7 +67,7 @@ impl Actor {
         Self { name, role, conns: BTreeMap::new(), is_stopping: false, successor: None }
     }
 
-    /// The client with its current settings. `None` for an admin client and those of programs.
+    /// The client's current settings. `None` for the admin client and for the clients of programs.
     pub fn spec(&self) -> Option<ClientSpec> {
         match &self.role {
             Role::Producer(actor) => Some(ClientSpec::Producer(actor.spec.clone())),
@@ -87,7 +88,7 @@ impl Actor {
         }
     }
 
-    /// Does everything that the application has to do now.
+    /// Runs the application's work that is due.
     pub fn run(&mut self, clock: Clock) {
         match &mut self.role {
             Role::Producer(actor) => actor.run(&self.name, clock),
@@ -144,12 +145,12 @@ impl Actor {
     }
 }
 
-/// Converts the event in an output of a client. Other outputs stay the same.
+/// Maps [`Output::Event`], and passes other outputs through.
 fn map_event<A, B>(output: Output<A>, convert: impl FnOnce(A) -> B) -> Output<B> {
     match output {
         Output::Dial { conn, host, port } => Output::Dial { conn, host, port },
         Output::Send { conn, frame } => Output::Send { conn, frame },
-        Output::Hangup { conn } => Output::Hangup { conn },
+        Output::Disconnect { conn } => Output::Disconnect { conn },
         Output::Event(event) => Output::Event(convert(event)),
     }
 }

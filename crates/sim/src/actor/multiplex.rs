@@ -8,11 +8,11 @@ use shore_client::{Consumer, Input, Output, Producer};
 
 /// Routes an input to the client that owns its connection.
 pub(super) fn route_input(consumer: &mut Consumer, producer: Option<&mut Producer>, now: Instant, input: Input) {
-    let own = |conn: ConnId| ConnId(conn.0 / 2);
+    let local_id = |conn: ConnId| ConnId(conn.0 / 2);
     let (conn, input) = match input {
-        Input::Connected { conn } => (conn, Input::Connected { conn: own(conn) }),
-        Input::Closed { conn } => (conn, Input::Closed { conn: own(conn) }),
-        Input::Response { conn, frame } => (conn, Input::Response { conn: own(conn), frame }),
+        Input::Connected { conn } => (conn, Input::Connected { conn: local_id(conn) }),
+        Input::Closed { conn } => (conn, Input::Closed { conn: local_id(conn) }),
+        Input::Response { conn, frame } => (conn, Input::Response { conn: local_id(conn), frame }),
         Input::Wake => {
             if let Some(producer) = producer {
                 producer.handle(now, Input::Wake);
@@ -41,7 +41,7 @@ fn renumber<E>(output: Output<E>, number: fn(ConnId) -> ConnId) -> Output<E> {
     match output {
         Output::Dial { conn, host, port } => Output::Dial { conn: number(conn), host, port },
         Output::Send { conn, frame } => Output::Send { conn: number(conn), frame },
-        Output::Hangup { conn } => Output::Hangup { conn: number(conn) },
+        Output::Disconnect { conn } => Output::Disconnect { conn: number(conn) },
         Output::Event(event) => Output::Event(event),
     }
 }

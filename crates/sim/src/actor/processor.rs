@@ -30,14 +30,14 @@ pub(crate) struct ProcessorActor {
     pub processed: u64,
     /// The number of records that were passed to the producer.
     sent: u64,
-    work: Work,
-    stopping: bool,
+    phase: Phase,
+    is_stopping: bool,
     events: VecDeque<ActorEvent>,
 }
 
 /// Reading -> Working -> SendingOffsets -> Ending -> Reading.
 #[derive(Clone, Debug)]
-enum Work {
+enum Phase {
     Reading,
     /// The records are written, and the application is busy until then.
     Working {
@@ -77,8 +77,8 @@ impl ProcessorActor {
             transactions,
             processed: 0,
             sent: 0,
-            work: Work::Reading,
-            stopping: false,
+            phase: Phase::Reading,
+            is_stopping: false,
             events: VecDeque::new(),
         }
     }
@@ -88,7 +88,7 @@ impl ProcessorActor {
     }
 
     pub fn stop(&mut self) {
-        self.stopping = true;
+        self.is_stopping = true;
     }
 
     pub fn is_done(&self) -> bool {
@@ -102,30 +102,30 @@ impl ProcessorActor {
         }
         let open = match self.transactions.prepare(&mut self.producer, now, &mut self.events) {
             Readiness::Ready { open } => open,
-            Readiness::Failed | Readiness::Waiting if self.stopping && self.transactions.can_close() => {
+            Readiness::Failed | Readiness::Waiting if self.is_stopping && self.transactions.can_close() => {
                 return self.close(now);
             }
             Readiness::Failed | Readiness::Waiting => return,
         };
-        match &self.work {
-            Work::Reading if self.stopping => self.close(now),
-            Work::Reading => self.read(clock),
+        match &self.phase {
+            Phase::Reading if self.is_stopping => self.close(now),
+            Phase::Reading => self.read(clock),
             // The transaction was aborted: read its records again.
             _ if !open => {
-                self.work = Work::Reading;
+                self.phase = Phase::Reading;
                 self.consumer.rewind(now);
             }
-            Work::Working { until, .. } if *until > now => {}
-            Work::Working { offsets, group, .. } => {
+            Phase::Working { until, .. } if *until > now => {}
+            Phase::Working { offsets, group, .. } => {
                 let (offsets, group) = (offsets.clone(), group.clone());
-                self.work = Work::SendingOffsets;
+                self.phase = Phase::SendingOffsets;
                 self.transactions.send_offsets(&mut self.producer, now, offsets, group, &mut self.events);
             }
-            Work::SendingOffsets => {
-                self.work = Work::Ending;
-                self.transactions.end_as_planned(&mut self.producer, now, &mut self.events);
+            Phase::SendingOffsets => {
+                self.phase = Phase::Ending;
+                self.transactions.commit_or_abort(&mut self.producer, now, &mut self.events);
             }
-            Work::Ending => {}
+            Phase::Ending => {}
         }
     }
 
@@ -136,16 +136,16 @@ impl ProcessorActor {
 
     /// Reads the available records and writes them in a new transaction.
     fn read(&mut self, clock: Clock) {
-        let Some(taken) = self.consumer.poll_records(clock.now) else { return };
+        let Some(polled) = self.consumer.poll_records(clock.now) else { return };
         let Some(group) = self.consumer.group_metadata() else { return };
         self.transactions.begin(&mut self.producer, clock.now, &mut self.events);
         let mut offsets = Vec::new();
         let (mut values, mut keys) = (Vec::new(), Vec::new());
         let first = self.sent;
         let mut failure = None;
-        for records in taken {
-            let position = self.consumer.position(&records.at);
-            offsets.extend(position.map(|position| (records.at.clone(), position)));
+        for records in polled {
+            let position = self.consumer.position(&records.tp);
+            offsets.extend(position.map(|position| (records.tp.clone(), position)));
             let mut records_read = Vec::new();
             for record in records.records {
                 records_read.push((record.offset, record.value.clone()));
@@ -169,7 +169,7 @@ impl ProcessorActor {
                     Err(error) => failure = Some(error),
                 }
             }
-            let TopicPartition { topic, partition } = records.at;
+            let TopicPartition { topic, partition } = records.tp;
             self.events.push_back(ActorEvent::Consumed { topic, partition, records: records_read });
         }
         self.transactions.records = self.sent - first;
@@ -177,12 +177,12 @@ impl ProcessorActor {
         if let Some(failure) = failure {
             // The transaction must contain all records, so it is aborted and all are read again.
             self.events.push_back(ActorEvent::Problem(failure.to_string()));
-            self.work = Work::Ending;
+            self.phase = Phase::Ending;
             return self.transactions.abort(&mut self.producer, clock.now, &mut self.events);
         }
         let micros = (self.transactions.records * 1_000_000).checked_div(self.spec.records_per_second);
         let until = clock.now + Duration::from_micros(micros.unwrap_or(0));
-        self.work = Work::Working { until, offsets, group };
+        self.phase = Phase::Working { until, offsets, group };
     }
 
     pub fn poll(&mut self) -> Option<Output<ActorEvent>> {
@@ -196,26 +196,30 @@ impl ProcessorActor {
         Some(from_producer(map_event(output, |event| self.handle_producer_event(event))))
     }
 
-    /// Updates the state for an event of the producer. Returns the event for observers.
+    /// Applies a producer event to the state, and converts it to an actor event.
     fn handle_producer_event(&mut self, event: ProducerEvent) -> ActorEvent {
         producer_event(event, |call, result| {
             if call == TransactionCall::Commit && result.is_ok() {
                 self.processed += self.transactions.records;
-                self.work = Work::Reading;
+                self.phase = Phase::Reading;
             }
             self.transactions.handle_result(&self.producer, call, result)
         })
     }
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        let work = match &self.work {
-            Work::Reading if self.stopping => Some((Instant::ZERO, "stop")),
-            Work::Reading if self.consumer.has_records() => Some((Instant::ZERO, "records to process")),
-            Work::Reading => None,
-            Work::Working { until, .. } => Some((*until, "the application is done")),
-            Work::SendingOffsets | Work::Ending => Some((Instant::ZERO, "a transaction continues")),
+        let phase_wake = match &self.phase {
+            Phase::Reading if self.is_stopping => Some((Instant::ZERO, "stop")),
+            Phase::Reading if self.consumer.has_records() => Some((Instant::ZERO, "records to process")),
+            Phase::Reading => None,
+            Phase::Working { until, .. } => Some((*until, "the application is done")),
+            Phase::SendingOffsets | Phase::Ending => Some((Instant::ZERO, "a transaction continues")),
         };
-        let own = self.transactions.next_wake(&self.producer, false, work);
-        own.into_iter().chain(self.consumer.next_wake()).chain(self.producer.next_wake()).min_by_key(|(at, _)| *at)
+        let application = self.transactions.next_wake(&self.producer, false, phase_wake);
+        application
+            .into_iter()
+            .chain(self.consumer.next_wake())
+            .chain(self.producer.next_wake())
+            .min_by_key(|(at, _)| *at)
     }
 }

@@ -23,23 +23,23 @@ pub(crate) struct ProducerActor {
     /// The number of the first generated record.
     first_record: u64,
     /// The time of the next generated record.
-    next_at: Option<Instant>,
+    next_record_at: Option<Instant>,
     /// The number of records that were passed to the producer.
     pub sent: u64,
-    /// The time since when the current rate applies, and the value of `sent` at that time.
-    rate_began: (Instant, u64),
+    /// When the current rate took effect, and the value of `sent` at that time.
+    rate_start: (Instant, u64),
     pub acknowledged: u64,
     pub failed: u64,
     pub transactions: Option<TransactionDriver>,
     /// The producer will end its transaction and then close.
     stopping: bool,
-    /// The actions whose record is neither acknowledged nor failed, by the number of the record.
-    awaited: BTreeMap<u64, ActionId>,
+    /// The `send` actions that wait for a result, by record number.
+    pending_actions: BTreeMap<u64, ActionId>,
     events: VecDeque<ActorEvent>,
 }
 
 /// The minimum interval between two batches of generated records.
-const TICK: Duration = Duration::from_millis(1);
+const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
 
 impl ProducerActor {
     pub fn new(client: ClientConfig, spec: ProducerSpec, first_record: u64, now: Instant) -> Self {
@@ -62,17 +62,17 @@ impl ProducerActor {
             spec,
             random,
             first_record,
-            next_at: None,
+            next_record_at: None,
             sent: 0,
-            rate_began: (now, 0),
+            rate_start: (now, 0),
             acknowledged: 0,
             failed: 0,
             transactions: transactions.map(|spec| TransactionDriver::new(spec, seed)),
             stopping: false,
-            awaited: BTreeMap::new(),
+            pending_actions: BTreeMap::new(),
             events: VecDeque::new(),
         };
-        actor.plan_next(now);
+        actor.schedule_next_record(now);
         actor
     }
 
@@ -89,28 +89,28 @@ impl ProducerActor {
 
     pub fn set_rate(&mut self, now: Instant, rate: Rate) {
         self.spec.rate = rate;
-        self.rate_began = (now, self.sent);
-        self.plan_next(now);
+        self.rate_start = (now, self.sent);
+        self.schedule_next_record(now);
     }
 
     fn has_reached_limit(&self) -> bool {
         self.spec.limit.is_some_and(|limit| self.sent >= limit)
     }
 
-    /// Plans the next record at the current rate.
-    fn plan_next(&mut self, now: Instant) {
+    /// Schedules the next record at the current rate.
+    fn schedule_next_record(&mut self, now: Instant) {
         let rate = self.spec.rate.in_1000_seconds();
-        self.next_at = (rate > 0 && !self.has_reached_limit()).then(|| {
-            let (began, sent_before) = self.rate_began;
+        self.next_record_at = (rate > 0 && !self.has_reached_limit()).then(|| {
+            let (began, sent_before) = self.rate_start;
             let micros = u128::from(self.sent - sent_before) * 1_000_000_000 / u128::from(rate);
             let due = began + Duration::from_micros(micros as u64);
-            if due > now { due.max(now + TICK) } else { due }
+            if due > now { due.max(now + MIN_SEND_INTERVAL) } else { due }
         });
     }
 
     /// Stops generating records. An open transaction is completed first.
     pub(super) fn stop(&mut self, now: Instant) {
-        self.next_at = None;
+        self.next_record_at = None;
         self.stopping = true;
         if self.transactions.is_none() {
             self.producer.close(now);
@@ -136,26 +136,26 @@ impl ProducerActor {
                     return self.producer.close(clock.now);
                 }
                 Readiness::Failed => {
-                    self.next_at = None;
+                    self.next_record_at = None;
                     return;
                 }
                 Readiness::Waiting => return,
             };
             let limit = u64::from(transactions.spec.records.max(1));
             if open && (is_last || transactions.records >= limit) {
-                return transactions.end_as_planned(&mut self.producer, clock.now, &mut self.events);
+                return transactions.commit_or_abort(&mut self.producer, clock.now, &mut self.events);
             }
             if self.stopping {
                 return self.producer.close(clock.now);
             }
-            if self.next_at.is_none_or(|at| at > clock.now) {
+            if self.next_record_at.is_none_or(|at| at > clock.now) {
                 return;
             }
             if !open {
                 transactions.begin(&mut self.producer, clock.now, &mut self.events);
             }
-            let room = limit - transactions.records;
-            let sent = self.send_due_records(name, clock, room);
+            let remaining = limit - transactions.records;
+            let sent = self.send_due_records(name, clock, remaining);
             if let Some(transactions) = &mut self.transactions {
                 transactions.records += sent;
             }
@@ -170,7 +170,7 @@ impl ProducerActor {
         let mut values = Vec::new();
         let mut keys = Vec::new();
         let first = self.sent;
-        while self.sent - first < max && self.next_at.is_some_and(|at| at <= clock.now) {
+        while self.sent - first < max && self.next_record_at.is_some_and(|at| at <= clock.now) {
             let number = self.next_record();
             let (key, value) = self.spec.generator.record(&mut self.random, name, number, self.spec.keys);
             let record = Record {
@@ -185,16 +185,16 @@ impl ProducerActor {
                     values.push(value);
                     keys.push(key);
                     self.sent += 1;
-                    self.plan_next(clock.now);
+                    self.schedule_next_record(clock.now);
                 }
                 Err(SendError::BufferFull) => {
                     // The rate applies from now on. The producer does not send more to catch up.
                     let later = clock.now + Duration::from_millis(100);
-                    self.rate_began = (later, self.sent);
-                    self.next_at = Some(later);
+                    self.rate_start = (later, self.sent);
+                    self.next_record_at = Some(later);
                 }
                 Err(error) => {
-                    self.next_at = None;
+                    self.next_record_at = None;
                     self.events.push_back(ActorEvent::Problem(error.to_string()));
                 }
             }
@@ -217,7 +217,7 @@ impl ProducerActor {
         };
         let id = self.producer.send(clock.now, &record.topic, sent).map_err(|error| error.to_string())?;
         self.sent += 1;
-        self.awaited.insert(id.0, action);
+        self.pending_actions.insert(id.0, action);
         let (values, keys) = (vec![value.unwrap_or_default()], vec![key]);
         self.events.push_back(ActorEvent::Produced { topic: record.topic, first: id.0, values, keys });
         Ok(())
@@ -231,7 +231,7 @@ impl ProducerActor {
         Some(map_event(output, |event| self.handle_event(event)))
     }
 
-    /// Updates the statistics for an event of the client. Returns the event for observers.
+    /// Counts a producer event in the statistics, and converts it to an actor event.
     fn handle_event(&mut self, event: ProducerEvent) -> ActorEvent {
         let event = producer_event(event, |call, result| {
             let transactions = self.transactions.as_mut().expect("only transactional producers make such calls");
@@ -253,13 +253,13 @@ impl ProducerActor {
 
     /// Reports the outcome of the actions that sent these records.
     fn report_done(&mut self, numbers: &[u64], result: &Result<String, String>) {
-        for action in numbers.iter().filter_map(|number| self.awaited.remove(number)) {
+        for action in numbers.iter().filter_map(|number| self.pending_actions.remove(number)) {
             self.events.push_back(ActorEvent::Done { action, result: result.clone() });
         }
     }
 
     pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        let next = self.next_at.map(|at| (at, "the next record"));
+        let next = self.next_record_at.map(|at| (at, "the next record"));
         let next = match &self.transactions {
             Some(transactions) => transactions.next_wake(&self.producer, self.stopping, next),
             None => next,
@@ -268,7 +268,7 @@ impl ProducerActor {
     }
 }
 
-/// Converts an event of the client to one for observers. `handle_result` handles the result of a transaction call.
+/// Converts a producer event to an actor event. `handle_result` handles the result of a transaction call.
 pub(super) fn producer_event(
     event: ProducerEvent,
     handle_result: impl FnOnce(TransactionCall, Result<(), ClientError>) -> ActorEvent,

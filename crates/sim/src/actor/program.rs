@@ -59,19 +59,19 @@ impl ProgramActor {
         }
     }
 
-    /// Takes the next output of the client for the world. Its events are for the program.
+    /// Returns the client's next network output. Queues its events for the program.
     pub(super) fn poll(&mut self) -> Option<Output<ActorEvent>> {
         let Self { client, events } = self;
         loop {
             let output = match client {
                 ProgramClient::Producer(producer) => {
-                    without_event(producer.poll()?, |event| events.push_back(ProgramEvent::Producer(event)))
+                    divert_event(producer.poll()?, |event| events.push_back(ProgramEvent::Producer(event)))
                 }
                 ProgramClient::Consumer(consumer) => {
-                    without_event(consumer.poll()?, |event| events.push_back(ProgramEvent::Consumer(event)))
+                    divert_event(consumer.poll()?, |event| events.push_back(ProgramEvent::Consumer(event)))
                 }
                 ProgramClient::Admin(admin) => {
-                    without_event(admin.poll()?, |event| events.push_back(ProgramEvent::Admin(event)))
+                    divert_event(admin.poll()?, |event| events.push_back(ProgramEvent::Admin(event)))
                 }
             };
             if output.is_some() {
@@ -118,14 +118,14 @@ impl ProgramActor {
     }
 }
 
-/// Takes an event out of the outputs of a client, and returns all others.
-fn without_event<A, B>(output: Output<A>, take: impl FnOnce(A)) -> Option<Output<B>> {
+/// Passes an event to `on_event`. Returns any other output unchanged.
+fn divert_event<A, B>(output: Output<A>, on_event: impl FnOnce(A)) -> Option<Output<B>> {
     match output {
         Output::Dial { conn, host, port } => Some(Output::Dial { conn, host, port }),
         Output::Send { conn, frame } => Some(Output::Send { conn, frame }),
-        Output::Hangup { conn } => Some(Output::Hangup { conn }),
+        Output::Disconnect { conn } => Some(Output::Disconnect { conn }),
         Output::Event(event) => {
-            take(event);
+            on_event(event);
             None
         }
     }

@@ -36,7 +36,7 @@ pub(crate) fn orders() -> World {
     world
 }
 
-/// The number of records that a consumer has read, and of its partitions.
+/// A consumer's number of consumed records, and its number of assigned partitions.
 fn progress(world: &World, name: &str) -> (u64, usize) {
     let actors = world.snapshot().actors;
     let actor = actors.iter().find(|actor| actor.name == name).expect("a client of this name");
@@ -47,21 +47,21 @@ fn progress(world: &World, name: &str) -> (u64, usize) {
 }
 
 /// By then the consumer has its partitions, and they contain records.
-const LATER: Instant = Instant::from_millis(30_000);
+const WARMED_UP: Instant = Instant::from_millis(30_000);
 
 #[test]
 fn a_pause_also_applies_to_partitions_assigned_later() {
     let mut world = orders();
     world.act(Action::add(ConsumerSpec::new("away", "billing", "orders"))).unwrap();
     world.act(Action::Client("away".into(), ClientAction::Pause)).unwrap();
-    world.advance(LATER);
+    world.advance(WARMED_UP);
     assert_eq!(progress(&world, "away"), (0, 2), "paused before its first assignment");
     world.act(Action::add(ConsumerSpec::new("there", "billing", "orders"))).unwrap();
-    world.advance(LATER + Duration::from_secs(30));
+    world.advance(WARMED_UP + Duration::from_secs(30));
     assert_eq!(progress(&world, "away"), (0, 1), "a rebalance does not end the pause");
     assert!(progress(&world, "there").0 > 0);
     world.act(Action::Client("away".into(), ClientAction::Resume)).unwrap();
-    world.advance(LATER + Duration::from_secs(60));
+    world.advance(WARMED_UP + Duration::from_secs(60));
     assert!(progress(&world, "away").0 > 0);
 }
 
@@ -88,7 +88,7 @@ fn outcomes(world: &mut World, lines: &[&str]) -> Vec<String> {
 #[test]
 fn outcomes_contain_the_error_messages_of_the_broker() {
     let mut world = orders();
-    world.advance(LATER);
+    world.advance(WARMED_UP);
     let mut outcomes = outcomes(
         &mut world,
         &[
@@ -135,7 +135,7 @@ fn outcomes_contain_the_error_messages_of_the_broker() {
 fn offsets_of_a_group_without_members_can_be_reset() {
     let mut world = orders();
     world.act(Action::add(ConsumerSpec::new("billing-1", "billing", "orders"))).unwrap();
-    world.advance(LATER);
+    world.advance(WARMED_UP);
     let reset = "reset-offsets group=billing topic=orders offset=-2";
     assert_eq!(outcomes(&mut world, &[reset]), ["the group has members; remove them first"]);
     world.act(Action::Client("billing-1".into(), ClientAction::Stop)).unwrap();
@@ -151,21 +151,21 @@ fn offsets_of_a_group_without_members_can_be_reset() {
 
 #[test]
 fn an_application_retries_skips_or_dead_letters_a_record_that_it_cannot_handle() {
-    for (reaction, read, dead) in [("retry", 1, 0), ("skip", 3, 0), ("dead-letter", 3, 1)] {
+    for (on_error, read, dead) in [("retry", 1, 0), ("skip", 3, 0), ("dead-letter", 3, 1)] {
         let mut world = orders();
-        world.advance(LATER);
+        world.advance(WARMED_UP);
         world.act(Action::Client("shop".into(), ClientAction::Vanish)).unwrap();
         outcomes(&mut world, &["create-topic name=jobs partitions=1", "create-topic name=jobs-dead partitions=1"]);
         for value in ["one", "broken", "three"] {
             outcomes(&mut world, &[&format!("send topic=jobs value={value}")]);
         }
-        let line = format!("add-consumer name=worker group=work topics=jobs fails-on=broken on-error={reaction}");
+        let line = format!("add-consumer name=worker group=work topics=jobs fails-on=broken on-error={on_error}");
         world.act(line.parse().unwrap()).unwrap();
         world.advance(world.now() + Duration::from_secs(20));
-        assert_eq!(progress(&world, "worker").0, read, "{reaction}");
+        assert_eq!(progress(&world, "worker").0, read, "{on_error}");
         let topics = world.node(NodeId(1)).unwrap().view().topics;
-        let letters = topics.iter().find(|topic| &*topic.name == "jobs-dead").unwrap();
-        assert_eq!(letters.partitions[0].log.as_ref().unwrap().end_offset, dead, "{reaction}");
+        let dead_letter_topic = topics.iter().find(|topic| &*topic.name == "jobs-dead").unwrap();
+        assert_eq!(dead_letter_topic.partitions[0].log.as_ref().unwrap().end_offset, dead, "{on_error}");
     }
 }
 
@@ -173,7 +173,7 @@ fn an_application_retries_skips_or_dead_letters_a_record_that_it_cannot_handle()
 fn a_restarted_producer_never_repeats_a_record() {
     let mut world = orders();
     world.subscribe();
-    world.advance(LATER);
+    world.advance(WARMED_UP);
     world.act("restart-producer name=shop topic=orders generator=numbered batch=1".parse().unwrap()).unwrap();
     assert_eq!(world.client_actions().len(), 1, "the client is saved while it restarts");
     world.advance(world.now() + Duration::from_secs(30));

@@ -73,8 +73,8 @@ impl TransactionDriver {
                 return Readiness::Failed;
             }
             TransactionState::Uninitialized => {
-                let called = producer.init_transactions(now);
-                self.note_call(TransactionCall::Init, called, events);
+                let result = producer.init_transactions(now);
+                self.track_call(TransactionCall::Init, result, events);
             }
             TransactionState::AbortableError(_) => self.abort(producer, now, events),
             TransactionState::Initializing | TransactionState::Committing | TransactionState::Aborting => {}
@@ -118,7 +118,7 @@ impl TransactionDriver {
     }
 
     /// Commits the transaction, or aborts it on purpose in [`TransactionSpec::abort_percent`] of the cases.
-    pub fn end_as_planned(&mut self, producer: &mut Producer, now: Instant, events: &mut VecDeque<ActorEvent>) {
+    pub fn commit_or_abort(&mut self, producer: &mut Producer, now: Instant, events: &mut VecDeque<ActorEvent>) {
         if self.random.percent(self.spec.abort_percent.into()) {
             self.will_abort = true;
             producer.flush(now);
@@ -128,28 +128,28 @@ impl TransactionDriver {
     }
 
     fn commit(&mut self, producer: &mut Producer, now: Instant, events: &mut VecDeque<ActorEvent>) {
-        let called = producer.commit_transaction(now);
-        self.note_end(TransactionCall::Commit, called, TransactionStep::Committing, events);
+        let result = producer.commit_transaction(now);
+        self.track_end_call(TransactionCall::Commit, result, TransactionStep::Committing, events);
     }
 
     pub fn abort(&mut self, producer: &mut Producer, now: Instant, events: &mut VecDeque<ActorEvent>) {
         let error = producer.transaction_state().and_then(TransactionState::error).map(ToString::to_string);
-        let called = producer.abort_transaction(now);
-        self.note_end(TransactionCall::Abort, called, TransactionStep::Aborting { error }, events);
+        let result = producer.abort_transaction(now);
+        self.track_end_call(TransactionCall::Abort, result, TransactionStep::Aborting { error }, events);
     }
 
-    fn note_end(
+    fn track_end_call(
         &mut self,
         call: TransactionCall,
-        called: Result<(), TransactionError>,
+        result: Result<(), TransactionError>,
         step: TransactionStep,
         events: &mut VecDeque<ActorEvent>,
     ) {
         self.will_abort = false;
-        if called.is_ok() {
+        if result.is_ok() {
             events.push_back(ActorEvent::Transaction(step));
         }
-        self.note_call(call, called, events);
+        self.track_call(call, result, events);
     }
 
     pub fn send_offsets(
@@ -161,19 +161,19 @@ impl TransactionDriver {
         events: &mut VecDeque<ActorEvent>,
     ) {
         self.sent_offsets = (group.group_id.clone(), offsets.clone());
-        let called = producer.send_offsets_to_transaction(now, offsets, group);
-        self.note_call(TransactionCall::SendOffsets, called, events);
+        let result = producer.send_offsets_to_transaction(now, offsets, group);
+        self.track_call(TransactionCall::SendOffsets, result, events);
     }
 
-    fn note_call(
+    fn track_call(
         &mut self,
         call: TransactionCall,
-        called: Result<(), TransactionError>,
+        result: Result<(), TransactionError>,
         events: &mut VecDeque<ActorEvent>,
     ) {
-        match called {
+        match result {
             Ok(()) => self.pending_call = Some(call),
-            // The producer's state decides what follows.
+            // `prepare` recovers from the error, based on the producer's state.
             Err(error) => events.push_back(ActorEvent::Problem(error.to_string())),
         }
     }

@@ -109,7 +109,7 @@ mod tests {
     /// Allocating any of these lengths would abort the test.
     #[test]
     fn forged_length_prefixes_are_rejected() {
-        let endings = [
+        let ending_with_a_list = [
             Report::Send { conn: 1, frame: Vec::new().into() },
             Report::Revoked { partitions: Vec::new() },
             acknowledged(Vec::new()),
@@ -117,7 +117,7 @@ mod tests {
         for len in [usize::MAX, usize::MAX / 64] {
             let prefix = postcard::to_allocvec(&len).unwrap();
             assert_eq!(Reports::decode(&prefix), None);
-            for report in &endings {
+            for report in &ending_with_a_list {
                 let mut bytes = vec![(1, report.clone())].encode();
                 assert_eq!(bytes.pop(), Some(0), "the message ends with the length of an empty list");
                 bytes.extend(&prefix);

@@ -51,7 +51,7 @@ pub enum Arrival {
     },
 }
 
-/// What a program's clients have done, each report with the program's id for the client. A program can forge all of it.
+/// What a program's clients have done, as pairs of client id and report. A program can forge all of it.
 pub type Reports = Vec<(u32, Report)>;
 
 /// The maximum number of reports in one reply. It limits the cluster's work per tick.
@@ -81,7 +81,7 @@ pub enum Report {
         #[serde(with = "frame")]
         frame: Bytes,
     },
-    Hangup {
+    Disconnect {
         conn: u64,
     },
     Acknowledged {

@@ -23,7 +23,7 @@ const MAX_PARTITIONS: usize = 1_000;
 /// The limit for the Kafka responses to a program per tick. Without it, a few small Fetch requests could exhaust the
 /// memory.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
-/// Shorter than a member id, to avoid collisions: the page names a member without an actor by its id.
+/// Names are shorter than member ids, so the two never collide. The page shows the id of a member that has no actor.
 const MAX_NAME_BYTES: usize = 32;
 
 const MALFORMED: &str = "the program sent a malformed message";
@@ -43,12 +43,12 @@ pub(crate) struct Proxy {
     coordinator: Option<NodeId>,
     /// The size of the responses since the program's last reports.
     response_bytes: u64,
-    /// The world polls after each input, so there is never more than one.
+    /// The event to forward to the program. One slot is enough, because the world polls after each input.
     arrival: Option<Arrival>,
 }
 
 impl World {
-    /// The next message for a program.
+    /// Builds the next tick for a program.
     pub fn tick(&self, arrivals: Vec<(u32, Arrival)>) -> Tick {
         let brokers = self.client_config("").bootstrap;
         Tick { now_micros: self.now.as_micros(), wall_millis: self.wall().as_millis(), brokers, arrivals }
@@ -66,8 +66,8 @@ impl World {
         }
         for (client, report) in reports {
             let Some(report) = self.without_unknown_partitions(report.clone()) else { continue };
-            let known = self.proxies().find(|(_, known)| (known.program, known.client) == (program, *client));
-            match (known.map(|(id, _)| id), report) {
+            let existing = self.proxies().find(|(_, proxy)| (proxy.program, proxy.client) == (program, *client));
+            match (existing.map(|(id, _)| id), report) {
                 (Some(id), report) => self.apply_report(id, report)?,
                 (None, Report::Opened { client_id, status }) => {
                     self.add_proxy(program, *client, &client_id, &status)?
@@ -78,7 +78,8 @@ impl World {
         Ok(())
     }
 
-    /// The page draws every partition that a consumer names, so a program must not be able to invent some.
+    /// Removes unknown partitions from a report. The page draws every reported partition, and a program could forge
+    /// them.
     fn without_unknown_partitions(&self, mut report: Report) -> Option<Report> {
         let exists = |topic: &str, partition| {
             self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
@@ -99,11 +100,13 @@ impl World {
 
     /// Counts a response if it is for a program. Returns false if that program exceeds its limit.
     pub(crate) fn count_response(&mut self, conn: ConnId, len: usize) -> bool {
-        let Some(Role::Proxy(proxy)) = self.actor_at(conn).and_then(|id| self.role_mut(id)) else { return true };
+        let Some(Role::Proxy(proxy)) = self.actor_of_connection(conn).and_then(|id| self.role_mut(id)) else {
+            return true;
+        };
         proxy.response_bytes += len as u64;
         let program = proxy.program;
-        let of_program = self.proxies().filter(|(_, proxy)| proxy.program == program);
-        of_program.map(|(_, proxy)| proxy.response_bytes).sum::<u64>() <= MAX_RESPONSE_BYTES
+        let program_proxies = self.proxies().filter(|(_, proxy)| proxy.program == program);
+        program_proxies.map(|(_, proxy)| proxy.response_bytes).sum::<u64>() <= MAX_RESPONSE_BYTES
     }
 
     /// Removes the clients of a program. Its consumers leave their groups, so that the next run of the program does not
@@ -122,10 +125,10 @@ impl World {
         }
     }
 
-    /// Kills a program with all its clients. Their groups have to notice that.
+    /// Kills a program with all its clients. Its consumers stay in their groups until their sessions expire.
     pub(crate) fn crash_program(&mut self, program: ProgramId) {
         self.clients_of(program).into_iter().for_each(|id| self.remove_actor(id));
-        self.watch.add(self.now, || EventKind::ProgramCrashed { program });
+        self.recorder.add(self.now, || EventKind::ProgramCrashed { program });
     }
 
     /// The program of each proxy.
@@ -133,15 +136,15 @@ impl World {
         self.proxies().map(|(_, proxy)| proxy.program)
     }
 
-    /// The name of the producer or consumer of a program that has this connection. Several of them can share a client
-    /// id.
+    /// The name of the program's producer or consumer that owns this connection. Unlike a client id, the name is
+    /// unique.
     pub fn proxy_name(&self, conn: ConnId) -> Option<&str> {
-        let actor = self.actors.get(&self.actor_at(conn)?)?;
+        let actor = self.actors.get(&self.actor_of_connection(conn)?)?;
         let Role::Proxy(proxy) = &actor.role else { return None };
         (!matches!(proxy.status, Status::Admin)).then_some(&actor.name)
     }
 
-    fn actor_at(&self, conn: ConnId) -> Option<ActorId> {
+    fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
         match self.links.get(conn)?.client {
             Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),
             _ => None,
@@ -186,7 +189,7 @@ impl World {
         };
         self.add_actor(name.clone(), Role::Proxy(Box::new(proxy)));
         if let Status::Consumer { group, .. } = status {
-            self.watch.add(self.now, || EventKind::ProgramConsumerAdded { name, group: group.clone() });
+            self.recorder.add(self.now, || EventKind::ProgramConsumerAdded { name, group: group.clone() });
         }
         Ok(())
     }
@@ -196,7 +199,7 @@ impl World {
         let Some(actor) = self.actors.get_mut(&id) else { return Ok(()) };
         let Role::Proxy(proxy) = &mut actor.role else { return Ok(()) };
         let mut emit = |event| {
-            self.watch.add(self.now, || EventKind::Actor { actor: id, event });
+            self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
         };
         match report {
             Report::Opened { .. } => return Err(MALFORMED.into()),
@@ -215,15 +218,15 @@ impl World {
                 }
                 self.send_request(endpoint, ConnId(conn), frame);
             }
-            Report::Hangup { conn } => self.hang_up(endpoint, ConnId(conn)),
+            Report::Disconnect { conn } => self.disconnect_client(endpoint, ConnId(conn)),
             Report::Acknowledged { topic, partition, base_offset, numbers } => {
                 proxy.finished += numbers.len() as u64;
                 proxy.topic.clone_from(&topic);
-                emit(ActorEvent::Acknowledged { topic, partition, base_offset, numbers: plain_numbers(numbers) });
+                emit(ActorEvent::Acknowledged { topic, partition, base_offset, numbers: unwrap_numbers(numbers) });
             }
             Report::Failed { topic, partition, error, numbers } => {
                 proxy.failed += numbers.len() as u64;
-                emit(ActorEvent::Failed { topic, partition, error, numbers: plain_numbers(numbers) });
+                emit(ActorEvent::Failed { topic, partition, error, numbers: unwrap_numbers(numbers) });
             }
             Report::Consumed { topic, partition, offsets } => {
                 proxy.finished += offsets.len() as u64;
@@ -239,7 +242,7 @@ impl World {
     }
 }
 
-fn plain_numbers(numbers: Vec<RecordNumber>) -> Vec<u64> {
+fn unwrap_numbers(numbers: Vec<RecordNumber>) -> Vec<u64> {
     numbers.into_iter().map(|number| number.0).collect()
 }
 
@@ -252,10 +255,10 @@ fn is_within_limits(report: &Report) -> bool {
         Report::Opened { status: Status::Consumer { partitions, .. }, .. }
         | Report::Changed { status: Status::Consumer { partitions, .. } } => {
             // The page requires unique partitions, which a strict order guarantees.
-            let is_before = |one: &PartitionStatus, next: &PartitionStatus| {
+            let is_ordered = |one: &PartitionStatus, next: &PartitionStatus| {
                 (&one.topic, one.partition) < (&next.topic, next.partition)
             };
-            partitions.len() <= MAX_PARTITIONS && partitions.is_sorted_by(is_before)
+            partitions.len() <= MAX_PARTITIONS && partitions.is_sorted_by(is_ordered)
         }
         Report::Assigned { partitions, .. } | Report::Revoked { partitions } => partitions.len() <= MAX_PARTITIONS,
         Report::Consumed { offsets, .. } => offsets.len() <= MAX_RECORDS,
@@ -292,12 +295,12 @@ impl Proxy {
                 transactions: None,
             },
             Status::Consumer { group, member_id, is_stable, partitions } => {
-                let known = |number: i64| (number >= 0).then_some(number);
+                let non_negative = |number: i64| (number >= 0).then_some(number);
                 let partition = |assigned: &PartitionStatus| PartitionSnapshot {
                     topic: assigned.topic.clone(),
                     partition: assigned.partition,
-                    position: known(assigned.position),
-                    lag: known(assigned.lag),
+                    position: non_negative(assigned.position),
+                    lag: non_negative(assigned.lag),
                 };
                 ActorState::Consumer {
                     group: group.clone(),

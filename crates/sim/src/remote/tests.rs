@@ -105,7 +105,7 @@ fn a_flood_of_fetches_breaks_its_connection() {
 }
 
 #[test]
-fn damaged_replies_cause_no_panic() {
+fn corrupt_replies_cause_no_panic() {
     let (_, mut replies) = run_consumer();
     replies.retain(|reply| *reply != Reports::new().encode());
     let (mut accepted, mut refused) = (0, 0);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{ConnId, Instant, Wall};
+use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{ConsumerEvent, Input, Output, ProducerEvent, SendId, TopicPartition};
 
 use super::{
@@ -16,7 +16,7 @@ use crate::world::World;
 pub(crate) struct Uplink {
     pub brokers: Vec<(String, u16)>,
     reports: Reports,
-    /// The open clients, as the cluster knows them.
+    /// The last reported status of each open client.
     reported: BTreeMap<ActorId, Status>,
     /// The open connections. The cluster learns of a close one tick later, so arrivals for closed ones are filtered
     /// out.
@@ -24,7 +24,8 @@ pub(crate) struct Uplink {
 }
 
 impl World {
-    /// A world for the clients of a program whose cluster is elsewhere. Only [`World::follow`] advances its clock.
+    /// Creates a world for the clients of a program whose cluster runs in another world. Only [`World::follow`]
+    /// advances its clock.
     pub fn without_nodes(seed: u64) -> Self {
         let mut world = Self::new(seed);
         world.is_paused = true;
@@ -43,7 +44,7 @@ impl World {
         self.is_paused = false;
         self.advance(Instant::from_micros(tick.now_micros));
         self.is_paused = true;
-        self.set_wall(Wall::from_millis(tick.wall_millis));
+        self.set_wall(WallTime::from_millis(tick.wall_millis));
     }
 
     fn deliver_arrival(&mut self, id: ActorId, arrival: Arrival) {
@@ -66,23 +67,24 @@ impl World {
         self.drive_actor(id);
     }
 
-    /// Reports an event of [`WorldOutput::Program`](crate::WorldOutput::Program), if the cluster is elsewhere.
+    /// Reports an event of [`WorldOutput::Program`](crate::WorldOutput::Program). Does nothing in a world without an
+    /// uplink.
     pub fn report_event(&mut self, client: ActorId, event: &ProgramEvent) {
         if let Some(uplink) = &mut self.uplink {
-            uplink.note_event(client, event);
+            uplink.report_event(client, event);
         }
     }
 
     /// Reports that a handler of the program has received a record.
     pub fn report_consumed(&mut self, group: &str, at: TopicPartition, offset: i64) {
-        let reads = |actor: &Actor| match client_of(actor) {
+        let is_assigned = |actor: &Actor| match client_of(actor) {
             Some(ProgramClient::Consumer(consumer)) => {
                 consumer.assignment().any(|assigned| *assigned == at)
                     && consumer.group_metadata().is_some_and(|member| member.group_id == group)
             }
             _ => false,
         };
-        let Some((id, _)) = self.actors.iter().find(|(_, actor)| reads(actor)) else { return };
+        let Some((id, _)) = self.actors.iter().find(|(_, actor)| is_assigned(actor)) else { return };
         let Some(Uplink { reports, .. }) = &mut self.uplink else { return };
         match reports.last_mut() {
             Some((client, Report::Consumed { topic, partition, offsets }))
@@ -97,7 +99,7 @@ impl World {
         }
     }
 
-    /// Takes the reports that reply to a tick.
+    /// Takes the reports to send in reply to a tick.
     pub fn take_reports(&mut self) -> Reports {
         let Some(uplink) = &mut self.uplink else { return Vec::new() };
         for (id, reported) in &mut uplink.reported {
@@ -118,29 +120,29 @@ impl World {
 }
 
 impl Uplink {
-    pub fn note_opened(&mut self, id: ActorId, actor: &Actor) {
+    pub fn report_opened(&mut self, id: ActorId, actor: &Actor) {
         let status = status(actor);
         self.reported.insert(id, status.clone());
         self.reports.push((id.0, Report::Opened { client_id: actor.name.clone(), status }));
     }
 
-    pub fn note_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
+    pub fn report_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
         let report = match output {
             Output::Dial { conn, host, port } => {
                 self.connections.insert((id, conn));
                 Report::Dial { conn: conn.0, host, port }
             }
             Output::Send { conn, frame } => Report::Send { conn: conn.0, frame: frame.body() },
-            Output::Hangup { conn } => {
+            Output::Disconnect { conn } => {
                 self.connections.remove(&(id, conn));
-                Report::Hangup { conn: conn.0 }
+                Report::Disconnect { conn: conn.0 }
             }
             Output::Event(_) => return,
         };
         self.reports.push((id.0, report));
     }
 
-    fn note_event(&mut self, id: ActorId, event: &ProgramEvent) {
+    fn report_event(&mut self, id: ActorId, event: &ProgramEvent) {
         let numbers = |records: &[SendId]| records.iter().map(|record| RecordNumber(record.0)).collect();
         let convert = |all: &[TopicPartition]| {
             all.iter().map(|at| Partition { topic: at.topic.clone(), partition: at.partition }).collect()

@@ -8,11 +8,11 @@ use crate::actor::{Actor, ActorId, Clock, ConsumerActor, ProducerActor, ProgramE
 use crate::event::{ActorEvent, EventKind};
 use crate::links::Endpoint;
 use crate::node::NodeSlot;
-use crate::queue::Sleeper;
+use crate::queue::WakeTarget;
 
-/// The name of the client that sends admin requests. It is added with the first one.
+/// The name of the client that sends admin requests. It is created on first use.
 pub(crate) const ADMIN: &str = "admin";
-/// The name of the producer that sends the records of actions. It is added with the first one.
+/// The name of the producer that sends the records of actions. It is created on first use.
 pub(crate) const CONSOLE: &str = "console";
 
 impl World {
@@ -37,17 +37,18 @@ impl World {
     pub(crate) fn add_actor(&mut self, name: String, role: Role) -> ActorId {
         let id = ActorId(self.next_actor);
         self.next_actor += 1;
-        self.watch.add(self.now, || EventKind::ActorAdded { actor: id, name: name.clone() });
+        self.recorder.add(self.now, || EventKind::ActorAdded { actor: id, name: name.clone() });
         let actor = Actor::new(name, role);
         if let Some(uplink) = &mut self.uplink {
-            uplink.note_opened(id, &actor);
+            uplink.report_opened(id, &actor);
         }
         self.actors.insert(id, actor);
         self.drive_actor(id);
         id
     }
 
-    /// Skips the clients of programs, which can have any name, even that of the cluster's own admin client.
+    /// Finds an actor by name. Skips the clients of programs, which can have any name, even that of the cluster's own
+    /// admin client.
     pub(crate) fn find_actor(&self, name: &str) -> Result<ActorId, String> {
         let found = self.actors.iter().find(|(_, actor)| actor.name == name && !matches!(actor.role, Role::Program(_)));
         found.map(|(id, _)| *id).ok_or_else(|| format!("there is no client called {name}"))
@@ -69,12 +70,12 @@ impl World {
         change: impl FnOnce(&mut ConsumerActor) -> T,
     ) -> Result<T, String> {
         let id = self.find_actor(name)?;
-        let changed = match self.actors.get_mut(&id).map(|actor| &mut actor.role) {
+        let result = match self.actors.get_mut(&id).map(|actor| &mut actor.role) {
             Some(Role::Consumer(consumer)) => change(consumer),
             _ => return Err(format!("{name} is not a consumer")),
         };
         self.drive_actor(id);
-        Ok(changed)
+        Ok(result)
     }
 
     pub(crate) fn role_mut(&mut self, id: ActorId) -> Option<&mut Role> {
@@ -97,15 +98,15 @@ impl World {
         }
         while let Some(output) = self.actors.get_mut(&id).and_then(Actor::poll) {
             if let Some(uplink) = &mut self.uplink {
-                uplink.note_output(id, output);
+                uplink.report_output(id, output);
                 continue;
             }
             match output {
                 Output::Dial { conn, host, port } => self.dial(Endpoint::Actor(id), conn, &host, port),
                 Output::Send { conn, frame } => self.send_request(Endpoint::Actor(id), conn, frame.body()),
-                Output::Hangup { conn } => self.hang_up(Endpoint::Actor(id), conn),
+                Output::Disconnect { conn } => self.disconnect_client(Endpoint::Actor(id), conn),
                 Output::Event(event) => {
-                    self.watch.add(self.now, || EventKind::Actor { actor: id, event });
+                    self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
                 }
             }
         }
@@ -114,14 +115,14 @@ impl World {
             Some(actor) if actor.is_done() => {
                 let successor = actor.successor.clone();
                 self.remove_actor(id);
-                if let Some(Err(why)) = successor.map(|client| self.add_client(client)) {
-                    self.watch.add(self.now, || EventKind::ActionFailed { why });
+                if let Some(Err(reason)) = successor.map(|client| self.add_client(client)) {
+                    self.recorder.add(self.now, || EventKind::ActionFailed { reason });
                 }
             }
             Some(actor) => {
                 // An output may already have given the actor more to do.
                 let wake = actor.next_wake().map(|(at, reason)| (at.max(self.now), reason));
-                self.queue.set_wake(Sleeper::Actor(id), wake);
+                self.queue.set_wake(WakeTarget::Actor(id), wake);
             }
             None => {}
         }
@@ -129,7 +130,7 @@ impl World {
 
     pub(crate) fn remove_actor(&mut self, id: ActorId) {
         let Some(actor) = self.actors.remove(&id) else { return };
-        self.queue.set_wake(Sleeper::Actor(id), None);
+        self.queue.set_wake(WakeTarget::Actor(id), None);
         if let Role::Producer(producer) = &actor.role {
             self.generated_records.insert(actor.name.clone(), producer.next_record());
         }
@@ -137,8 +138,8 @@ impl World {
             self.outputs.push_back(WorldOutput::Program { client: id, event: ProgramEvent::Closed });
         }
         for conn in actor.conns.into_values() {
-            self.close_for_node(conn);
+            self.close_client_side(conn);
         }
-        self.watch.add(self.now, || EventKind::Actor { actor: id, event: ActorEvent::Gone });
+        self.recorder.add(self.now, || EventKind::Actor { actor: id, event: ActorEvent::Gone });
     }
 }

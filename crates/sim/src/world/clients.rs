@@ -1,4 +1,4 @@
-//! The client's side of connections. A client is an actor, a node that connects to another one, or outside the world.
+//! The client's side of connections. A client is an actor, a node that connects to another node, or an external client.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::event::{Direction, EventKind};
 use crate::links::{Client, Endpoint};
 use crate::queue::Pending;
 
-/// What a client learns about its connection.
+/// A connection event, as the client sees it.
 enum ConnectionEvent {
     Opened,
     Response(Bytes),
@@ -25,101 +25,104 @@ impl World {
         match endpoint {
             Endpoint::Actor(actor) => self.actors.get_mut(&actor).map(|actor| &mut actor.conns),
             Endpoint::Node(node) => self.nodes.get_mut(&node).map(|slot| &mut slot.conns),
-            Endpoint::Outside => None,
+            Endpoint::External => None,
         }
     }
 
     /// Connects a client to the node that listens at an address.
-    pub(crate) fn dial(&mut self, endpoint: Endpoint, own: ConnId, host: &str, port: u16) {
+    pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: ConnId, host: &str, port: u16) {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
         if let (Endpoint::Node(node), None, Some(peers)) = (endpoint, listener, &mut self.peers) {
             let conn = self.links.new_conn();
-            peers.insert(conn, (node, own));
+            peers.insert(conn, (node, local_id));
             self.outputs.push_back(WorldOutput::Dial { conn, host: host.to_owned(), port });
             if let Some(conns) = self.conns_of(endpoint) {
-                conns.insert(own, conn);
+                conns.insert(local_id, conn);
             }
             return;
         }
         // Connecting to an unknown address fails like a refused connection.
         let listener = listener.unwrap_or((NodeId(-1), Role::Broker));
-        let conn = self.links.open(listener, Client::Inside { endpoint, own, link_owner: self.link_owner(endpoint) });
+        let conn =
+            self.links.open(listener, Client::Inside { endpoint, local_id, link_owner: self.link_owner(endpoint) });
         if let Some(conns) = self.conns_of(endpoint) {
-            conns.insert(own, conn);
+            conns.insert(local_id, conn);
         }
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    pub(crate) fn send_request(&mut self, endpoint: Endpoint, own: ConnId, frame: Bytes) {
-        let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&own)).copied() else { return };
+    pub(crate) fn send_request(&mut self, endpoint: Endpoint, local_id: ConnId, frame: Bytes) {
+        let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&local_id)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
             return self.outputs.push_back(WorldOutput::SendRequest { conn, frame });
         }
         self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame: frame.clone() });
-        self.watch.add(self.now, || EventKind::RequestSent { conn, frame });
+        self.recorder.add(self.now, || EventKind::RequestSent { conn, frame });
     }
 
-    pub(crate) fn hang_up(&mut self, endpoint: Endpoint, own: ConnId) {
-        if let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.remove(&own)) {
-            self.close_for_node(conn);
+    pub(crate) fn disconnect_client(&mut self, endpoint: Endpoint, local_id: ConnId) {
+        if let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.remove(&local_id)) {
+            self.close_client_side(conn);
         }
     }
 
     /// Closes the client's side of a connection and notifies the node.
-    pub(super) fn close_for_node(&mut self, conn: ConnId) {
+    pub(super) fn close_client_side(&mut self, conn: ConnId) {
         if self.peers.as_mut().is_some_and(|peers| peers.remove(&conn).is_some()) {
-            return self.outputs.push_back(WorldOutput::HangUp { conn });
+            return self.outputs.push_back(WorldOutput::Disconnect { conn });
         }
-        let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.client_gone) else { return };
-        connection.client_gone = true;
+        let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.is_client_closed) else {
+            return;
+        };
+        connection.is_client_closed = true;
         self.send_over(conn, Direction::ToNode, Pending::ClosedForNode { conn });
     }
 
-    /// A client learns that its connection is open.
+    /// Notifies a client that its connection is open.
     pub(super) fn deliver_accept(&mut self, conn: ConnId) {
         if !self.is_dropped(conn) {
             self.notify_client(conn, ConnectionEvent::Opened);
         }
     }
 
-    /// A response reaches its client.
+    /// Delivers a response to its client.
     pub(super) fn deliver_response(&mut self, conn: ConnId, frame: Bytes) {
         if self.is_dropped(conn) {
             return;
         }
-        if self.watch.is_on() {
-            let cause = self.watch.add(self.now, || EventKind::ResponseArrived { conn, frame: frame.clone() });
-            self.watch.cause = cause;
+        if self.recorder.is_enabled() {
+            let cause = self.recorder.add(self.now, || EventKind::ResponseArrived { conn, frame: frame.clone() });
+            self.recorder.cause = cause;
         }
         self.notify_client(conn, ConnectionEvent::Response(frame));
     }
 
-    /// A client notices that its connection was refused, closed or broke.
+    /// Notifies a client that its connection was refused, closed or dropped.
     pub(super) fn notify_client_of_close(&mut self, conn: ConnId) {
         self.notify_client(conn, ConnectionEvent::Closed);
         let Some(connection) = self.links.get(conn) else { return };
-        if let Client::Inside { endpoint, own, .. } = connection.client
+        if let Client::Inside { endpoint, local_id, .. } = connection.client
             && let Some(conns) = self.conns_of(endpoint)
         {
-            conns.remove(&own);
+            conns.remove(&local_id);
         }
         let Some(connection) = self.links.get_mut(conn) else { return };
-        if connection.dropped && !connection.node_gone {
+        if connection.dropped && !connection.is_node_closed {
             // The node has yet to notice that the connection broke.
-            connection.client_gone = true;
-        } else if !connection.client_gone {
+            connection.is_client_closed = true;
+        } else if !connection.is_client_closed {
             self.links.remove(conn);
         }
     }
 
     fn notify_client(&mut self, conn: ConnId, event: ConnectionEvent) {
-        let Some(connection) = self.links.get(conn).filter(|connection| !connection.client_gone) else { return };
+        let Some(connection) = self.links.get(conn).filter(|connection| !connection.is_client_closed) else { return };
         let (endpoint, conn) = match connection.client {
-            Client::Inside { endpoint, own, .. } => (endpoint, own),
-            Client::Host | Client::Outside { .. } => (Endpoint::Outside, conn),
+            Client::Inside { endpoint, local_id, .. } => (endpoint, local_id),
+            Client::Host | Client::External { .. } => (Endpoint::External, conn),
         };
         match endpoint {
-            Endpoint::Outside => self.outputs.push_back(match event {
+            Endpoint::External => self.outputs.push_back(match event {
                 ConnectionEvent::Opened => return,
                 ConnectionEvent::Response(body) => WorldOutput::Respond { conn, frame: Frame::from_body(body) },
                 ConnectionEvent::Closed => {
@@ -157,7 +160,7 @@ impl World {
         self.peers.get_or_insert_default();
     }
 
-    /// The connection of a [`WorldOutput::Dial`] is open.
+    /// Reports that the connection of a [`WorldOutput::Dial`] is open.
     pub fn peer_opened(&mut self, conn: ConnId) {
         if let Some(&(node, conn)) = self.peers.as_ref().and_then(|peers| peers.get(&conn)) {
             self.drive_node(node, shore_broker::Input::ChannelOpened { conn });
@@ -171,13 +174,13 @@ impl World {
         }
     }
 
-    /// The connection of a [`WorldOutput::Dial`] broke, or could not be opened.
+    /// Reports that the connection of a [`WorldOutput::Dial`] broke, or could not be opened.
     pub fn peer_closed(&mut self, conn: ConnId) {
-        if let Some((node, own)) = self.peers.as_mut().and_then(|peers| peers.remove(&conn)) {
+        if let Some((node, local_id)) = self.peers.as_mut().and_then(|peers| peers.remove(&conn)) {
             if let Some(conns) = self.conns_of(Endpoint::Node(node)) {
-                conns.remove(&own);
+                conns.remove(&local_id);
             }
-            self.drive_node(node, shore_broker::Input::ChannelClosed { conn: own });
+            self.drive_node(node, shore_broker::Input::ChannelClosed { conn: local_id });
         }
     }
 }

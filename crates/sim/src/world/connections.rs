@@ -10,7 +10,7 @@ use crate::event::{Direction, EventKind};
 use crate::links::{Client, Connection, Endpoint};
 use crate::node::NodeSlot;
 use crate::queue::Pending;
-use crate::trace::Mark;
+use crate::trace::EntryKind;
 
 impl World {
     /// Opens a connection to a broker for the host's own requests. Link faults do not affect it.
@@ -18,15 +18,15 @@ impl World {
         self.open_from_outside((node, Role::Broker), Client::Host)
     }
 
-    /// Opens a connection for an outside client. `address` is that of the client, which DescribeGroups returns.
+    /// Opens a connection for an outside client. DescribeGroups returns `address` as the client's host.
     pub fn connect_client(&mut self, listener: (NodeId, Role), address: &str) -> ConnId {
-        self.open_from_outside(listener, Client::Outside { address: address.to_owned() })
+        self.open_from_outside(listener, Client::External { address: address.to_owned() })
     }
 
     fn open_from_outside(&mut self, (node, role): (NodeId, Role), client: Client) -> ConnId {
         let conn = self.links.open((node, role), client);
         if self.is_down(node) {
-            self.close_for_client(conn, format!("node {node} is down"));
+            self.close_node_side(conn, format!("node {node} is down"));
         } else {
             self.accept_connection(conn);
         }
@@ -44,9 +44,9 @@ impl World {
     /// Closes a connection from outside, after its client did.
     pub fn disconnect(&mut self, conn: ConnId) {
         if !self.is_direct(conn) {
-            self.close_for_node(conn);
+            self.close_client_side(conn);
         } else if let Some(connection) = self.links.remove(conn) {
-            self.watch.add(self.now, || EventKind::Closed { conn, reason: "closed by the client".into() });
+            self.recorder.add(self.now, || EventKind::Closed { conn, reason: "closed by the client".into() });
             self.drive_node(connection.node, Input::Disconnected { conn });
         }
     }
@@ -61,17 +61,17 @@ impl World {
 
     /// Sends a message over the link of a connection.
     pub(super) fn send_over(&mut self, conn: ConnId, direction: Direction, pending: Pending) {
-        self.links.send(&mut self.queue, self.now, conn, direction, pending, self.watch.cause);
+        self.links.send(&mut self.queue, self.now, conn, direction, pending, self.recorder.cause);
     }
 
-    /// A connection attempt within the world reaches its node. A node that is down refuses it.
+    /// Delivers a simulated connection attempt to its node. A node that is down refuses it.
     pub(super) fn handle_dial(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.dropped) else { return };
         let node = connection.node;
-        self.trace.note(self.now, Mark::Dialled, &[conn.0, node.0 as u64], &[]);
+        self.trace.record(self.now, EntryKind::Dialled, &[conn.0, node.0 as u64], &[]);
         if self.is_down(node) {
             if let Some(connection) = self.links.get_mut(conn) {
-                connection.node_gone = true;
+                connection.is_node_closed = true;
             }
             self.send_over(conn, Direction::ToClient, Pending::ClosedForClient { conn });
             return;
@@ -84,7 +84,7 @@ impl World {
         let Some(connection) = self.links.get(conn) else { return };
         let (node, role) = (connection.node, connection.role);
         let client_host = match &connection.client {
-            Client::Outside { address } => address.clone(),
+            Client::External { address } => address.clone(),
             Client::Inside { endpoint: Endpoint::Actor(actor), .. } => {
                 format!("10.0.{}.{}", actor.0 / 250, actor.0 % 250 + 1)
             }
@@ -97,37 +97,37 @@ impl World {
             Client::Inside { endpoint: Endpoint::Node(from), .. } => Some(from),
             _ => None,
         };
-        self.watch.add(self.now, || EventKind::Connected { conn, node, from });
+        self.recorder.add(self.now, || EventKind::Connected { conn, node, from });
         self.drive_node(node, Input::Connected { conn, role, client_host });
     }
 
-    /// A request has crossed its link and reaches its node.
+    /// Delivers a request that has crossed its link, unless the connection has closed meanwhile.
     pub(super) fn deliver_sent_request(&mut self, conn: ConnId, frame: Bytes) {
         let Some(connection) = self.links.get(conn) else { return };
-        if !connection.node_gone && !connection.dropped {
+        if !connection.is_node_closed && !connection.dropped {
             self.deliver_request(connection.node, conn, frame);
         }
     }
 
     fn deliver_request(&mut self, node: NodeId, conn: ConnId, frame: Bytes) {
-        self.trace.note(self.now, Mark::Request, &[conn.0], &[&frame]);
-        if self.watch.is_on() {
-            let cause = self.watch.add(self.now, || EventKind::Request { conn, frame: frame.clone() });
-            self.watch.cause = cause;
+        self.trace.record(self.now, EntryKind::Request, &[conn.0], &[&frame]);
+        if self.recorder.is_enabled() {
+            let cause = self.recorder.add(self.now, || EventKind::Request { conn, frame: frame.clone() });
+            self.recorder.cause = cause;
         }
         self.drive_node(node, Input::Request { conn, frame });
     }
 
     /// Sends a node's response to its client.
     pub(super) fn send_response(&mut self, conn: ConnId, frame: Frame) {
-        if self.trace.is_on() {
+        if self.trace.is_enabled() {
             let parts: Vec<&[u8]> = frame.parts().iter().map(AsRef::as_ref).collect();
             // The trace must not depend on how a frame is split into parts.
-            self.trace.note(self.now, Mark::Response, &[conn.0, frame.len() as u64], &[&parts.concat()]);
+            self.trace.record(self.now, EntryKind::Response, &[conn.0, frame.len() as u64], &[&parts.concat()]);
         }
-        let Some(connection) = self.links.get(conn).filter(|connection| !connection.node_gone) else { return };
+        let Some(connection) = self.links.get(conn).filter(|connection| !connection.is_node_closed) else { return };
         if self.links.is_direct(connection) {
-            self.watch.add(self.now, || EventKind::Response { conn, frame: frame.clone() });
+            self.recorder.add(self.now, || EventKind::Response { conn, frame: frame.clone() });
             self.outputs.push_back(WorldOutput::Respond { conn, frame });
             return;
         }
@@ -135,18 +135,18 @@ impl World {
             return self.drop_connection(conn);
         }
         self.send_over(conn, Direction::ToClient, Pending::Response { conn, frame: frame.body() });
-        self.watch.add(self.now, || EventKind::Response { conn, frame });
+        self.recorder.add(self.now, || EventKind::Response { conn, frame });
         if self.links.breaks_with_response(conn) {
             self.drop_connection(conn);
         }
     }
 
     /// Closes the node's side of a connection and notifies the client.
-    pub(super) fn close_for_client(&mut self, conn: ConnId, reason: String) {
-        let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.node_gone) else { return };
-        connection.node_gone = true;
+    pub(super) fn close_node_side(&mut self, conn: ConnId, reason: String) {
+        let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.is_node_closed) else { return };
+        connection.is_node_closed = true;
         connection.close_reason = Some(reason.clone());
-        self.watch.add(self.now, || EventKind::Closed { conn, reason: reason.clone() });
+        self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.clone() });
         if self.is_direct(conn) {
             self.links.remove(conn);
             self.outputs.push_back(WorldOutput::Close { conn, reason });
@@ -155,19 +155,19 @@ impl World {
         }
     }
 
-    /// The node notices that a connection was closed or broke.
+    /// Notifies the node that a connection was closed or dropped.
     pub(super) fn notify_node_of_close(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get_mut(conn) else { return };
         let (node, was_dropped) = (connection.node, connection.dropped);
-        let was_closed = core::mem::replace(&mut connection.node_gone, true);
+        let was_closed = core::mem::replace(&mut connection.is_node_closed, true);
         // Otherwise the client has yet to notice that the connection is closed.
-        if connection.client_gone {
+        if connection.is_client_closed {
             self.links.remove(conn);
         }
-        self.trace.note(self.now, Mark::Closed, &[0, conn.0], &[]);
+        self.trace.record(self.now, EntryKind::Closed, &[0, conn.0], &[]);
         if !was_closed {
             let reason = if was_dropped { "the connection broke" } else { "closed by the client" };
-            self.watch.add(self.now, || EventKind::Closed { conn, reason: reason.into() });
+            self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.into() });
             self.drive_node(node, Input::Disconnected { conn });
         }
     }
@@ -178,11 +178,11 @@ impl World {
 
     /// Breaks a connection. Messages in flight are lost, and both sides notice.
     pub(crate) fn drop_connection(&mut self, conn: ConnId) {
-        let is_open = |c: &&mut Connection| !c.node_gone && !c.client_gone && !c.dropped;
+        let is_open = |c: &&mut Connection| !c.is_node_closed && !c.is_client_closed && !c.dropped;
         let Some(connection) = self.links.get_mut(conn).filter(is_open) else { return };
         connection.dropped = true;
-        self.trace.note(self.now, Mark::Dropped, &[conn.0], &[]);
-        self.watch.add(self.now, || EventKind::Dropped { conn });
+        self.trace.record(self.now, EntryKind::Dropped, &[conn.0], &[]);
+        self.recorder.add(self.now, || EventKind::Dropped { conn });
         self.send_over(conn, Direction::ToClient, Pending::ClosedForClient { conn });
         self.send_over(conn, Direction::ToNode, Pending::ClosedForNode { conn });
     }

@@ -9,7 +9,7 @@ mod programs;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, NodeId, Random, Wall};
+use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::StoreCall;
@@ -19,12 +19,12 @@ use shore_wire::frame::Frame;
 use crate::action::{Action, ActionId, Speed};
 use crate::actor::{Actor, ActorId, ProgramEvent};
 use crate::disk::Disk;
-use crate::event::{Event, EventKind, Watch};
+use crate::event::{Event, EventKind, EventRecorder};
 use crate::links::Links;
 use crate::node::{NodeDisk, NodeSlot};
-use crate::queue::{Due, Pending, Queue, Sleeper};
+use crate::queue::{Due, Pending, Queue, WakeTarget};
 use crate::remote::Uplink;
-use crate::trace::{Mark, Trace};
+use crate::trace::{EntryKind, Trace};
 
 pub(crate) use actors::{ADMIN, CONSOLE};
 
@@ -42,7 +42,7 @@ pub enum WorldOutput {
     /// [`World::peer_responded`].
     SendRequest { conn: ConnId, frame: Bytes },
     /// A node closes its connection to a node outside the world.
-    HangUp { conn: ConnId },
+    Disconnect { conn: ConnId },
     /// A store call of a node with an external disk. The host replies with [`World::store_reply`], in order.
     Store { node: NodeId, call: StoreCall },
     /// An event from a client for its program.
@@ -70,17 +70,17 @@ pub struct World {
     pub(crate) seed: u64,
     pub(crate) now: Instant,
     /// The wall clock at [`Instant::ZERO`].
-    pub(crate) wall: Wall,
+    pub(crate) wall: WallTime,
     pub(crate) is_paused: bool,
     is_shutting_down: bool,
     /// `None` if actions cannot change the speed.
     pub(crate) speed: Option<Speed>,
     pub(crate) nodes: BTreeMap<NodeId, NodeSlot>,
     pub(crate) links: Links,
-    /// Set if the cluster of this world's clients is elsewhere.
+    /// Set if this world has only clients, whose cluster runs in another world.
     pub(crate) uplink: Option<Uplink>,
-    /// The connections to nodes outside the world: the node that opened each, and its local id. `None` if the host
-    /// opens none.
+    /// Outbound connections to remote nodes, each with its local node and that node's id for it. `None` if the host has
+    /// no network.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
     pub(crate) actors: BTreeMap<ActorId, Actor>,
     /// The first program client with each client id. Later ones share its links, so that a link fault affects them all.
@@ -96,16 +96,16 @@ pub struct World {
     /// The number of simulation steps so far.
     steps: u64,
     outputs: VecDeque<WorldOutput>,
-    pub(crate) watch: Watch,
+    pub(crate) recorder: EventRecorder,
     pub(crate) trace: Trace,
-    /// Decides what a crash leaves on a disk.
+    /// Decides which writes survive a crash.
     crashes: Random,
-    /// The last state machine that was woken, the time, and the number of its wake-ups in a row at that time.
-    last_wake: (Option<Sleeper>, Instant, u32),
+    /// Detects busy loops: the last wake-up's target and time, and how often that wake-up has repeated.
+    last_wake: (Option<WakeTarget>, Instant, u32),
 }
 
-/// The wall clock of a world whose host does not set it: 2026-01-01T00:00:00Z.
-const DEFAULT_WALL: Wall = Wall::from_millis(1_767_225_600_000);
+/// The default wall clock: 2026-01-01T00:00:00Z.
+const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 
 impl World {
     pub fn new(seed: u64) -> Self {
@@ -129,7 +129,7 @@ impl World {
             queue: Queue::default(),
             steps: 0,
             outputs: VecDeque::new(),
-            watch: Watch::default(),
+            recorder: EventRecorder::default(),
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
             last_wake: (None, Instant::ZERO, 0),
@@ -148,14 +148,14 @@ impl World {
         self.now
     }
 
-    pub fn wall(&self) -> Wall {
+    pub fn wall(&self) -> WallTime {
         self.wall.at(self.now)
     }
 
     /// Sets the wall clock: at boot, and when a host continues after a sleep.
-    pub fn set_wall(&mut self, reading: Wall) {
+    pub fn set_wall(&mut self, reading: WallTime) {
         self.wall = reading.offset_from(self.now);
-        self.trace.note(self.now, Mark::Wall, &[self.wall.as_millis() as u64], &[]);
+        self.trace.record(self.now, EntryKind::WallTime, &[self.wall.as_millis() as u64], &[]);
         let nodes: Vec<NodeId> = self.nodes.keys().copied().collect();
         for node in nodes {
             self.drive_node(node, Input::WallClock { offset: self.wall });
@@ -176,8 +176,8 @@ impl World {
         self.is_paused
     }
 
-    /// Advances the clock to `to` and handles every item that is due on the way, each at its own time. Time stops where
-    /// the clock is paused.
+    /// Advances the clock to `to` and handles every item that is due on the way, each at its own time. Stops early if
+    /// an action pauses the clock.
     pub fn advance(&mut self, to: Instant) {
         loop {
             let to = if self.is_paused { self.now } else { to };
@@ -214,7 +214,7 @@ impl World {
         self.queue.next_due()
     }
 
-    /// Takes the next message for the host.
+    /// Returns the next output for the host.
     pub fn poll(&mut self) -> Option<WorldOutput> {
         self.outputs.pop_front()
     }
@@ -224,30 +224,30 @@ impl World {
         ActionId(self.next_action)
     }
 
-    /// Carries out an action later.
+    /// Schedules an action.
     pub fn act_at(&mut self, at: Instant, action: Action) {
-        self.queue.push(at.max(self.now), Pending::Act(action), self.watch.cause);
+        self.queue.push(at.max(self.now), Pending::Act(action), self.recorder.cause);
     }
 
     /// Starts to collect events for [`World::events`].
     pub fn subscribe(&mut self) {
-        self.watch.subscribe();
+        self.recorder.subscribe();
         self.observe(true);
     }
 
     pub fn unsubscribe(&mut self) {
-        self.watch.unsubscribe();
+        self.recorder.unsubscribe();
         self.observe(false);
     }
 
     /// Takes the events since the last call. Empty without a subscription.
     pub fn events(&mut self) -> Vec<Event> {
-        self.watch.take()
+        self.recorder.take()
     }
 
     /// Starts the trace. To compare two runs, call this before anything happens.
     pub fn start_trace(&mut self) {
-        self.trace.turn_on();
+        self.trace.enable();
     }
 
     /// Also keeps the trace as text, for finding the first difference between two runs.
@@ -307,35 +307,35 @@ impl World {
         self.steps += 1;
         match due {
             Due::Pending(pending, cause) => {
-                self.watch.cause = cause;
+                self.recorder.cause = cause;
                 self.handle_pending(pending);
             }
-            Due::Wake(sleeper, reason) => {
-                self.watch.cause = None;
-                self.check_for_endless_wakes(sleeper, reason);
-                match sleeper {
-                    Sleeper::Node(node) => {
-                        self.trace.note(self.now, Mark::Wake, &[0, node.0 as u64], &[]);
+            Due::Wake(target, reason) => {
+                self.recorder.cause = None;
+                self.check_for_busy_loop(target, reason);
+                match target {
+                    WakeTarget::Node(node) => {
+                        self.trace.record(self.now, EntryKind::Wake, &[0, node.0 as u64], &[]);
                         self.drive_node(node, Input::Wake);
                     }
-                    Sleeper::Actor(actor) => {
-                        self.trace.note(self.now, Mark::Wake, &[1, u64::from(actor.0)], &[]);
+                    WakeTarget::Actor(actor) => {
+                        self.trace.record(self.now, EntryKind::Wake, &[1, u64::from(actor.0)], &[]);
                         self.wake_actor(actor);
                     }
-                    Sleeper::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
+                    WakeTarget::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
                 }
             }
         }
-        self.watch.cause = None;
+        self.recorder.cause = None;
     }
 
-    fn check_for_endless_wakes(&mut self, sleeper: Sleeper, reason: &str) {
-        let (last, at, times) = &mut self.last_wake;
-        if *last == Some(sleeper) && *at == self.now {
-            *times += 1;
-            assert!(*times < 10_000, "{sleeper:?} was woken 10,000 times in a row at {}: {reason}", self.now);
+    fn check_for_busy_loop(&mut self, target: WakeTarget, reason: &str) {
+        let (last, at, count) = &mut self.last_wake;
+        if *last == Some(target) && *at == self.now {
+            *count += 1;
+            assert!(*count < 10_000, "{target:?} was woken 10,000 times in a row at {}: {reason}", self.now);
         } else {
-            self.last_wake = (Some(sleeper), self.now, 0);
+            self.last_wake = (Some(target), self.now, 0);
         }
     }
 
@@ -349,8 +349,8 @@ impl World {
             Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),
             Pending::Disk { node, incarnation } => self.complete_store_call(node, incarnation),
             Pending::Act(action) => {
-                if let Err(why) = self.act(action) {
-                    self.watch.add(self.now, || EventKind::ActionFailed { why });
+                if let Err(reason) = self.act(action) {
+                    self.recorder.add(self.now, || EventKind::ActionFailed { reason });
                 }
             }
         }

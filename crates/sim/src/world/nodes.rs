@@ -9,16 +9,16 @@ use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
 use crate::links::Endpoint;
 use crate::node::{Lifecycle, NodeSlot};
-use crate::queue::{Pending, Sleeper};
-use crate::trace::Mark;
+use crate::queue::{Pending, WakeTarget};
+use crate::trace::EntryKind;
 
 impl World {
     pub(crate) fn start_node(&mut self, node: NodeId) {
-        let is_observed = self.watch.is_on();
+        let is_observed = self.recorder.is_enabled();
         let Some(slot) = self.nodes.get_mut(&node) else { return };
         let started = slot.start(self.now, self.wall, is_observed);
-        self.trace.note(self.now, Mark::NodeUp, &[node.0 as u64], &[]);
-        self.watch.add(self.now, || EventKind::NodeStarted { node });
+        self.trace.record(self.now, EntryKind::NodeUp, &[node.0 as u64], &[]);
+        self.recorder.add(self.now, || EventKind::NodeStarted { node });
         match started {
             Ok(()) => self.handle_node_outputs(node),
             Err(reason) => self.fail_boot(node, reason),
@@ -46,14 +46,14 @@ impl World {
         if !self.is_shutting_down {
             return;
         }
-        let up = self.nodes.iter().filter(|(_, slot)| !slot.is_down());
-        let (last, first): (Vec<NodeId>, Vec<NodeId>) =
-            up.map(|(&node, _)| node).partition(|node| self.nodes[node].config.has_role(Role::Controller));
-        if first.is_empty() && last.is_empty() {
+        let running_nodes = self.nodes.iter().filter(|(_, slot)| !slot.is_down());
+        let (controllers, brokers): (Vec<NodeId>, Vec<NodeId>) =
+            running_nodes.map(|(&node, _)| node).partition(|node| self.nodes[node].config.has_role(Role::Controller));
+        if brokers.is_empty() && controllers.is_empty() {
             self.is_shutting_down = false;
             self.outputs.push_back(WorldOutput::ShutDown);
         }
-        let next = if first.is_empty() { last } else { first };
+        let next = if brokers.is_empty() { controllers } else { brokers };
         next.into_iter().for_each(|node| self.stop_node(node));
     }
 
@@ -63,12 +63,12 @@ impl World {
     }
 
     /// Kills a node. Its connections break, and its disk keeps what a killed process or a power loss leaves.
-    pub(crate) fn kill_node(&mut self, node: NodeId, power: bool) {
+    pub(crate) fn kill_node(&mut self, node: NodeId, is_power_loss: bool) {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
-        slot.kill(&mut self.crashes, power);
-        let why = if power { "without power" } else { "killed" };
-        self.watch.add(self.now, || EventKind::NodeKilled { node, why });
-        self.disconnect_node(node, why);
+        slot.kill(&mut self.crashes, is_power_loss);
+        let reason = if is_power_loss { "without power" } else { "killed" };
+        self.recorder.add(self.now, || EventKind::NodeKilled { node, reason });
+        self.disconnect_node(node, reason);
         self.continue_shut_down();
     }
 
@@ -76,29 +76,29 @@ impl World {
         if let Some(slot) = self.nodes.get_mut(&node) {
             slot.kill(&mut self.crashes, false);
         }
-        self.watch.add(self.now, || EventKind::NodeBootFailed { node, reason: reason.clone() });
+        self.recorder.add(self.now, || EventKind::NodeBootFailed { node, reason: reason.clone() });
         self.outputs.push_back(WorldOutput::BootFailed { node, reason });
         self.disconnect_node(node, "boot failed");
         self.continue_shut_down();
     }
 
     /// Closes the connections of a node that is down.
-    fn disconnect_node(&mut self, node: NodeId, why: &'static str) {
-        self.trace.note(self.now, Mark::NodeDown, &[node.0 as u64], &[why.as_bytes()]);
-        self.queue.set_wake(Sleeper::Node(node), None);
+    fn disconnect_node(&mut self, node: NodeId, reason: &'static str) {
+        self.trace.record(self.now, EntryKind::NodeDown, &[node.0 as u64], &[reason.as_bytes()]);
+        self.queue.set_wake(WakeTarget::Node(node), None);
         for conn in self.links.of_node(node) {
-            self.close_for_client(conn, format!("node {node} is down"));
+            self.close_node_side(conn, format!("node {node} is down"));
         }
         let conns = self.nodes.get_mut(&node).map(|slot| std::mem::take(&mut slot.conns));
-        conns.into_iter().flatten().for_each(|(_, conn)| self.close_for_node(conn));
+        conns.into_iter().flatten().for_each(|(_, conn)| self.close_client_side(conn));
     }
 
     /// Passes an input to a node and carries out the node's outputs.
     pub(crate) fn drive_node(&mut self, node: NodeId, input: Input) {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
         let now = slot.clock.read(self.now);
-        let Some(machine) = slot.node_mut() else { return };
-        machine.handle(now, input);
+        let Some(running) = slot.node_mut() else { return };
+        running.handle(now, input);
         self.handle_node_outputs(node);
     }
 
@@ -106,16 +106,16 @@ impl World {
         while let Some(output) = self.nodes.get_mut(&node).and_then(NodeSlot::node_mut).and_then(Node::poll) {
             match output {
                 Output::Respond { conn, frame } => self.send_response(conn, frame),
-                Output::Close { conn, reason } => self.close_for_client(conn, reason),
+                Output::Close { conn, reason } => self.close_node_side(conn, reason),
                 Output::Dial { conn, host, port } => self.dial(Endpoint::Node(node), conn, &host, port),
                 Output::Send { conn, frame } => self.send_request(Endpoint::Node(node), conn, frame),
-                Output::HangUp { conn } => self.hang_up(Endpoint::Node(node), conn),
+                Output::Disconnect { conn } => self.disconnect_client(Endpoint::Node(node), conn),
                 Output::Store(call) => self.submit_store_call(node, call),
                 Output::Event(event) => {
-                    self.watch.add(self.now, || EventKind::Node { node, event });
+                    self.recorder.add(self.now, || EventKind::Node { node, event });
                 }
                 Output::Log(line) => {
-                    self.watch.add(self.now, || EventKind::Log { node, line: line.clone() });
+                    self.recorder.add(self.now, || EventKind::Log { node, line: line.clone() });
                     self.outputs.push_back(WorldOutput::Log { node, line });
                 }
                 Output::Ready => {
@@ -123,7 +123,7 @@ impl World {
                     {
                         *ready = true;
                     }
-                    self.watch.add(self.now, || EventKind::NodeReady { node });
+                    self.recorder.add(self.now, || EventKind::NodeReady { node });
                     self.outputs.push_back(WorldOutput::Ready { node });
                 }
                 Output::BootFailed { reason } => self.fail_boot(node, reason),
@@ -132,7 +132,7 @@ impl World {
                         // The node may still wait for loads. Their replies must not reach its next incarnation.
                         slot.kill(&mut self.crashes, false);
                     }
-                    self.watch.add(self.now, || EventKind::NodeStopped { node });
+                    self.recorder.add(self.now, || EventKind::NodeStopped { node });
                     self.outputs.push_back(WorldOutput::Stopped { node });
                     self.disconnect_node(node, "stopped");
                     self.continue_shut_down();
@@ -140,27 +140,27 @@ impl World {
             }
         }
         let wake = self.nodes.get(&node).and_then(NodeSlot::next_wake);
-        self.queue.set_wake(Sleeper::Node(node), wake);
+        self.queue.set_wake(WakeTarget::Node(node), wake);
     }
 
     /// Passes a store call to the node's disk. The node may crash during this call.
     fn submit_store_call(&mut self, node: NodeId, call: StoreCall) {
         let Some(slot) = self.nodes.get_mut(&node) else { return };
-        if self.trace.is_on() || self.watch.is_on() {
+        if self.trace.is_enabled() || self.recorder.is_enabled() {
             let (ops, bytes) = match &call {
                 StoreCall::Store { ops, .. } => (ops.len() as u32, ops.iter().map(StoreOp::written_bytes).sum()),
                 StoreCall::Load { reads, .. } => (reads.len() as u32, 0),
                 StoreCall::List { .. } => (1, 0),
             };
             let token = call.token();
-            self.trace.note(self.now, Mark::Store, &[node.0 as u64, token.0, u64::from(ops), bytes], &[]);
-            self.watch.add(self.now, || EventKind::Store { node, token, ops, bytes });
+            self.trace.record(self.now, EntryKind::Store, &[node.0 as u64, token.0, u64::from(ops), bytes], &[]);
+            self.recorder.add(self.now, || EventKind::Store { node, token, ops, bytes });
         }
-        let (incarnation, power) = (slot.incarnation, slot.crash_is_power_loss);
+        let (incarnation, is_power_loss) = (slot.incarnation, slot.crash_is_power_loss);
         match slot.submit(self.now, call) {
-            Submission::DoneAt(at) => self.queue.push(at, Pending::Disk { node, incarnation }, self.watch.cause),
-            Submission::Crash => self.kill_node(node, power),
-            Submission::Outside(call) => self.outputs.push_back(WorldOutput::Store { node, call }),
+            Submission::DoneAt(at) => self.queue.push(at, Pending::Disk { node, incarnation }, self.recorder.cause),
+            Submission::Crash => self.kill_node(node, is_power_loss),
+            Submission::External(call) => self.outputs.push_back(WorldOutput::Store { node, call }),
         }
     }
 
@@ -172,23 +172,23 @@ impl World {
         }
     }
 
-    /// A disk completes its oldest store call. Ignored if the node was killed since (`incarnation`).
+    /// Completes a disk's oldest store call, unless the call belongs to an earlier incarnation of the node.
     pub(super) fn complete_store_call(&mut self, node: NodeId, incarnation: u32) {
         let slot = self.nodes.get_mut(&node).filter(|slot| slot.incarnation == incarnation && !slot.is_down());
         match slot.and_then(|slot| slot.complete(&mut self.crashes)) {
             Some(Completion::Reply(reply)) => self.deliver_store_reply(node, reply),
-            Some(Completion::Outside(call)) => self.outputs.push_back(WorldOutput::Store { node, call }),
+            Some(Completion::External(call)) => self.outputs.push_back(WorldOutput::Store { node, call }),
             None => {}
         }
     }
 
     fn deliver_store_reply(&mut self, node: NodeId, reply: StoreReply) {
         let (token, error) = (reply.token(), reply.error());
-        self.trace.note(self.now, Mark::StoreDone, &[node.0 as u64, token.0, u64::from(error.is_some())], &[]);
-        if self.watch.is_on() {
+        self.trace.record(self.now, EntryKind::StoreDone, &[node.0 as u64, token.0, u64::from(error.is_some())], &[]);
+        if self.recorder.is_enabled() {
             let error = error.map(ToString::to_string);
-            let cause = self.watch.add(self.now, || EventKind::StoreDone { node, token, error });
-            self.watch.cause = cause;
+            let cause = self.recorder.add(self.now, || EventKind::StoreDone { node, token, error });
+            self.recorder.cause = cause;
         }
         self.drive_node(node, Input::Store(reply));
     }

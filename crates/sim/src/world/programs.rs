@@ -6,7 +6,7 @@ use shore_client::ClientConfig;
 use super::{World, WorldOutput};
 use crate::actor::{ActorId, Clock, ProgramActor, ProgramClient, Role};
 use crate::links::Endpoint;
-use crate::queue::Sleeper;
+use crate::queue::WakeTarget;
 
 impl World {
     /// Adds a client for a program. [`WorldOutput::Program`] delivers its events.
@@ -41,7 +41,7 @@ impl World {
 
     /// Starts a timer, or cancels it with `None`. The program chooses the number.
     pub fn set_timer(&mut self, timer: u32, after: Option<Duration>) {
-        self.queue.set_wake(Sleeper::Timer(timer), after.map(|after| (self.now + after, "a timer of a program")));
+        self.queue.set_wake(WakeTarget::Timer(timer), after.map(|after| (self.now + after, "a timer of a program")));
     }
 
     /// The endpoint whose links a client uses.

@@ -65,12 +65,12 @@ impl Cluster {
 
     /// Leader and in-sync replicas of each partition: `1:1,2,3 2:1,2,3`.
     fn state(&self, node: i32, topic: &str) -> String {
-        let text = |partition: PartitionView| {
+        let describe = |partition: PartitionView| {
             let mut isr = partition.isr;
             isr.sort();
             format!("{}:{}", partition.leader, isr.iter().map(i32::to_string).collect::<Vec<_>>().join(","))
         };
-        self.partitions(node, topic).into_iter().map(text).collect::<Vec<_>>().join(" ")
+        self.partitions(node, topic).into_iter().map(describe).collect::<Vec<_>>().join(" ")
     }
 
     /// How often each value was consumed.
@@ -94,12 +94,12 @@ impl Cluster {
             for node in 1..=3 {
                 let log = self.partitions(node, topic)[id as usize].log.clone().expect("a replica");
                 assert_eq!((log.end_offset, log.high_watermark), (expected.end_offset, expected.end_offset));
-                // Batches that are not in memory are missing.
+                // The view lists only cached batches.
                 for batch in &log.batches {
-                    let same = expected.batches.iter().find(|other| other.base_offset == batch.base_offset);
+                    let matching = expected.batches.iter().find(|other| other.base_offset == batch.base_offset);
                     assert!(
-                        same.is_none_or(|same| same == batch),
-                        "{topic}-{id} of node {node}: {batch:?} != {same:?}"
+                        matching.is_none_or(|matching| matching == batch),
+                        "{topic}-{id} of node {node}: {batch:?} != {matching:?}"
                     );
                 }
             }
@@ -193,7 +193,7 @@ fn an_isolated_leader_truncates_its_log() {
 }
 
 #[test]
-fn a_follower_with_a_slow_disk_claims_only_stored_records_to_a_new_leader() {
+fn a_follower_with_a_slow_disk_reports_only_stored_records_to_a_new_leader() {
     let mut cluster = Cluster::start();
     cluster.act("create-topic name=t partitions=1");
     cluster.advance(1);
@@ -206,10 +206,15 @@ fn a_follower_with_a_slow_disk_claims_only_stored_records_to_a_new_leader() {
     cluster.act(&format!("stop-node node={leader}"));
     for _ in 0..8 {
         cluster.advance(1);
-        let [led, followed] = [next, slow].map(|node| cluster.partitions(node, "t").remove(0));
-        assert_ne!(led.leader, leader);
-        let (led, followed) = (led.log.expect("a replica"), followed.log.expect("a replica"));
-        assert!(led.high_watermark <= followed.durable_end, "{} > {}", led.high_watermark, followed.durable_end);
+        let [leader_side, follower_side] = [next, slow].map(|node| cluster.partitions(node, "t").remove(0));
+        assert_ne!(leader_side.leader, leader);
+        let (leader_side, follower_side) = (leader_side.log.expect("a replica"), follower_side.log.expect("a replica"));
+        assert!(
+            leader_side.high_watermark <= follower_side.durable_end,
+            "{} > {}",
+            leader_side.high_watermark,
+            follower_side.durable_end
+        );
     }
 }
 
@@ -281,7 +286,7 @@ fn a_controller_that_stops_hands_over() {
 }
 
 #[test]
-fn a_minority_of_controllers_changes_nothing() {
+fn a_minority_of_controllers_cannot_commit_metadata() {
     let mut cluster = Cluster::with_controllers(3);
     cluster.act("kill-node node=101");
     cluster.act("kill-node node=102");
@@ -295,7 +300,7 @@ fn a_minority_of_controllers_changes_nothing() {
 }
 
 #[test]
-fn metadata_without_a_majority_is_removed() {
+fn uncommitted_metadata_is_truncated() {
     let mut cluster = Cluster::with_controllers(3);
     cluster.act("cut-link from=101 to=102");
     cluster.act("cut-link from=101 to=103");
@@ -331,7 +336,7 @@ fn consumers_find_the_successor_of_a_coordinator_that_stays_down() {
 }
 
 #[test]
-fn a_broker_with_a_slow_clock_misses_its_session() {
+fn the_session_of_a_broker_with_a_slow_clock_expires() {
     let mut cluster = Cluster::start();
     cluster.act("create-topic name=t partitions=1");
     cluster.advance(1);

@@ -8,7 +8,7 @@ use shore_sim::{Disk, DiskModel, World};
 
 const SEEDS: u64 = 200;
 
-/// What is done to the clusters, at random times.
+/// The actions to apply at random times.
 const ACTIONS: [&str; 16] = [
     "kill-node node=1",
     "lose-power node=2",
@@ -25,7 +25,7 @@ const ACTIONS: [&str; 16] = [
     "cut-link from=1 to=2",
     "heal-link from=1 to=2",
     "send topic=orders value=tea",
-    "drop-connections from=shop to=1 answers=2",
+    "drop-connections from=shop to=1 responses=2",
 ];
 
 fn cluster(seed: u64, budget: u64, memory_in_use: fn() -> u64) -> Timeline<()> {
@@ -45,7 +45,7 @@ fn cluster(seed: u64, budget: u64, memory_in_use: fn() -> u64) -> Timeline<()> {
     timeline
 }
 
-/// Some actions are refused, because the node is down, for example.
+/// Applies an action and ignores errors, for example that the node is already down.
 fn act(timeline: &mut Timeline<()>, action: &str) {
     let _ = timeline.input(Input::Act(action.parse().unwrap_or_else(|error| panic!("{action}: {error}"))));
 }

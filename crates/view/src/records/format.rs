@@ -24,16 +24,16 @@ impl Format {
     }
 }
 
-/// The longest text in a row of the list.
-const LINE: usize = 240;
+/// The maximum number of bytes that a row of the list shows.
+const MAX_LINE_BYTES: usize = 240;
 
 /// The beginning of the content, in one line.
 pub fn line(content: &Content, format: Format) -> String {
-    let shown = &content.bytes[..content.bytes.len().min(LINE)];
+    let prefix = &content.bytes[..content.bytes.len().min(MAX_LINE_BYTES)];
     let mut line = match format {
-        Format::Hex => shown.iter().map(|byte| format!("{byte:02x} ")).collect(),
-        Format::Json if is_json(content) => text::shown(&without_spaces(shown), usize::MAX),
-        Format::Json | Format::Text => text::shown(whole_characters(shown, content), usize::MAX),
+        Format::Hex => prefix.iter().map(|byte| format!("{byte:02x} ")).collect(),
+        Format::Json if is_json(content) => text::escape(&minify(prefix), usize::MAX),
+        Format::Json | Format::Text => text::escape(trim_partial_char(prefix, content), usize::MAX),
     };
     line.truncate(line.trim_end().len());
     // Use the familiar short escapes for the common control characters.
@@ -42,7 +42,7 @@ pub fn line(content: &Content, format: Format) -> String {
             line = line.replace(escaped, short);
         }
     }
-    if shown.len() < content.len {
+    if prefix.len() < content.len {
         line.push('…');
     }
     line
@@ -52,14 +52,14 @@ pub fn line(content: &Content, format: Format) -> String {
 pub fn full(content: &Content, format: Format) -> String {
     match format {
         Format::Hex => hex(&content.bytes),
-        Format::Json if is_json(content) => lines(&indented(&content.bytes)),
-        Format::Json | Format::Text => lines(whole_characters(&content.bytes, content)),
+        Format::Json if is_json(content) => escape_lines(&pretty_print(&content.bytes)),
+        Format::Json | Format::Text => escape_lines(trim_partial_char(&content.bytes, content)),
     }
 }
 
-fn lines(bytes: &[u8]) -> String {
+fn escape_lines(bytes: &[u8]) -> String {
     let line = |line: &[u8]| {
-        let cells: Vec<_> = line.split(|byte| *byte == b'\t').map(|cell| text::shown(cell, usize::MAX)).collect();
+        let cells: Vec<_> = line.split(|byte| *byte == b'\t').map(|cell| text::escape(cell, usize::MAX)).collect();
         cells.join("\t")
     };
     bytes.split(|byte| *byte == b'\n').map(line).collect::<Vec<_>>().join("\n")
@@ -76,83 +76,83 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 /// Drops a trailing UTF-8 sequence that truncation has split. It would be shown as invalid bytes.
-fn whole_characters<'a>(shown: &'a [u8], content: &Content) -> &'a [u8] {
-    if shown.len() == content.len {
-        return shown;
+fn trim_partial_char<'a>(prefix: &'a [u8], content: &Content) -> &'a [u8] {
+    if prefix.len() == content.len {
+        return prefix;
     }
-    let Some(last) = shown.iter().rposition(|byte| byte & 0xc0 != 0x80) else { return shown };
-    let len = match shown[last] {
+    let Some(last) = prefix.iter().rposition(|byte| byte & 0xc0 != 0x80) else { return prefix };
+    let len = match prefix[last] {
         0xf0.. => 4,
         0xe0.. => 3,
         0xc0.. => 2,
         _ => 1,
     };
-    if shown.len() - last < len { &shown[..last] } else { shown }
+    if prefix.len() - last < len { &prefix[..last] } else { prefix }
 }
 
-/// Whether the content is a JSON object or array, as far as its brackets tell.
+/// Whether the content looks like a JSON object or array. Only checks that the brackets are balanced.
 fn is_json(content: &Content) -> bool {
     let bytes = content.bytes.trim_ascii();
     let mut open = Vec::new();
     let mut is_balanced = matches!(bytes.first(), Some(b'{' | b'['));
-    walk(bytes, |byte, is_text| match byte {
-        _ if is_text => {}
+    scan_json(bytes, |byte, in_string| match byte {
+        _ if in_string => {}
         b'{' => open.push(b'}'),
         b'[' => open.push(b']'),
         b'}' | b']' => is_balanced &= open.pop() == Some(byte),
         _ => {}
     });
-    is_balanced && (open.is_empty() || content.is_cut())
+    is_balanced && (open.is_empty() || content.is_truncated())
 }
 
-/// Visits all bytes, and says which belong to strings.
-fn walk(bytes: &[u8], mut visit: impl FnMut(u8, bool)) {
-    let (mut is_text, mut is_escaped) = (false, false);
+/// Calls `visit` with each byte, and whether it is inside a string literal.
+fn scan_json(bytes: &[u8], mut visit: impl FnMut(u8, bool)) {
+    let (mut in_string, mut is_escaped) = (false, false);
     for &byte in bytes {
         let is_quote = byte == b'"' && !is_escaped;
-        visit(byte, is_text || is_quote);
-        is_escaped = is_text && byte == b'\\' && !is_escaped;
-        is_text ^= is_quote;
+        visit(byte, in_string || is_quote);
+        is_escaped = in_string && byte == b'\\' && !is_escaped;
+        in_string ^= is_quote;
     }
 }
 
-fn without_spaces(json: &[u8]) -> Vec<u8> {
+fn minify(json: &[u8]) -> Vec<u8> {
     let mut compact = Vec::with_capacity(json.len());
-    walk(json, |byte, is_text| {
-        if is_text || !byte.is_ascii_whitespace() {
+    scan_json(json, |byte, in_string| {
+        if in_string || !byte.is_ascii_whitespace() {
             compact.push(byte);
         }
     });
     compact
 }
 
-/// JSON with one member in each line. Only white space changes.
-fn indented(json: &[u8]) -> Vec<u8> {
+/// Indents JSON, with one member per line. Only whitespace changes.
+fn pretty_print(json: &[u8]) -> Vec<u8> {
     /// Deeper members are not indented further.
     const MAX_DEPTH: usize = 20;
     let mut out: Vec<u8> = Vec::with_capacity(json.len() * 2);
     let mut depth = 0_usize;
     // The last bracket has no content yet. Empty objects and arrays stay in one line.
-    let mut is_new = false;
+    let mut after_open_bracket = false;
     let new_line = |out: &mut Vec<u8>, depth: usize| {
         out.push(b'\n');
         out.extend(std::iter::repeat_n(b' ', 2 * depth.min(MAX_DEPTH)));
     };
-    walk(json, |byte, is_text| {
-        if !is_text && byte.is_ascii_whitespace() {
+    scan_json(json, |byte, in_string| {
+        if !in_string && byte.is_ascii_whitespace() {
             return;
         }
-        let closes = !is_text && matches!(byte, b'}' | b']');
-        if closes {
+        let is_closing = !in_string && matches!(byte, b'}' | b']');
+        if is_closing {
             depth = depth.saturating_sub(1);
         }
-        if is_new != closes {
+        if after_open_bracket != is_closing {
             new_line(&mut out, depth);
         }
         out.push(byte);
-        is_new = !is_text && matches!(byte, b'{' | b'[');
+        after_open_bracket = !in_string && matches!(byte, b'{' | b'[');
         match byte {
-            _ if is_text => {}
+            _ if in_string => {}
             b'{' | b'[' => depth += 1,
             b',' => new_line(&mut out, depth),
             b':' => out.push(b' '),
@@ -173,8 +173,8 @@ mod tests {
     #[test]
     fn json_is_indented_when_it_is_opened() {
         let json = content(br#"{"a": [1,2], "b":{}, "c": "x, {\"y\"}"}"#);
-        let indented = "{\n  \"a\": [\n    1,\n    2\n  ],\n  \"b\": {},\n  \"c\": \"x, {\\\"y\\\"}\"\n}";
-        assert_eq!(full(&json, Format::Json), indented);
+        let expected = "{\n  \"a\": [\n    1,\n    2\n  ],\n  \"b\": {},\n  \"c\": \"x, {\\\"y\\\"}\"\n}";
+        assert_eq!(full(&json, Format::Json), expected);
         assert_eq!(line(&json, Format::Json), r#"{"a":[1,2],"b":{},"c":"x, {\"y\"}"}"#);
         assert_eq!(line(&json, Format::Text), r#"{"a": [1,2], "b":{}, "c": "x, {\"y\"}"}"#);
         for text in ["{a", "[1}", "plain: text", "]["] {
@@ -187,14 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn other_content_keeps_its_bytes_visible() {
+    fn other_content_is_escaped_or_shown_as_hex() {
         assert_eq!(full(&content(b"a\tb\nc\r\0"), Format::Text), "a\tb\nc\\u{d}\\u{0}");
         assert_eq!(line(&content("\u{202e}x\n".as_bytes()), Format::Text), "\\u{202e}x\\n");
         assert_eq!(line(&content(&[0, 255]), Format::Hex), "00 ff");
         assert_eq!(full(&content(b"kafka\0shore"), Format::Hex).lines().count(), 2);
         let long = line(&content("\u{e9}".repeat(500).as_bytes()), Format::Text);
         assert_eq!(long, format!("{}…", "\u{e9}".repeat(120)));
-        let cut = Content::new("a\u{e9}".as_bytes(), 2);
-        assert_eq!(line(&cut, Format::Text), "a…", "half a character is not shown");
+        let truncated = Content::new("a\u{e9}".as_bytes(), 2);
+        assert_eq!(line(&truncated, Format::Text), "a…", "half a character is not shown");
     }
 }

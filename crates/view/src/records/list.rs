@@ -1,4 +1,4 @@
-//! The records around the visible ones. The page asks for more before the visitor reaches an end of them.
+//! A sliding window of records around the viewport. The page loads more before the visitor scrolls to either end.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -16,17 +16,17 @@ pub struct RecordList {
     pub to: Offsets,
     pub starts: Offsets,
     pub ends: Offsets,
-    pub problem: Option<Rc<str>>,
-    /// How many records were removed in front of the list, less those that were added there. The page scrolls by the
-    /// difference, so that the visible records stay in place.
+    pub error: Option<Rc<str>>,
+    /// The number of records removed from the front of the list, minus those added there. The page scrolls by each
+    /// change, so that the visible records stay in place.
     pub removed: i64,
 }
 
 impl RecordList {
-    /// Shows other records.
+    /// Replaces the list with a page.
     pub fn replace(&mut self, page: RecordPage) {
-        let RecordPage { records, from, to, starts, ends, problem } = page;
-        *self = Self { records: records.into(), from, to, starts, ends, problem, removed: self.removed };
+        let RecordPage { records, from, to, starts, ends, error } = page;
+        *self = Self { records: records.into(), from, to, starts, ends, error, removed: self.removed };
     }
 
     /// Adds the page that begins at the end of the list.
@@ -35,10 +35,10 @@ impl RecordList {
         self.to = page.to;
         self.starts = page.starts;
         self.ends = page.ends;
-        self.problem = page.problem;
+        self.error = page.error;
         while self.records.len() > MAX_RECORDS {
-            let Some(gone) = self.records.pop_front() else { break };
-            self.from.insert(gone.partition, gone.offset + 1);
+            let Some(evicted) = self.records.pop_front() else { break };
+            self.from.insert(evicted.partition, evicted.offset + 1);
             self.removed += 1;
         }
     }
@@ -50,10 +50,10 @@ impl RecordList {
         self.from = page.from;
         self.starts = page.starts;
         self.ends = page.ends;
-        self.problem = page.problem;
+        self.error = page.error;
         while self.records.len() > MAX_RECORDS {
-            let Some(gone) = self.records.pop_back() else { break };
-            self.to.insert(gone.partition, gone.offset);
+            let Some(evicted) = self.records.pop_back() else { break };
+            self.to.insert(evicted.partition, evicted.offset);
         }
     }
 
@@ -69,9 +69,9 @@ impl RecordList {
 
     /// Converts a fraction of this list (0.0 is its start, 1.0 its end) to a position among the offsets of all
     /// partitions.
-    pub fn position(&self, part: f64) -> i64 {
+    pub fn position(&self, fraction: f64) -> i64 {
         let (from, to) = (distance(&self.starts, &self.from), distance(&self.starts, &self.to));
-        from + ((to - from) as f64 * part.clamp(0.0, 1.0)).round() as i64
+        from + ((to - from) as f64 * fraction.clamp(0.0, 1.0)).round() as i64
     }
 }
 
@@ -91,12 +91,12 @@ mod tests {
             to: [(0, offsets.end)].into(),
             starts: [(0, 0)].into(),
             ends: [(0, 1_000)].into(),
-            problem: None,
+            error: None,
         }
     }
 
     #[test]
-    fn the_list_forgets_records_far_from_the_visible_ones() {
+    fn the_list_evicts_records_far_from_the_viewport() {
         let mut list = RecordList::default();
         list.replace(page(500..800));
         list.add_newer(page(800..1_000));
@@ -105,6 +105,6 @@ mod tests {
         list.add_older(page(500..600));
         assert_eq!((list.records.len(), list.removed, list.to[&0]), (400, 0, 900));
         assert!(!list.has_last());
-        assert_eq!([0.0, 0.5, 1.0].map(|part| list.position(part)), [500, 700, 900]);
+        assert_eq!([0.0, 0.5, 1.0].map(|fraction| list.position(fraction)), [500, 700, 900]);
     }
 }

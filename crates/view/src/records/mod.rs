@@ -1,4 +1,4 @@
-//! Browsing the records of a topic: what the page asks for, and the part of the log that it shows.
+//! Browsing the records of a topic: the page's queries and their results.
 
 pub mod format;
 mod list;
@@ -73,16 +73,16 @@ impl SeekTarget {
     }
 }
 
-/// Which records to show. An empty text shows all.
+/// Which records to show. An empty string matches all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordFilter {
-    pub part: Part,
+    pub part: RecordPart,
     pub text: Rc<str>,
 }
 
-/// The part of a record that a filter looks at.
+/// The part of a record that a filter searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Part {
+pub enum RecordPart {
     #[default]
     Any,
     Key,
@@ -102,7 +102,7 @@ pub struct RecordPage {
     pub starts: Offsets,
     pub ends: Offsets,
     /// Why some records could not be read.
-    pub problem: Option<Rc<str>>,
+    pub error: Option<Rc<str>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,16 +121,16 @@ pub struct Record {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Content {
     pub bytes: Vec<u8>,
-    /// The size of all bytes.
+    /// The full length, before truncation.
     pub len: usize,
 }
 
 impl Content {
-    fn new(bytes: &[u8], cap: usize) -> Self {
-        Self { bytes: bytes[..bytes.len().min(cap)].to_vec(), len: bytes.len() }
+    fn new(bytes: &[u8], max_len: usize) -> Self {
+        Self { bytes: bytes[..bytes.len().min(max_len)].to_vec(), len: bytes.len() }
     }
 
-    pub fn is_cut(&self) -> bool {
+    pub fn is_truncated(&self) -> bool {
         self.bytes.len() < self.len
     }
 }

@@ -7,17 +7,17 @@ use shore_sim::World;
 use shore_wire::batch::{self, ControlKind};
 
 use super::source::Source;
-use super::{Content, Direction, Part, Record, RecordFilter, RecordPage, RecordQuery, RecoveredLogs, SeekTarget};
+use super::{Content, Direction, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, RecoveredLogs, SeekTarget};
 use crate::model::BatchState;
 use crate::nodes::Nodes;
 
 /// The page shows this much of a key, a value or a header in its list.
-const LISTED_BYTES: usize = 300;
+const MAX_PREVIEW_BYTES: usize = 300;
 /// The page shows this much of an opened record.
-const OPENED_BYTES: usize = 200_000;
+const MAX_DETAIL_BYTES: usize = 200_000;
 /// Batches that decompress to more bytes are not shown.
-const INFLATE_CAP: usize = 16 << 20;
-/// One read of a log.
+const MAX_DECOMPRESSED_BYTES: usize = 16 << 20;
+/// The size of one read from a log.
 const READ_BYTES: usize = 64 << 10;
 /// A query stops after reading this many bytes, so that a search does not block the cluster. The page then sends
 /// another.
@@ -26,10 +26,10 @@ const PAGE_BYTES: i64 = 4 << 20;
 /// The next records of a topic. `None` if there is no such partition.
 pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> Option<RecordPage> {
     let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
-    let wanted = topic.partitions.iter().filter(|known| query.partition.is_none_or(|wanted| wanted == known.partition));
+    let selected = topic.partitions.iter().filter(|view| query.partition.is_none_or(|index| index == view.partition));
     let mut sources = Vec::new();
     let mut offline = Vec::new();
-    for partition in wanted {
+    for partition in selected {
         match Source::find(world, nodes, recovered, topic, partition) {
             Some(source) => sources.push(source),
             None => offline.push(partition.partition.to_string()),
@@ -40,7 +40,7 @@ pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut R
     }
     let mut page = read_page(query, sources);
     if !offline.is_empty() {
-        page.problem = Some(format!("No broker has the log of partition {}", offline.join(", ")).into());
+        page.error = Some(format!("No broker has the log of partition {}", offline.join(", ")).into());
     }
     Some(page)
 }
@@ -54,15 +54,16 @@ pub fn record_at(
     nodes: &Nodes,
     recovered: &mut RecoveredLogs,
 ) -> Option<Record> {
-    let topic = nodes.metadata()?.topics.iter().find(|known| &*known.name == topic)?;
-    let partition = topic.partitions.iter().find(|known| known.partition == partition)?;
+    let topic = nodes.metadata()?.topics.iter().find(|view| &*view.name == topic)?;
+    let partition = topic.partitions.iter().find(|view| view.partition == partition)?;
     let source = Source::find(world, nodes, recovered, topic, partition)?;
     if !(source.start..source.end).contains(&offset) {
         return None;
     }
-    let mut cursor = Cursor { at: offset, source, found: VecDeque::new(), span: 1, cap: OPENED_BYTES };
+    let mut cursor =
+        Cursor { position: offset, source, buffer: VecDeque::new(), span: 1, max_content_bytes: MAX_DETAIL_BYTES };
     cursor.read_newer(&RecordFilter::default(), 1).ok()?;
-    cursor.found.pop_front().filter(|record| record.offset == offset)
+    cursor.buffer.pop_front().filter(|record| record.offset == offset)
 }
 
 fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
@@ -71,54 +72,60 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
         ends: sources.iter().map(|source| (source.partition, source.end)).collect(),
         ..RecordPage::default()
     };
-    let mut problem = None;
-    let offsets = start_offsets(&query.from, &mut sources).unwrap_or_else(|why| {
-        problem = Some(why);
+    let mut error = None;
+    let offsets = start_offsets(&query.from, &mut sources).unwrap_or_else(|cause| {
+        error = Some(cause);
         page.ends.values().copied().collect()
     });
-    let cursors = sources.into_iter().zip(offsets).map(|(source, at)| {
+    let cursors = sources.into_iter().zip(offsets).map(|(source, position)| {
         let span = (READ_BYTES as i64 / source.record_bytes()).max(1);
-        Cursor { at: at.clamp(source.start, source.end), source, found: VecDeque::new(), span, cap: LISTED_BYTES }
+        Cursor {
+            position: position.clamp(source.start, source.end),
+            source,
+            buffer: VecDeque::new(),
+            span,
+            max_content_bytes: MAX_PREVIEW_BYTES,
+        }
     });
     let mut cursors: Vec<_> = cursors.collect();
-    let begin = cursors.iter().map(|cursor| (cursor.source.partition, cursor.at)).collect();
+    let begin = cursors.iter().map(|cursor| (cursor.source.partition, cursor.position)).collect();
     let mut budget = PAGE_BYTES + 2 * READ_BYTES as i64 * cursors.len() as i64;
     let is_newer = query.direction == Direction::Newer;
     let mut records = VecDeque::new();
     'page: while records.len() < query.limit {
         // The merge needs the next record of every partition before it can pick one.
         for cursor in &mut cursors {
-            while cursor.found.is_empty() && !cursor.is_done(query.direction) {
+            while cursor.buffer.is_empty() && !cursor.is_done(query.direction) {
                 if budget <= 0 {
                     break 'page;
                 }
-                let left = query.limit - records.len();
+                let remaining = query.limit - records.len();
                 let read = if is_newer {
-                    cursor.read_newer(&query.filter, left)
+                    cursor.read_newer(&query.filter, remaining)
                 } else {
-                    cursor.read_older(&query.filter, left)
+                    cursor.read_older(&query.filter, remaining)
                 };
                 match read {
                     Ok(bytes) => budget -= bytes as i64,
-                    Err(why) => {
-                        cursor.at = if is_newer { cursor.source.end } else { cursor.source.start };
-                        problem = Some(why);
+                    Err(cause) => {
+                        cursor.position = if is_newer { cursor.source.end } else { cursor.source.start };
+                        error = Some(cause);
                     }
                 }
             }
         }
-        let candidates = cursors.iter_mut().filter(|cursor| !cursor.found.is_empty());
+        let candidates = cursors.iter_mut().filter(|cursor| !cursor.buffer.is_empty());
         if is_newer {
-            let Some(first) = candidates.min_by_key(|cursor| cursor.found.front().map(|record| record.timestamp))
+            let Some(first) = candidates.min_by_key(|cursor| cursor.buffer.front().map(|record| record.timestamp))
             else {
                 break;
             };
-            records.extend(first.found.pop_front().map(Rc::new));
+            records.extend(first.buffer.pop_front().map(Rc::new));
         } else {
-            let Some(last) = candidates.max_by_key(|cursor| cursor.found.back().map(|record| record.timestamp)) else {
+            let Some(last) = candidates.max_by_key(|cursor| cursor.buffer.back().map(|record| record.timestamp)) else {
                 break;
             };
-            last.found.pop_back().into_iter().for_each(|record| records.push_front(Rc::new(record)));
+            last.buffer.pop_back().into_iter().for_each(|record| records.push_front(Rc::new(record)));
         }
     }
     let reached = cursors.iter().map(|cursor| (cursor.source.partition, cursor.reached(query.direction))).collect();
@@ -130,7 +137,7 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
         page.to = begin;
     }
     page.records = records.into();
-    page.problem = problem.map(Into::into);
+    page.error = error.map(Into::into);
     page
 }
 
@@ -152,11 +159,11 @@ fn start_offsets(target: &SeekTarget, sources: &mut [Source]) -> Result<Vec<i64>
             let Some(longest) = (0..sources.len()).max_by_key(|&index| len(&sources[index])) else {
                 return Ok(Vec::new());
             };
-            let is_alone = sources.len() == 1;
+            let is_single_partition = sources.len() == 1;
             let source = &mut sources[longest];
             let offset =
                 source.start + (i128::from(len(source)) * i128::from(*position) / i128::from(total.max(1))) as i64;
-            if is_alone {
+            if is_single_partition {
                 return Ok(vec![offset]);
             }
             // The other partitions begin at the same time as the longest one.
@@ -173,59 +180,59 @@ fn start_offsets(target: &SeekTarget, sources: &mut [Source]) -> Result<Vec<i64>
 /// A position in a partition, and the records that have been read but not yet added to the page.
 struct Cursor<'a> {
     source: Source<'a>,
-    at: i64,
-    found: VecDeque<Record>,
+    position: i64,
+    buffer: VecDeque<Record>,
     /// How many offsets the next read of older records covers.
     span: i64,
-    /// The longest content of a record in bytes.
-    cap: usize,
+    /// Keys, values and headers are truncated to this length.
+    max_content_bytes: usize,
 }
 
 impl Cursor<'_> {
     fn is_done(&self, direction: Direction) -> bool {
         match direction {
-            Direction::Newer => self.at >= self.source.end,
-            Direction::Older => self.at <= self.source.start,
+            Direction::Newer => self.position >= self.source.end,
+            Direction::Older => self.position <= self.source.start,
         }
     }
 
-    /// The end of what is in the page.
+    /// The offset up to which the page covers this partition.
     fn reached(&self, direction: Direction) -> i64 {
         match direction {
-            Direction::Newer => self.found.front().map_or(self.at, |record| record.offset),
-            Direction::Older => self.found.back().map_or(self.at, |record| record.offset + 1),
+            Direction::Newer => self.buffer.front().map_or(self.position, |record| record.offset),
+            Direction::Older => self.buffer.back().map_or(self.position, |record| record.offset + 1),
         }
     }
 
-    /// Reads up to `limit` records from `at` on. Returns the number of bytes that were read.
+    /// Reads up to `limit` records from `position` on. Returns the number of bytes that were read.
     fn read_newer(&mut self, filter: &RecordFilter, limit: usize) -> Result<usize, String> {
-        let (bytes, next) = self.source.read(self.at, self.source.end, READ_BYTES)?;
-        if next <= self.at {
+        let (bytes, next) = self.source.read(self.position, self.source.end, READ_BYTES)?;
+        if next <= self.position {
             // Compaction has removed the last records.
-            self.at = self.source.end;
+            self.position = self.source.end;
             return Ok(0);
         }
-        let mut found = self.decode(&bytes, self.at, next, filter)?;
-        self.at = next.min(self.source.end);
-        if found.len() > limit {
-            self.at = found[limit].offset;
-            found.truncate(limit);
+        let mut decoded = self.decode(&bytes, self.position, next, filter)?;
+        self.position = next.min(self.source.end);
+        if decoded.len() > limit {
+            self.position = decoded[limit].offset;
+            decoded.truncate(limit);
         }
-        self.found.extend(found);
+        self.buffer.extend(decoded);
         Ok(bytes.len())
     }
 
-    /// Reads the last records before `at`, at most `limit`. Returns the number of bytes that were read.
+    /// Reads the last records before `position`, at most `limit`. Returns the number of bytes that were read.
     fn read_older(&mut self, filter: &RecordFilter, limit: usize) -> Result<usize, String> {
-        let from = (self.at - self.span).max(self.source.start);
+        let from = (self.position - self.span).max(self.source.start);
         let (mut next, mut total) = (from, 0);
-        let mut found = Vec::new();
-        while next < self.at {
-            let (bytes, after) = self.source.read(next, self.at, READ_BYTES)?;
+        let mut decoded = Vec::new();
+        while next < self.position {
+            let (bytes, after) = self.source.read(next, self.position, READ_BYTES)?;
             if after <= next {
                 break;
             }
-            found.extend(self.decode(&bytes, next, after.min(self.at), filter)?);
+            decoded.extend(self.decode(&bytes, next, after.min(self.position), filter)?);
             next = after;
             total += bytes.len();
         }
@@ -233,29 +240,30 @@ impl Cursor<'_> {
             // Compaction can leave large gaps.
             self.span = self.span.saturating_mul(4);
         }
-        self.at = from;
-        if found.len() > limit {
-            found.drain(..found.len() - limit);
-            self.at = found[0].offset;
+        self.position = from;
+        if decoded.len() > limit {
+            decoded.drain(..decoded.len() - limit);
+            self.position = decoded[0].offset;
         }
-        self.found = found.into();
+        self.buffer = decoded.into();
         Ok(total)
     }
 
     /// The records of some batches with offsets in `from..to`.
     fn decode(&self, bytes: &[u8], from: i64, to: i64, filter: &RecordFilter) -> Result<Vec<Record>, String> {
         let partition = self.source.partition;
-        let unreadable = |at: i64, why: &dyn std::fmt::Display| {
-            format!("The batch at offset {at} of partition {partition} cannot be read: {why}")
+        let describe_error = |position: i64, error: &dyn std::fmt::Display| {
+            format!("The batch at offset {position} of partition {partition} cannot be read: {error}")
         };
         let mut aborted = None;
-        let mut found = Vec::new();
+        let mut decoded = Vec::new();
         for batch in batch::batches(bytes) {
-            let batch = batch.map_err(|error| unreadable(from, &error))?;
-            let records = batch.records(INFLATE_CAP).map_err(|error| unreadable(batch.base_offset(), &error))?;
+            let batch = batch.map_err(|error| describe_error(from, &error))?;
+            let records =
+                batch.records(MAX_DECOMPRESSED_BYTES).map_err(|error| describe_error(batch.base_offset(), &error))?;
             let id = batch.producer_id();
             for record in records.iter() {
-                let record = record.map_err(|error| unreadable(batch.base_offset(), &error))?;
+                let record = record.map_err(|error| describe_error(batch.base_offset(), &error))?;
                 let offset = record.offset;
                 if !(from..to).contains(&offset) || !matches(filter, &record, batch.is_control()) {
                     continue;
@@ -264,7 +272,9 @@ impl Cursor<'_> {
                     (true, _) if ControlKind::of(&record) == Some(ControlKind::Commit) => BatchState::CommitMarker,
                     (true, _) => BatchState::AbortMarker,
                     (_, false) => BatchState::Plain,
-                    (_, true) if self.source.open.get(&id).is_some_and(|first| *first <= offset) => BatchState::Open,
+                    (_, true) if self.source.open_transactions.get(&id).is_some_and(|first| *first <= offset) => {
+                        BatchState::Open
+                    }
                     (_, true) => {
                         let aborted = aborted.get_or_insert_with(|| self.source.aborted(from, to));
                         let is_aborted = aborted.iter().any(|aborted| {
@@ -273,8 +283,8 @@ impl Cursor<'_> {
                         if is_aborted { BatchState::Aborted } else { BatchState::Committed }
                     }
                 };
-                let content = |bytes: &[u8]| Content::new(bytes, self.cap);
-                found.push(Record {
+                let content = |bytes: &[u8]| Content::new(bytes, self.max_content_bytes);
+                decoded.push(Record {
                     partition,
                     offset,
                     timestamp: record.timestamp,
@@ -285,7 +295,7 @@ impl Cursor<'_> {
                 });
             }
         }
-        Ok(found)
+        Ok(decoded)
     }
 }
 
@@ -294,30 +304,31 @@ fn matches(filter: &RecordFilter, record: &batch::Record<'_>, is_control: bool) 
     if text.is_empty() {
         return true;
     }
-    let finds = |bytes: Option<&[u8]>| {
+    let contains_text = |bytes: Option<&[u8]>| {
         bytes.is_some_and(|bytes| bytes.windows(text.len()).any(|part| part.eq_ignore_ascii_case(text)))
     };
-    let in_headers = || record.headers.clone().any(|header| finds(Some(header.key)) || finds(header.value));
+    let in_headers =
+        || record.headers.clone().any(|header| contains_text(Some(header.key)) || contains_text(header.value));
     !is_control
         && match filter.part {
-            Part::Any => finds(record.key) || finds(record.value) || in_headers(),
-            Part::Key => finds(record.key),
-            Part::Value => finds(record.value),
-            Part::Header => in_headers(),
+            RecordPart::Any => contains_text(record.key) || contains_text(record.value) || in_headers(),
+            RecordPart::Key => contains_text(record.key),
+            RecordPart::Value => contains_text(record.value),
+            RecordPart::Header => in_headers(),
         }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use shore_base::Wall;
+    use shore_base::WallTime;
     use shore_log::memory::MemoryStore;
     use shore_log::{Log, LogConfig, Origin};
     use shore_wire::batch::{BatchBuilder, BatchOptions, Header};
 
     /// A log whose records have these timestamps, two in each batch.
     fn log(times: &[i64]) -> Log {
-        let mut log = Log::create("orders-0".into(), LogConfig::default(), Wall::from_millis(0));
+        let mut log = Log::create("orders-0".into(), LogConfig::default(), WallTime::from_millis(0));
         for times in times.chunks(2) {
             let mut batch = BatchBuilder::new(BatchOptions::default());
             for time in times {
@@ -332,7 +343,7 @@ mod tests {
 
     fn append(log: &mut Log, batch: &[u8]) {
         let origin = Origin::Client { leader_epoch: 0, guard: None };
-        log.append(batch, origin, Wall::from_millis(100)).expect("the batch is valid");
+        log.append(batch, origin, WallTime::from_millis(100)).expect("the batch is valid");
         log.set_high_watermark(log.end_offset());
     }
 
@@ -345,21 +356,21 @@ mod tests {
         page.records.iter().map(|record| (record.partition, record.offset)).collect()
     }
 
-    fn ask(logs: &[&Log], query: &RecordQuery) -> RecordPage {
+    fn run_query(logs: &[&Log], query: &RecordQuery) -> RecordPage {
         read_page(query, logs.iter().zip(0..).map(|(log, index)| Source::of(index, log, None)).collect())
     }
 
     #[test]
     fn pages_continue_where_the_last_one_ended() {
         let log = log(&[1, 2, 3, 4, 5, 6, 7]);
-        let first = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 3));
+        let first = run_query(&[&log], &query(SeekTarget::Start, Direction::Newer, 3));
         assert_eq!(offsets(&first), [(0, 0), (0, 1), (0, 2)]);
-        let second = ask(&[&log], &query(SeekTarget::Offsets(first.to), Direction::Newer, 9));
+        let second = run_query(&[&log], &query(SeekTarget::Offsets(first.to), Direction::Newer, 9));
         assert_eq!(offsets(&second), [(0, 3), (0, 4), (0, 5), (0, 6)]);
         assert_eq!(second.to, second.ends);
-        let last = ask(&[&log], &query(SeekTarget::End, Direction::Older, 2));
+        let last = run_query(&[&log], &query(SeekTarget::End, Direction::Older, 2));
         assert_eq!(offsets(&last), [(0, 5), (0, 6)]);
-        let before = ask(&[&log], &query(SeekTarget::Offsets(last.from), Direction::Older, 9));
+        let before = run_query(&[&log], &query(SeekTarget::Offsets(last.from), Direction::Older, 9));
         assert_eq!(offsets(&before), [(0, 0), (0, 1), (0, 2), (0, 3), (0, 4)]);
         assert_eq!(before.from, before.starts);
     }
@@ -368,47 +379,47 @@ mod tests {
     fn partitions_are_merged_by_time() {
         let (one, two) = (log(&[10, 20, 30]), log(&[15, 25, 26]));
         let merged = [(0, 0), (1, 0), (0, 1), (1, 1), (1, 2), (0, 2)];
-        let all = ask(&[&one, &two], &query(SeekTarget::Start, Direction::Newer, 9));
+        let all = run_query(&[&one, &two], &query(SeekTarget::Start, Direction::Newer, 9));
         assert_eq!(offsets(&all), merged);
         let mut older = Vec::new();
         let mut from = SeekTarget::End;
         for _ in 0..3 {
-            let page = ask(&[&one, &two], &query(from, Direction::Older, 2));
+            let page = run_query(&[&one, &two], &query(from, Direction::Older, 2));
             older.splice(..0, offsets(&page));
             from = SeekTarget::Offsets(page.from);
         }
         assert_eq!(older, merged);
-        let since = ask(&[&one, &two], &query(SeekTarget::Time(21), Direction::Newer, 9));
+        let since = run_query(&[&one, &two], &query(SeekTarget::Time(21), Direction::Newer, 9));
         assert_eq!(offsets(&since), [(1, 1), (1, 2), (0, 2)]);
     }
 
     #[test]
-    fn a_filter_looks_at_one_part_of_the_records() {
+    fn a_filter_searches_only_the_chosen_part() {
         let log = log(&[1, 2, 3, 4]);
-        let found = |part, text: &str| {
+        let search = |part, text: &str| {
             let filter = RecordFilter { part, text: text.into() };
-            let page = ask(&[&log], &RecordQuery { filter, ..query(SeekTarget::Start, Direction::Newer, 9) });
+            let page = run_query(&[&log], &RecordQuery { filter, ..query(SeekTarget::Start, Direction::Newer, 9) });
             assert_eq!(page.to, page.ends, "the whole log was searched");
             offsets(&page).into_iter().map(|(_, offset)| offset).collect::<Vec<_>>()
         };
-        assert_eq!(found(Part::Value, "at\": 3"), [2]);
-        assert_eq!(found(Part::Header, "blue"), [1, 3]);
-        assert_eq!(found(Part::Key, "blue"), [0; 0]);
-        assert_eq!(found(Part::Any, "KEY"), [0, 1, 2, 3]);
+        assert_eq!(search(RecordPart::Value, "at\": 3"), [2]);
+        assert_eq!(search(RecordPart::Header, "blue"), [1, 3]);
+        assert_eq!(search(RecordPart::Key, "blue"), [0; 0]);
+        assert_eq!(search(RecordPart::Any, "KEY"), [0, 1, 2, 3]);
     }
 
     #[test]
-    fn offsets_outside_of_the_log_are_moved_into_it() {
+    fn out_of_range_offsets_are_clamped() {
         let log = log(&[1, 2]);
-        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(-5), Direction::Newer, 1))), [(0, 0)]);
-        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(99), Direction::Older, 1))), [(0, 1)]);
+        assert_eq!(offsets(&run_query(&[&log], &query(SeekTarget::Offset(-5), Direction::Newer, 1))), [(0, 0)]);
+        assert_eq!(offsets(&run_query(&[&log], &query(SeekTarget::Offset(99), Direction::Older, 1))), [(0, 1)]);
         let empty = self::log(&[]);
         for target in
             [SeekTarget::Start, SeekTarget::End, SeekTarget::Offset(4), SeekTarget::Time(4), SeekTarget::Position(4)]
         {
             for direction in [Direction::Newer, Direction::Older] {
-                let page = ask(&[&empty], &query(target.clone(), direction, 5));
-                assert_eq!((page.records.len(), page.problem), (0, None));
+                let page = run_query(&[&empty], &query(target.clone(), direction, 5));
+                assert_eq!((page.records.len(), page.error), (0, None));
             }
         }
     }
@@ -422,13 +433,13 @@ mod tests {
         log.evict(0);
         let sources = vec![Source::of(0, &log, Some(&disk))];
         let page = read_page(&query(SeekTarget::Start, Direction::Newer, 9), sources);
-        assert_eq!((offsets(&page).len(), page.problem), (6, None));
-        let page = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
-        assert!(page.problem.is_some_and(|why| why.contains("Partition 0 cannot be read at offset 0")));
+        assert_eq!((offsets(&page).len(), page.error), (6, None));
+        let page = run_query(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
+        assert!(page.error.is_some_and(|error| error.contains("Partition 0 cannot be read at offset 0")));
     }
 
     #[test]
-    fn aborted_records_and_markers_are_told_apart() {
+    fn records_and_markers_have_their_transaction_state() {
         let mut log = log(&[1]);
         let transactional = |sequence| BatchOptions {
             producer_id: 7,
@@ -440,16 +451,16 @@ mod tests {
         for (sequence, kind) in [(0, ControlKind::Abort), (1, ControlKind::Commit)] {
             let mut batch = BatchBuilder::new(transactional(sequence));
             batch.append(2, None, None, []);
-            let guard = log.begin_verification(7, 0, sequence, false, Wall::from_millis(100));
+            let guard = log.begin_verification(7, 0, sequence, false, WallTime::from_millis(100));
             let guard = guard.expect("the producer is not fenced");
             let origin = Origin::Client { leader_epoch: 0, guard };
-            log.append(&batch.finish(), origin, Wall::from_millis(100)).expect("the batch is valid");
+            log.append(&batch.finish(), origin, WallTime::from_millis(100)).expect("the batch is valid");
             let marker = batch::end_transaction_marker(kind, 7, 0, 0, 3);
             let origin = Origin::Marker { leader_epoch: 0, transaction_version: 1 };
-            log.append(&marker, origin, Wall::from_millis(100)).expect("the marker is valid");
+            log.append(&marker, origin, WallTime::from_millis(100)).expect("the marker is valid");
         }
         log.set_high_watermark(log.end_offset());
-        let page = ask(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
+        let page = run_query(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
         let states: Vec<_> = page.records.iter().map(|record| record.state).collect();
         use BatchState::*;
         assert_eq!(states, [Plain, Aborted, AbortMarker, Committed, CommitMarker]);
@@ -457,22 +468,22 @@ mod tests {
     }
 
     #[test]
-    fn compaction_leaves_gaps() {
+    fn reads_skip_the_gaps_that_compaction_leaves() {
         let mut log = log(&[]);
         for offsets in [&[0, 3][..], &[5_000], &[9_000, 9_999]] {
             let mut batch = BatchBuilder::new(BatchOptions { base_offset: offsets[0], ..BatchOptions::default() });
             for offset in offsets {
                 batch.append_at((offset - offsets[0]) as i32, *offset, Some(b"key"), None, []);
             }
-            log.append(&batch.finish(), Origin::Replica, Wall::from_millis(100)).expect("the batch is valid");
+            log.append(&batch.finish(), Origin::Replica, WallTime::from_millis(100)).expect("the batch is valid");
         }
         log.set_high_watermark(log.end_offset());
         let all = [0, 3, 5_000, 9_000, 9_999].map(|offset| (0, offset));
         for (target, direction) in [(SeekTarget::Start, Direction::Newer), (SeekTarget::End, Direction::Older)] {
-            assert_eq!(offsets(&ask(&[&log], &query(target, direction, 9))), all);
+            assert_eq!(offsets(&run_query(&[&log], &query(target, direction, 9))), all);
         }
-        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(4), Direction::Newer, 1))), [(0, 5_000)]);
-        assert_eq!(offsets(&ask(&[&log], &query(SeekTarget::Offset(8_999), Direction::Older, 1))), [(0, 5_000)]);
+        assert_eq!(offsets(&run_query(&[&log], &query(SeekTarget::Offset(4), Direction::Newer, 1))), [(0, 5_000)]);
+        assert_eq!(offsets(&run_query(&[&log], &query(SeekTarget::Offset(8_999), Direction::Older, 1))), [(0, 5_000)]);
     }
 
     #[test]

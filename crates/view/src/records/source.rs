@@ -14,7 +14,7 @@ use shore_sim::World;
 
 use crate::nodes::Nodes;
 
-/// The logs of brokers that are down, as their disks have them. They are kept, because recovering one reads a whole segment.
+/// The logs of brokers that are down, recovered from their disks. Cached, because recovery reads a whole segment.
 #[derive(Default)]
 pub struct RecoveredLogs(BTreeMap<FileName, (Vec<FileEntry>, Log)>);
 
@@ -24,7 +24,7 @@ impl RecoveredLogs {
         if entries.is_empty() {
             return None;
         }
-        if self.0.get(&directory).is_none_or(|(known, _)| *known != entries) {
+        if self.0.get(&directory).is_none_or(|(cached, _)| *cached != entries) {
             let config = LogConfig::default();
             let mut recovery = Recovery::start(directory.clone(), config, start, &entries, world.wall());
             loop {
@@ -49,11 +49,11 @@ pub(super) struct Source<'a> {
     /// The high watermark.
     pub end: i64,
     /// The first offset of each open transaction, by producer.
-    pub open: BTreeMap<i64, i64>,
+    pub open_transactions: BTreeMap<i64, i64>,
 }
 
 impl<'a> Source<'a> {
-    /// Finds the leader's log. If the leader is down, takes that of another in-sync replica, or else what its disk has.
+    /// Finds the leader's log. If the leader is down, falls back to another in-sync replica, and then to the disk.
     pub fn find(
         world: &'a World,
         nodes: &Nodes,
@@ -67,33 +67,35 @@ impl<'a> Source<'a> {
             let running = partition.isr.iter().filter_map(|&id| running(id));
             running.max_by_key(|(_, log)| log.end_offset())
         };
-        let known = nodes.first_replica(topic, partition);
+        let reference = nodes.reference_replica(topic, partition);
         let on_disk = || {
-            let (broker, view) = known?;
+            let (broker, view) = reference?;
             let directory = node_directory(broker).join(&format!("{}-{index}", topic.name));
             let log = recovered.recover(directory, view.start_offset, world.files_of(broker)?, world)?;
             Some((broker, Cow::Owned(log)))
         };
-        let found = running(partition.leader).or_else(in_sync).or_else(|| running(known?.0.0)).or_else(on_disk);
+        let found = running(partition.leader).or_else(in_sync).or_else(|| running(reference?.0.0)).or_else(on_disk);
         let (broker, log) = found?;
         // A recovered log, and a replica that has just started, do not know the high watermark.
-        let watermark = known.map_or(log.end_offset(), |(_, view)| view.high_watermark).max(log.high_watermark());
-        let open = log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
+        let watermark = reference.map_or(log.end_offset(), |(_, view)| view.high_watermark).max(log.high_watermark());
+        let open_transactions =
+            log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
         Some(Self {
             partition: index,
             disk: world.files_of(broker),
             start: log.start_offset(),
             end: watermark.clamp(log.start_offset(), log.end_offset()),
-            open: open.collect(),
+            open_transactions: open_transactions.collect(),
             log,
         })
     }
 
     #[cfg(test)]
     pub fn of(partition: i32, log: &'a Log, disk: Option<&'a MemoryStore>) -> Self {
-        let open = log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
-        let (start, end, open) = (log.start_offset(), log.high_watermark(), open.collect());
-        Self { partition, disk, start, end, open, log: Cow::Borrowed(log) }
+        let open_transactions =
+            log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
+        let (start, end, open_transactions) = (log.start_offset(), log.high_watermark(), open_transactions.collect());
+        Self { partition, disk, start, end, open_transactions, log: Cow::Borrowed(log) }
     }
 
     /// The average size of a record, at least one byte.
@@ -113,13 +115,14 @@ impl<'a> Source<'a> {
                 Read::Load(ranges) => Lookup::Load(ranges),
             })
         });
-        result.map_err(|why| format!("Partition {} cannot be read at offset {from}: {why}", self.partition))
+        result.map_err(|error| format!("Partition {} cannot be read at offset {from}: {error}", self.partition))
     }
 
     /// The first offset with at least this timestamp, or the end.
     pub fn offset_at(&mut self, millis: i64) -> Result<i64, String> {
         let found = self.with_loads(|log| log.offset_for_timestamp(millis));
-        let found = found.map_err(|why| format!("Partition {} cannot be searched by time: {why}", self.partition))?;
+        let found =
+            found.map_err(|error| format!("Partition {} cannot be searched by time: {error}", self.partition))?;
         Ok(found.map_or(self.end, |found| found.offset.clamp(self.start, self.end)))
     }
 
@@ -135,7 +138,7 @@ impl<'a> Source<'a> {
             match read(&self.log) {
                 Ok(Lookup::Ready(found)) => return Ok(found),
                 Ok(Lookup::Load(ranges)) => {
-                    // The same range again: the file is shorter than the log.
+                    // The log requests the same ranges again, so the file is shorter than expected.
                     if ranges == loaded {
                         return Err("the file is incomplete".into());
                     }
@@ -148,7 +151,7 @@ impl<'a> Source<'a> {
                     return Err(format!("the log has offsets {start} to {end}"));
                 }
                 Err(ReadError::Corrupt { file, position }) => {
-                    return Err(format!("{file} is damaged at byte {position}"));
+                    return Err(format!("{file} is corrupt at byte {position}"));
                 }
             }
         }

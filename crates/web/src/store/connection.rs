@@ -1,5 +1,5 @@
 //! The writing side of an IndexedDB store. rexie cannot ask for strict durability, report why a transaction was
-//! aborted, or notice that the browser closed the connection, so this module talks to the browser itself.
+//! aborted, or detect that the browser closed the connection, so this module talks to the browser itself.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -29,8 +29,8 @@ pub struct Connection {
 
 impl Connection {
     pub async fn open(name: &str) -> Result<Self, StoreError> {
-        let factory = Factory::new().map_err(failed)?;
-        let raw: IdbDatabase = factory.open(name, None).map_err(failed)?.await.map_err(failed)?.into();
+        let factory = Factory::new().map_err(to_store_error)?;
+        let raw: IdbDatabase = factory.open(name, None).map_err(to_store_error)?.await.map_err(to_store_error)?.into();
         let closed = Rc::new(Cell::new(false));
         let mut handlers: Database = raw.clone().into();
         let is_closed = closed.clone();
@@ -111,7 +111,7 @@ fn issue(transaction: &IdbTransaction, changes: &[Change]) -> Result<(), JsValue
                 names.delete(&name.as_str().into())?;
             }
             Change::PutChunk { key, parts } => {
-                chunks.put_with_key(&joined(parts), &js_key(*key))?;
+                chunks.put_with_key(&concat_to_js(parts), &js_key(*key))?;
             }
             Change::DeleteChunksFrom { key } => {
                 chunks.delete(&rest_of_file(*key)?)?;
@@ -150,8 +150,8 @@ fn truncate_chunk(chunks: &IdbObjectStore, key: ChunkKey, len: u32) -> Result<()
     Ok(())
 }
 
-fn on_success(request: &IdbRequest, then: impl FnOnce() + 'static) {
-    request.set_onsuccess(Some(Closure::once_into_js(then).unchecked_ref()));
+fn on_success(request: &IdbRequest, callback: impl FnOnce() + 'static) {
+    request.set_onsuccess(Some(Closure::once_into_js(callback).unchecked_ref()));
 }
 
 /// Resolves when the transaction has committed. Rejects with the reason if it was aborted.
@@ -183,7 +183,7 @@ pub fn last_key(file: u64) -> JsValue {
     js_key(ChunkKey { file, position: (1 << 53) - 1 })
 }
 
-fn joined(parts: &[Bytes]) -> JsValue {
+fn concat_to_js(parts: &[Bytes]) -> JsValue {
     let len: usize = parts.iter().map(Bytes::len).sum();
     let array = Uint8Array::new_with_length(len as u32);
     let mut at = 0;
@@ -205,6 +205,6 @@ pub fn store_error(error: &JsValue) -> StoreError {
     }
 }
 
-pub fn failed(error: impl std::fmt::Display) -> StoreError {
+pub fn to_store_error(error: impl std::fmt::Display) -> StoreError {
     StoreError::Failed(error.to_string())
 }

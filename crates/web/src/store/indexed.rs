@@ -13,7 +13,7 @@ use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, 
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::DomException;
 
-use super::connection::{CHUNKS, Connection, EPOCH, META, NAMES, failed, js_key, last_key, store_error};
+use super::connection::{CHUNKS, Connection, EPOCH, META, NAMES, js_key, last_key, store_error, to_store_error};
 use super::lock::StoreLock;
 use crate::file_table::{ChunkKey, FileTable, WriteSet};
 
@@ -56,7 +56,7 @@ pub enum OpenError {
     Failed(String),
 }
 
-/// Who has a store open.
+/// The page that holds a store's lock.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Holder {
     /// The URL of the page.
@@ -79,9 +79,9 @@ impl std::fmt::Display for OpenError {
 }
 
 impl IndexedStore {
-    /// Opens the store or creates it. A new store belongs to the cluster `fresh`. `page` is the URL that other
+    /// Opens the store or creates it. A new store gets `new_cluster_id`. `page` is the URL that other
     /// tabs see while this one holds the store.
-    pub async fn open(name: &str, fresh: Uuid, page: &str) -> Result<Self, OpenError> {
+    pub async fn open(name: &str, new_cluster_id: Uuid, page: &str) -> Result<Self, OpenError> {
         let lock = StoreLock::take(name).await.map_err(|error| OpenError::Failed(format!("Web Lock: {error:?}")))?;
         let Some(lock) = lock else { return Err(OpenError::Held(read_holder(name).await)) };
         let reader = open_database(name).await?;
@@ -90,11 +90,11 @@ impl IndexedStore {
             reader.close();
             return Err(OpenError::Newer { found: format });
         }
-        let broken = |error: StoreError| OpenError::Failed(error.to_string());
-        let known_id = get_note(&reader, CLUSTER_ID).await.map_err(broken)?;
-        let cluster_id = known_id.and_then(|id| Uuid::parse(str::from_utf8(&id).ok()?)).unwrap_or(fresh);
+        let to_open_error = |error: StoreError| OpenError::Failed(error.to_string());
+        let stored_id = get_note(&reader, CLUSTER_ID).await.map_err(to_open_error)?;
+        let cluster_id = stored_id.and_then(|id| Uuid::parse(str::from_utf8(&id).ok()?)).unwrap_or(new_cluster_id);
         let old_epoch = get_number(&reader, EPOCH).await?;
-        let writer = Connection::open(name).await.map_err(broken)?;
+        let writer = Connection::open(name).await.map_err(to_open_error)?;
         let note = |text: String| JsValue::from(Uint8Array::from(text.as_bytes()));
         let entries = [
             (FORMAT_KEY, FORMAT.into()),
@@ -106,7 +106,7 @@ impl IndexedStore {
             Ok(()) => old_epoch + 1,
             // A full store can still be read and saved. The lock alone keeps a second tab out.
             Err(StoreError::Full(_)) => old_epoch,
-            Err(error) => return Err(broken(error)),
+            Err(error) => return Err(to_open_error(error)),
         };
         let table = read_table(&reader).await?;
         Ok(Self {
@@ -226,12 +226,12 @@ impl IndexedStore {
             return;
         }
         let stores = std::mem::take(stores);
-        let mut results = self.store_together(&stores).await;
+        let mut results = self.store_in_one_transaction(&stores).await;
         // In a full store, calls that free space must not fail because they share a transaction with a write.
         if stores.len() > 1 && results.iter().any(|result| matches!(result, Err(StoreError::Full(_)))) {
             results.clear();
             for store in &stores {
-                results.extend(self.store_together(std::slice::from_ref(store)).await);
+                results.extend(self.store_in_one_transaction(std::slice::from_ref(store)).await);
             }
         }
         let completed = stores.iter().zip(results);
@@ -239,7 +239,7 @@ impl IndexedStore {
     }
 
     /// Executes calls in one transaction. If the transaction fails, nothing is written and all calls fail.
-    async fn store_together(&self, stores: &[(Token, Vec<StoreOp>)]) -> Vec<Result<(), StoreError>> {
+    async fn store_in_one_transaction(&self, stores: &[(Token, Vec<StoreOp>)]) -> Vec<Result<(), StoreError>> {
         let mut set = WriteSet::default();
         let planned: Vec<_> = {
             let mut table = self.table.borrow_mut();
@@ -297,7 +297,7 @@ impl IndexedStore {
 
 async fn read_chunks(store: &Store, keys: &[ChunkKey]) -> Result<Vec<Uint8Array>, StoreError> {
     let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(Vec::new()) };
-    let range = KeyRange::bound(&js_key(*first), &js_key(*last), None, None).map_err(failed)?;
+    let range = KeyRange::bound(&js_key(*first), &js_key(*last), None, None).map_err(to_store_error)?;
     let values = store.get_all(Some(range), None).await.map_err(rexie_error)?;
     let chunks: Vec<_> = values.into_iter().filter_map(|value| value.dyn_into::<Uint8Array>().ok()).collect();
     if chunks.len() != keys.len() {
@@ -355,7 +355,7 @@ async fn read_table(reader: &Rexie) -> Result<FileTable, OpenError> {
         let transaction = reader.transaction(&[NAMES, CHUNKS], TransactionMode::ReadOnly)?;
         let (names, chunks) = (transaction.store(NAMES)?, transaction.store(CHUNKS)?);
         let (keys, ids) = (names.get_all_keys(None, None).await?, names.get_all(None, None).await?);
-        let named: Vec<_> = keys
+        let file_ids: Vec<_> = keys
             .iter()
             .zip(&ids)
             .filter_map(|(name, id)| Some((FileName::from(name.as_string()?.as_str()), id.as_f64()? as u64)))
@@ -371,17 +371,17 @@ async fn read_table(reader: &Rexie) -> Result<FileTable, OpenError> {
             chunks.get(js_key(ChunkKey { file, position }))
         });
         let last_chunks = try_join_all(last_chunks).await?;
-        let mut sized = BTreeMap::new();
+        let mut chunk_sizes = BTreeMap::new();
         for ((file, positions), last_chunk) in positions.into_iter().zip(last_chunks) {
             let lens = positions.windows(2).map(|pair| (pair[0], (pair[1] - pair[0]) as u32));
             let last_chunk = last_chunk.and_then(|value| value.dyn_into::<Uint8Array>().ok());
             let last_len = last_chunk.map_or(0, |bytes| bytes.length());
-            sized.insert(file, lens.chain(positions.last().map(|&last| (last, last_len))).collect());
+            chunk_sizes.insert(file, lens.chain(positions.last().map(|&last| (last, last_len))).collect());
         }
-        Ok::<_, rexie::Error>((named, sized))
+        Ok::<_, rexie::Error>((file_ids, chunk_sizes))
     };
-    let (named, sized) = read().await.map_err(|error| OpenError::Failed(describe(&error)))?;
-    FileTable::new(named, sized).map_err(OpenError::Failed)
+    let (file_ids, chunk_sizes) = read().await.map_err(|error| OpenError::Failed(describe(&error)))?;
+    FileTable::new(file_ids, chunk_sizes).map_err(OpenError::Failed)
 }
 
 async fn read_holder(name: &str) -> Holder {

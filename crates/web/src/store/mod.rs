@@ -39,7 +39,7 @@ enum Backend {
 impl Store {
     /// An empty store that is lost when the process ends.
     pub fn in_memory() -> Self {
-        Self::in_memory_with(fresh_cluster_id(), BTreeMap::new())
+        Self::in_memory_with(random_cluster_id(), BTreeMap::new())
     }
 
     pub fn in_memory_with(cluster_id: Uuid, files: BTreeMap<String, Bytes>) -> Self {
@@ -52,12 +52,12 @@ impl Store {
 
     /// A store in IndexedDB. `page` is the URL that other tabs see while this one holds the store.
     pub async fn open_indexed(name: &str, page: &str) -> Result<Self, OpenError> {
-        let store = IndexedStore::open(name, fresh_cluster_id(), page).await?;
+        let store = IndexedStore::open(name, random_cluster_id(), page).await?;
         Ok(Self::new(store.cluster_id(), Backend::Indexed(store)))
     }
 
     pub async fn open_files(files: Files) -> Result<Self, JsValue> {
-        let id = files.cluster_id(&fresh_cluster_id().to_string()).await?.as_string().unwrap_or_default();
+        let id = files.cluster_id(&random_cluster_id().to_string()).await?.as_string().unwrap_or_default();
         let cluster_id = Uuid::parse(&id).ok_or_else(|| js_sys::Error::new(&format!("`{id}` is not a cluster id")))?;
         Ok(Self::new(cluster_id, Backend::Files(files)))
     }
@@ -78,14 +78,14 @@ impl Store {
         }
     }
 
-    /// Executes calls in the background and passes their replies to `then`, in the same order. Must not be called again
-    /// before `then` has run.
-    pub fn start(self: &Rc<Self>, calls: Vec<StoreCall>, then: impl FnOnce(Vec<StoreReply>) + 'static) {
+    /// Executes calls in the background and passes their replies to `callback`, in the same order. Must not be called
+    /// again before `callback` has run.
+    pub fn start(self: &Rc<Self>, calls: Vec<StoreCall>, callback: impl FnOnce(Vec<StoreReply>) + 'static) {
         let store = self.clone();
         let work = future_to_promise(async move {
             let replies = store.execute(calls).await;
             store.work.take();
-            then(replies);
+            callback(replies);
             Ok(JsValue::UNDEFINED)
         });
         self.work.replace(Some(work));
@@ -194,7 +194,7 @@ impl Store {
     }
 }
 
-fn fresh_cluster_id() -> Uuid {
+fn random_cluster_id() -> Uuid {
     cluster_id_of(browser::entropy())
 }
 

@@ -15,7 +15,7 @@ pub enum ControlKind {
     SnapshotFooter,
     KRaftVersion,
     KRaftVoters,
-    /// A type of a newer Kafka.
+    /// A type that a newer Kafka version added.
     Unknown(i16),
 }
 

@@ -61,7 +61,7 @@ const DELETE_HORIZON: i16 = 0x40;
 /// The smallest length in any format: that of a message of format 0 without key and value.
 const MIN_LENGTH: i32 = 14;
 
-/// Why bytes are not a valid batch.
+/// The reason why bytes are not a valid batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BatchError {
     /// The batch is truncated.
@@ -317,7 +317,7 @@ pub enum TimestampType {
     LogAppendTime,
 }
 
-/// Adds `increment` to a sequence number. After `i32::MAX` sequence numbers start again at 0.
+/// Adds `increment` to a sequence number. Sequence numbers wrap to 0 after `i32::MAX`.
 pub fn increment_sequence(sequence: i32, increment: i32) -> i32 {
     sequence.wrapping_add(increment) & i32::MAX
 }
@@ -368,7 +368,7 @@ pub fn patch(bytes: &mut [u8], base_offset: i64, leader_epoch: i32) {
     bytes[LEADER_EPOCH_AT..MAGIC_AT].copy_from_slice(&leader_epoch.to_be_bytes());
 }
 
-/// Gives all records of the batch `bytes` the broker's time as timestamp and updates the CRC. The base timestamp and
+/// Makes `bytes` a LogAppendTime batch with this timestamp, and updates the CRC. The base timestamp and
 /// the deltas of the records stay as they are; readers ignore them.
 ///
 /// # Panics
@@ -377,7 +377,7 @@ pub fn set_log_append_time(bytes: &mut [u8], millis: i64) {
     set_timestamps(bytes, LOG_APPEND_TIME, millis);
 }
 
-/// Sets the max timestamp of a batch whose records keep their own timestamps, and updates the CRC.
+/// Sets the max timestamp of a CreateTime batch, and updates the CRC.
 ///
 /// # Panics
 /// If `bytes` is shorter than a batch's header.

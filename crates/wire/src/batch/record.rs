@@ -91,7 +91,7 @@ impl<'a> Iterator for Headers<'a> {
 
 impl ExactSizeIterator for Headers<'_> {}
 
-/// Reads the primitives that records consist of. `None` stands for every error, which makes this reader faster than
+/// Reads the primitives that records consist of. All errors are reported as `None`, which makes this reader faster than
 /// [`crate::codec::Reader`].
 #[derive(Clone, Copy, Debug)]
 struct FieldReader<'a> {
@@ -153,7 +153,7 @@ impl<'a> FieldReader<'a> {
         None
     }
 
-    /// Reads bytes that follow their length. A length of -1 means null, which is `Some(None)`.
+    /// Reads length-prefixed bytes. A length of -1 means null, which is `Some(None)`.
     #[inline(always)]
     fn nullable_bytes(&mut self) -> Option<Option<&'a [u8]>> {
         match self.varint()? {
@@ -175,7 +175,7 @@ mod tests {
     use crate::codec::Writer;
 
     #[test]
-    fn varints_of_every_length_survive_writing_and_reading() {
+    fn varints_of_every_length_round_trip() {
         for shift in 0..64 {
             for value in [i64::MAX >> shift, i64::MIN >> shift, 1 << shift] {
                 let mut writer = Writer::new();

@@ -54,7 +54,7 @@ impl<'a> Records<'a> {
         &self.payload
     }
 
-    /// Summarizes the records of a batch with timestamps of the producer. Returns `None` if the records are malformed.
+    /// Summarizes the records of a CreateTime batch. Returns `None` if the records are malformed.
     pub fn summarize(&self) -> Option<RecordSummary> {
         RecordSummary::of(&self.payload, self.count, self.base_timestamp)
     }

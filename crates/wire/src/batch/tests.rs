@@ -30,7 +30,7 @@ fn read_all(bytes: &[u8]) -> Result<(), BatchError> {
 }
 
 #[test]
-fn records_survive_encoding_with_every_codec() {
+fn records_round_trip_with_every_codec() {
     for codec in Codec::ALL {
         let bytes = two_records(codec);
         let batch = BatchView::parse(&bytes).unwrap();

@@ -19,7 +19,7 @@ const WORDS_PER_STEP: usize = STEP / 8;
 /// Bytes folded before the history is moved back to the front of the scratch buffer.
 const BLOCK: usize = 4096;
 /// Shorter messages are faster with tables alone.
-const SHORTEST: usize = 768;
+const MIN_FOLDED_LEN: usize = 768;
 /// The longest tail that is left for the tables: the history plus less than one step, rounded up to whole steps.
 const TAIL: usize = (HISTORY + STEP).next_multiple_of(STEP);
 
@@ -27,7 +27,7 @@ const TAIL: usize = (HISTORY + STEP).next_multiple_of(STEP);
 #[cfg_attr(target_arch = "wasm32", target_feature(enable = "simd128"))]
 pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
     let state = !crc;
-    if bytes.len() < SHORTEST {
+    if bytes.len() < MIN_FOLDED_LEN {
         return !TABLES.update(state, bytes);
     }
     let (folded, tail) = bytes.split_at((bytes.len() - HISTORY) / STEP * STEP);
@@ -78,12 +78,12 @@ fn words_at<const N: usize>(bytes: &[u8; N], at: usize) -> [u64; WORDS_PER_STEP]
 fn fold_into_tail(scratch: &[u8; HISTORY + BLOCK], tail: &[u8]) -> [u8; TAIL] {
     let mut message = [0; TAIL];
     message[..tail.len()].copy_from_slice(tail);
-    let mut past = [0; HISTORY + TAIL];
-    past[..HISTORY].copy_from_slice(&scratch[..HISTORY]);
+    let mut history = [0; HISTORY + TAIL];
+    history[..HISTORY].copy_from_slice(&scratch[..HISTORY]);
     let mut result = [0; TAIL];
     let steps = message.as_chunks::<STEP>().0.iter().zip(result.as_chunks_mut::<STEP>().0);
     for (index, (step, target)) in steps.enumerate() {
-        let window = past[index * STEP..].first_chunk().expect("the tail fits behind the history");
+        let window = history[index * STEP..].first_chunk().expect("the tail fits behind the history");
         for (target, word) in target.as_chunks_mut::<8>().0.iter_mut().zip(fold(window, step)) {
             *target = word.to_le_bytes();
         }
@@ -119,9 +119,18 @@ mod tests {
         let mut bytes = vec![0; 3 * BLOCK + 100];
         Random::stream(3, "crc").fill(&mut bytes);
         let around = |length: usize| length.saturating_sub(3)..length + 4;
-        let lengths = [0, 16, SHORTEST, SHORTEST + STEP, HISTORY + BLOCK, HISTORY + STEP + BLOCK, 2 * BLOCK, 3 * BLOCK]
-            .into_iter()
-            .flat_map(around);
+        let lengths = [
+            0,
+            16,
+            MIN_FOLDED_LEN,
+            MIN_FOLDED_LEN + STEP,
+            HISTORY + BLOCK,
+            HISTORY + STEP + BLOCK,
+            2 * BLOCK,
+            3 * BLOCK,
+        ]
+        .into_iter()
+        .flat_map(around);
         for length in lengths {
             for start in [0, 1, 7] {
                 for crc in [0, 0x1234_5678] {

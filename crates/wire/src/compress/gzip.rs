@@ -30,7 +30,7 @@ pub(super) fn compress(bytes: &[u8], level: Option<i32>) -> Result<Vec<u8>, Comp
 }
 
 pub(super) fn decompress(bytes: &[u8], max_size: usize) -> Result<Vec<u8>, CompressError> {
-    // One byte more than allowed, to notice data that is too large.
+    // One byte more than allowed, to detect data that is too large.
     let capacity = max_size.saturating_add(1);
     let output = vec![0; bytes.len().saturating_mul(2).min(capacity)];
     let mut inflater = Inflater { state: Box::default(), output, filled: 0, capacity };
@@ -84,7 +84,7 @@ impl Inflater {
     }
 }
 
-/// The end of a member that holds `bytes`: their checksum and their number, modulo 2^32.
+/// The trailer of a gzip member that holds `bytes`: their checksum, and their length modulo 2^32.
 fn trailer(bytes: &[u8]) -> [u8; 8] {
     let crc = crc32(bytes);
     (u64::from(crc) | (bytes.len() as u64) << 32).to_le_bytes()

@@ -27,9 +27,9 @@ pub(super) fn compress(bytes: &[u8], level: Option<i32>) -> Result<Vec<u8>, Comp
 pub(super) fn decompress(bytes: &[u8], max_size: usize) -> Result<Vec<u8>, CompressError> {
     // The decompressor allocates the size that the frame header claims. Do not trust it beyond what the blocks can
     // hold.
-    let possible = (bytes.len() / MIN_COMPRESSED_BLOCK + 1).saturating_mul(MAX_BLOCK_SIZE);
-    zrip::decompress_with_limit(bytes, max_size.min(possible)).map_err(|error| match error {
-        DecompressError::OutputTooSmall if max_size <= possible => {
+    let max_possible_size = (bytes.len() / MIN_COMPRESSED_BLOCK + 1).saturating_mul(MAX_BLOCK_SIZE);
+    zrip::decompress_with_limit(bytes, max_size.min(max_possible_size)).map_err(|error| match error {
+        DecompressError::OutputTooSmall if max_size <= max_possible_size => {
             CompressError::TooLarge { codec: Codec::Zstd, max_size }
         }
         error => corrupt(Codec::Zstd, error),

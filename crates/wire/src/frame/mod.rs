@@ -14,8 +14,8 @@ use kafka_wire_core::{ApiVersion, DecodeLimits, Decoder, Encoder, KafkaDecode, K
 
 use crate::api::{ApiKey, request_header_version, response_header_version};
 use crate::codec::{Reader, Writer};
-use crate::dropped;
 use crate::messages::{KafkaRequest, KafkaResponse};
+use crate::removed_api_versions;
 
 /// The size of the length prefix in bytes.
 pub const LENGTH_PREFIX: usize = 4;
@@ -106,14 +106,14 @@ pub fn decode_request_head(frame: &Bytes) -> Result<(RequestHead, Bytes), Decode
     Ok((RequestHead { api_key, api_version, correlation_id, client_id }, body))
 }
 
-/// Reads the body of a request. Also supports the versions that Apache Kafka 4 dropped.
+/// Reads the body of a request. Also supports the versions that Apache Kafka 4 removed.
 ///
 /// Like Apache Kafka, ignores bytes after the end. librdkafka sends some: when it requests the metadata of all topics,
 /// it writes an array length of four bytes instead of one.
 pub fn decode_request<M: KafkaRequest>(body: Bytes, version: i16) -> Result<M, DecodeError> {
     let api = M::API_KEY.value();
-    let mut decoder = decoder(dropped::upgrade_request(api, version, body)?)?;
-    Ok(M::decode(&mut decoder, ApiVersion::new(dropped::kept_version(api, version)))?)
+    let mut decoder = decoder(removed_api_versions::upgrade_request(api, version, body)?)?;
+    Ok(M::decode(&mut decoder, ApiVersion::new(removed_api_versions::codec_version(api, version)))?)
 }
 
 /// Encodes a request.
@@ -167,22 +167,23 @@ fn request_head(
     Ok(head)
 }
 
-/// Encodes a response. Also supports the versions that Apache Kafka 4 dropped.
+/// Encodes a response. Also supports the versions that Apache Kafka 4 removed.
 pub fn encode_response<M: KafkaResponse>(
     correlation_id: i32,
     version: i16,
     response: &M,
 ) -> Result<Frame, EncodeError> {
     let api = ApiKey::from_key(M::API_KEY.value()).expect("every generated message has a known API key");
-    let kept = dropped::kept_version(api.key(), version);
-    let frame = encode_message(response_head(api, correlation_id, kept), kept, response)?;
-    if kept == version { Ok(frame) } else { convert_to_dropped(api, correlation_id, version, &frame) }
+    let codec_version = removed_api_versions::codec_version(api.key(), version);
+    let frame = encode_message(response_head(api, correlation_id, codec_version), codec_version, response)?;
+    if codec_version == version { Ok(frame) } else { downgrade_frame(api, correlation_id, version, &frame) }
 }
 
-/// Converts a response from the oldest version that Apache Kafka kept to one that it dropped.
-fn convert_to_dropped(api: ApiKey, correlation_id: i32, version: i16, frame: &Frame) -> Result<Frame, EncodeError> {
+/// Converts a response from the oldest version that Apache Kafka kept to one that it removed.
+fn downgrade_frame(api: ApiKey, correlation_id: i32, version: i16, frame: &Frame) -> Result<Frame, EncodeError> {
     let body = &frame.body()[CORRELATION_ID_SIZE..];
-    let rewritten = dropped::downgrade_response(api.key(), version, body).expect("the version was dropped");
+    let rewritten =
+        removed_api_versions::downgrade_response(api.key(), version, body).expect("the version was removed");
     response_with_body(api, correlation_id, version, &rewritten)
 }
 

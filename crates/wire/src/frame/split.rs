@@ -152,13 +152,13 @@ impl FrameSplitter {
         while !target.is_empty() {
             let first = self.chunks.front_mut().expect("the bytes have arrived");
             let count = first.len().min(target.len());
-            let (now, later) = target.split_at_mut(count);
-            now.copy_from_slice(&first[..count]);
+            let (head, rest) = target.split_at_mut(count);
+            head.copy_from_slice(&first[..count]);
             first.advance(count);
             if first.is_empty() {
                 self.chunks.pop_front();
             }
-            target = later;
+            target = rest;
         }
     }
 }

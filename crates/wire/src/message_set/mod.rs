@@ -94,17 +94,17 @@ impl<'a> Iterator for Messages<'a> {
     type Item = Result<Message<'a>, BatchError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let mut ahead = self.rest.clone();
-        let offset = ahead.i64().ok()?;
-        let size = ahead.i32().ok()?;
+        let mut lookahead = self.rest.clone();
+        let offset = lookahead.i64().ok()?;
+        let size = lookahead.i32().ok()?;
         let message = if size < MIN_SIZE {
             Err(BatchError::BadLength { length: size })
         } else {
-            let body = ahead.take(size as usize).ok()?;
+            let body = lookahead.take(size as usize).ok()?;
             parse(offset, body, self.index)
         };
         self.index += 1;
-        self.rest = if message.is_ok() { ahead } else { Reader::new(&[]) };
+        self.rest = if message.is_ok() { lookahead } else { Reader::new(&[]) };
         Some(message)
     }
 }
@@ -160,13 +160,13 @@ impl<'a> MessageSet<'a> {
     /// Reads a set with at least one complete message. Fails if the decompressed messages take more than `max_size`
     /// bytes.
     pub fn open(bytes: &'a [u8], max_size: usize) -> Result<Self, BatchError> {
-        let bad = |problem| BatchError::BadRecord { index: 0, problem };
-        let first = messages(bytes).next().ok_or(bad("the message set is empty"))??;
+        let bad_record = |problem| BatchError::BadRecord { index: 0, problem };
+        let first = messages(bytes).next().ok_or(bad_record("the message set is empty"))??;
         let mut codec = Codec::None;
         for message in messages(bytes) {
             let message = message?;
             if message.magic != first.magic {
-                return Err(bad("the messages have different formats"));
+                return Err(bad_record("the messages have different formats"));
             }
             let unknown = BatchError::UnknownCodec { id: i16::from(message.attributes & 0x07) };
             codec = codec.max(message.codec().ok_or(unknown)?);
@@ -182,20 +182,22 @@ impl<'a> MessageSet<'a> {
             return Ok(set);
         }
         if messages(bytes).nth(1).is_some() {
-            return Err(bad("a compressed message must be the only one in its set"));
+            return Err(bad_record("a compressed message must be the only one in its set"));
         }
         if codec == Codec::Zstd {
-            return Err(bad("message sets do not support zstd"));
+            return Err(bad_record("message sets do not support zstd"));
         }
-        let value = first.value.ok_or(bad("the compressed message has no value"))?;
+        let value = first.value.ok_or(bad_record("the compressed message has no value"))?;
         let max_size = max_size.min(max_decompressed_size(value.len()));
         let decompress = if first.magic == 0 { Codec::decompress_format_0 } else { Codec::decompress };
         set.payload = Cow::Owned(decompress(codec, value, max_size).map_err(BatchError::Compression)?);
         set.log_append_time = (set.timestamp_type == TimestampType::LogAppendTime).then_some(first.timestamp);
-        let last = messages(&set.payload).last().ok_or(bad("the compressed message is empty"))??;
+        let last = messages(&set.payload).last().ok_or(bad_record("the compressed message is empty"))??;
         // Some clients always set the offset of the wrapper to 0.
         if set.magic == 1 && first.offset != 0 && first.offset < last.offset {
-            return Err(bad("the offset of the compressed message is lower than that of its last inner message"));
+            return Err(bad_record(
+                "the offset of the compressed message is lower than that of its last inner message",
+            ));
         }
         Ok(set)
     }
@@ -213,12 +215,12 @@ impl<'a> MessageSet<'a> {
     pub fn records(&self) -> impl Iterator<Item = Result<Record<'_>, BatchError>> {
         messages(&self.payload).zip(0..).map(|(message, index)| {
             let message = message?;
-            let bad = |problem| BatchError::BadRecord { index, problem };
+            let bad_record = |problem| BatchError::BadRecord { index, problem };
             if message.magic != self.magic {
-                return Err(bad("the format differs from that of the surrounding message"));
+                return Err(bad_record("the format differs from that of the surrounding message"));
             }
             if message.codec() != Some(Codec::None) && self.is_compressed() {
-                return Err(bad("compressed messages cannot be nested"));
+                return Err(bad_record("compressed messages cannot be nested"));
             }
             Ok(Record {
                 offset: index.into(),

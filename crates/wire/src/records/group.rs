@@ -17,7 +17,7 @@ const OFFSET_COMMIT_VALUE: i16 = 4;
 const OFFSET_COMMIT_VALUE_WITH_EXPIRY: i16 = 1;
 const GROUP_METADATA_VALUE: i16 = 3;
 /// The latest version of both values, and the only flexible one.
-const FLEXIBLE: i16 = 4;
+const FIRST_FLEXIBLE_VERSION: i16 = 4;
 const TOPIC_ID_TAG: u32 = 0;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -157,16 +157,16 @@ impl OffsetCommitValue {
 
     fn decode(value: &[u8]) -> Result<Self, DecodeError> {
         let mut value = Reader::new(value);
-        let version = version(&mut value)?;
+        let version = read_version(&mut value)?;
         let mut record = Self {
             offset: value.i64()?,
             leader_epoch: if version >= 3 { value.i32()? } else { -1 },
-            metadata: if version >= FLEXIBLE { value.compact_string()? } else { value.string()? }.into(),
+            metadata: if version >= FIRST_FLEXIBLE_VERSION { value.compact_string()? } else { value.string()? }.into(),
             commit_timestamp: value.i64()?,
             expire_timestamp: if version == 1 { value.i64()? } else { -1 },
             topic_id: Uuid::ZERO,
         };
-        if version >= FLEXIBLE {
+        if version >= FIRST_FLEXIBLE_VERSION {
             value.tagged_fields(|tag, field| {
                 if tag == TOPIC_ID_TAG {
                     record.topic_id = field.uuid()?;
@@ -198,8 +198,8 @@ impl GroupMetadataValue {
 
     fn decode(value: &[u8]) -> Result<Self, DecodeError> {
         let mut value = Reader::new(value);
-        let version = version(&mut value)?;
-        let record = if version >= FLEXIBLE {
+        let version = read_version(&mut value)?;
+        let record = if version >= FIRST_FLEXIBLE_VERSION {
             let record = Self {
                 protocol_type: value.compact_string()?.into(),
                 generation: value.i32()?,
@@ -277,9 +277,9 @@ impl MemberMetadata {
     }
 }
 
-fn version(value: &mut Reader<'_>) -> Result<i16, DecodeError> {
+fn read_version(value: &mut Reader<'_>) -> Result<i16, DecodeError> {
     let version = value.i16()?;
-    if (0..=FLEXIBLE).contains(&version) {
+    if (0..=FIRST_FLEXIBLE_VERSION).contains(&version) {
         Ok(version)
     } else {
         Err(DecodeError::Invalid { what: "version of a group record", value: i64::from(version) })
@@ -377,8 +377,8 @@ mod tests {
         }
         assert!(GroupRecord::decode(&parse_hex("0002000167"), Some(&parse_hex("0005"))).is_err());
         // The member count is larger than the input.
-        let false_count = parse_hex("000300000000000000000000000000000000000000000000007fffffff");
-        assert!(GroupRecord::decode(&parse_hex("0002000167"), Some(&false_count)).is_err());
+        let bogus_count = parse_hex("000300000000000000000000000000000000000000000000007fffffff");
+        assert!(GroupRecord::decode(&parse_hex("0002000167"), Some(&bogus_count)).is_err());
     }
 
     #[test]

@@ -155,7 +155,7 @@ pub struct BrokerRegistrationChangeRecord {
     pub broker_epoch: i64,
     /// 1 to fence the broker, -1 to unfence it, 0 for no change.
     pub fenced: i8,
-    /// 1 if the broker shuts down, 0 for no change.
+    /// 1 if the broker is in controlled shutdown, 0 for no change.
     pub in_controlled_shutdown: i8,
 }
 
@@ -615,7 +615,7 @@ mod tests {
     }
 
     #[test]
-    fn records_survive_encoding_and_truncated_ones_are_rejected() {
+    fn records_round_trip_and_truncated_ones_are_rejected() {
         let id = Uuid([7; 16]);
         let records = [
             MetadataRecord::RegisterBroker(RegisterBrokerRecord {

@@ -11,9 +11,9 @@ use crate::codec::{DecodeError, Reader, TaggedFields, Writer};
 use crate::records::group::TooLong;
 
 const TRANSACTION: i16 = 0;
-const NEWEST: i16 = 1;
+const LATEST_VERSION: i16 = 1;
 /// The first version with tagged fields.
-const FLEXIBLE: i16 = 1;
+const FIRST_FLEXIBLE_VERSION: i16 = 1;
 
 const PREVIOUS_PRODUCER_ID: u32 = 0;
 const NEXT_PRODUCER_ID: u32 = 1;
@@ -97,7 +97,7 @@ impl TransactionRecord {
 impl TransactionValue {
     fn encode(&self) -> Bytes {
         let mut out = Writer::with_capacity(64);
-        out.i16(NEWEST);
+        out.i16(LATEST_VERSION);
         out.i64(self.producer_id);
         out.i16(self.producer_epoch);
         out.i32(self.timeout_ms);
@@ -124,10 +124,10 @@ impl TransactionValue {
     fn decode(value: &[u8]) -> Result<Self, DecodeError> {
         let mut value = Reader::new(value);
         let version = value.i16()?;
-        if !(0..=NEWEST).contains(&version) {
+        if !(0..=LATEST_VERSION).contains(&version) {
             return Err(DecodeError::Invalid { what: "version of a transaction record", value: i64::from(version) });
         }
-        let is_flexible = version >= FLEXIBLE;
+        let is_flexible = version >= FIRST_FLEXIBLE_VERSION;
         let mut record = Self {
             producer_id: value.i64()?,
             previous_producer_id: -1,
@@ -286,12 +286,12 @@ mod tests {
         }
         assert!(TransactionRecord::decode(&parse_hex("0000000174"), Some(&parse_hex("0002"))).is_err());
         // The topic count is larger than the input, in both versions.
-        for false_count in
+        for bogus_count in
             ["0000000000000000000700010000ea60017fffffff", "0001000000000000000700010000ea6001ffffffff0f"]
         {
             assert!(
-                TransactionRecord::decode(&parse_hex("0000000174"), Some(&parse_hex(false_count))).is_err(),
-                "{false_count}"
+                TransactionRecord::decode(&parse_hex("0000000174"), Some(&parse_hex(bogus_count))).is_err(),
+                "{bogus_count}"
             );
         }
     }

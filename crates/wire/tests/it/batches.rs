@@ -27,7 +27,7 @@ fn the_other_codec_reads_our_batches() {
     for (codec, compression) in CODECS {
         for (seed, size) in RECORD_COUNTS.into_iter().enumerate() {
             let records = generate(seed as u64, size);
-            let set = RecordBatchDecoder::decode(&mut ours(&records, codec)).expect("a batch");
+            let set = RecordBatchDecoder::decode(&mut encode_ours(&records, codec)).expect("a batch");
             assert_eq!(set.compression, compression);
             assert_eq!(set.records, records, "{} x {size}", codec.name());
         }
@@ -64,14 +64,14 @@ fn uncompressed_batches_are_the_same_as_those_of_the_other_codec() {
         let mut theirs = BytesMut::new();
         let options = RecordEncodeOptions { version: 2, compression: Compression::None };
         RecordBatchEncoder::encode(&mut theirs, &records, &options).expect("encodable records");
-        assert_eq!(ours(&records, Codec::None), theirs, "{size} records");
+        assert_eq!(encode_ours(&records, Codec::None), theirs, "{size} records");
     }
 }
 
 #[test]
 fn patched_batches_keep_a_valid_crc() {
     let records = generate(9, 20);
-    let mut set = [ours(&records, Codec::Lz4), ours(&records, Codec::None)].concat();
+    let mut set = [encode_ours(&records, Codec::Lz4), encode_ours(&records, Codec::None)].concat();
     let first = BatchView::parse(&set).expect("a batch").size();
     patch(&mut set, 1_000_000_000_000, 77);
     patch(&mut set[first..], -1, -1);
@@ -85,7 +85,7 @@ fn patched_batches_keep_a_valid_crc() {
 const BASE_OFFSET: i64 = 100;
 const BASE_SEQUENCE: i32 = 7;
 
-fn ours(records: &[TheirRecord], codec: Codec) -> Bytes {
+fn encode_ours(records: &[TheirRecord], codec: Codec) -> Bytes {
     let first = &records[0];
     let mut builder = BatchBuilder::new(BatchOptions {
         base_offset: first.offset,

@@ -45,35 +45,35 @@ fn recorded_responses_of_apache_kafka_are_encoded_the_same() {
 fn versions() -> std::ops::RangeInclusive<i16> {
     let Versions { min, max } = Versions::of::<FetchResponse>();
     assert_eq!((min, max), (4, 18));
-    // Versions 0 to 3 are those that Apache Kafka 4 dropped.
+    // Versions 0 to 3 are those that Apache Kafka 4 removed.
     0..=max
 }
 
 /// Generates a response that uses all fields of `version`.
 fn generate(random: &mut Random, version: i16) -> FetchResponseBuilder {
-    let some = |random: &mut Random| random.percent(50);
+    let coin_flip = |random: &mut Random| random.percent(50);
     let mut topics = Vec::new();
     for topic in 0..random.below(3) {
         let mut id = [0; 16];
         random.fill(&mut id);
         let mut partitions = Vec::new();
         for partition in 0..random.below(4) {
-            let has_fields = version >= 12 && some(random);
+            let has_fields = version >= 12 && coin_flip(random);
             partitions.push(FetchedPartition {
                 partition: partition as i32,
                 error: ErrorCode::ALL[random.below(ErrorCode::ALL.len() as u64) as usize],
                 high_watermark: random.next_u64() as i64,
                 last_stable_offset: random.next_u64() as i64,
                 log_start_offset: if version >= 5 { random.next_u64() as i64 } else { -1 },
-                diverging_epoch: (has_fields && some(random))
+                diverging_epoch: (has_fields && coin_flip(random))
                     .then(|| EpochEnd { epoch: random.next_u32() as i32, end_offset: random.next_u64() as i64 }),
-                current_leader: (has_fields && some(random)).then(|| CurrentLeader {
+                current_leader: (has_fields && coin_flip(random)).then(|| CurrentLeader {
                     leader_id: random.below(9) as i32,
                     leader_epoch: random.next_u32() as i32,
                 }),
-                snapshot_id: (has_fields && some(random))
+                snapshot_id: (has_fields && coin_flip(random))
                     .then(|| EpochEnd { epoch: random.next_u32() as i32, end_offset: random.next_u64() as i64 }),
-                aborted_transactions: some(random).then(|| {
+                aborted_transactions: coin_flip(random).then(|| {
                     (0..random.below(3))
                         .map(|_| AbortedTransaction {
                             producer_id: random.next_u64() as i64,
@@ -100,7 +100,7 @@ fn generate(random: &mut Random, version: i16) -> FetchResponseBuilder {
     let endpoints = if version >= 16 { random.below(3) } else { 0 };
     FetchResponseBuilder {
         throttle_time_ms: random.below(100) as i32,
-        error: if version >= 7 && some(random) { ErrorCode::InvalidFetchSessionEpoch } else { ErrorCode::None },
+        error: if version >= 7 && coin_flip(random) { ErrorCode::InvalidFetchSessionEpoch } else { ErrorCode::None },
         session_id: if version >= 7 { random.next_u32() as i32 } else { 0 },
         topics,
         node_endpoints: (0..endpoints)
@@ -108,7 +108,7 @@ fn generate(random: &mut Random, version: i16) -> FetchResponseBuilder {
                 node_id: id as i32,
                 host: format!("host-{id}"),
                 port: 9092,
-                rack: some(random).then(|| "rack".to_owned()),
+                rack: coin_flip(random).then(|| "rack".to_owned()),
             })
             .collect(),
     }

@@ -51,7 +51,7 @@ fn response_version(recorded: &RecordedFrame) -> i16 {
 }
 
 #[test]
-fn recorded_frames_survive_decoding_and_encoding() {
+fn recorded_frames_round_trip() {
     let mut round_trip = RoundTrip { frames: frames(), checked: 0 };
     visit(&mut round_trip);
     assert_eq!(round_trip.checked, round_trip.frames.len(), "a recorded API is missing in apis.rs");

@@ -111,7 +111,7 @@ fn conversion_stops_at_the_first_zstd_batch() {
 }
 
 #[test]
-fn a_truncated_message_stands_for_batches_without_convertible_records() {
+fn batches_without_convertible_records_become_a_truncated_message() {
     let options = BatchOptions { control: true, ..BatchOptions::default() };
     let converted = down_convert(&batch(options, &["marker"]), 1, 0).expect("a message set");
     assert_eq!((converted.len(), is_torn(&converted), messages(&converted).count()), (12, true, 0));

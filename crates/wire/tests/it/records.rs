@@ -8,7 +8,7 @@ use shore_wire::records::group::GroupRecord;
 use shore_wire::records::metadata::MetadataRecord;
 use shore_wire::records::transaction::TransactionRecord;
 
-use crate::vectors::{Content, named_values, vectors};
+use crate::vectors::{Content, check_named_values, vectors};
 
 /// Metadata records that are not supported because they belong to security features or to ZooKeeper.
 const UNSUPPORTED: [&str; 9] = [
@@ -43,11 +43,11 @@ fn metadata_records_match_apache_kafkas_encoding() {
                 unsupported.insert(name.clone());
                 continue;
             };
-            assert!((0..value.len()).all(|end| MetadataRecord::decode(&value[..end]).is_err()), "{label} cut short");
+            assert!((0..value.len()).all(|end| MetadataRecord::decode(&value[..end]).is_err()), "{label} truncated");
             let encoded = record.encode();
             assert_eq!(MetadataRecord::decode(&encoded).as_ref(), Ok(&record), "{label}");
             if content != Content::Default {
-                fields += named_values(&format!("{record:?}"), &label);
+                fields += check_named_values(&format!("{record:?}"), &label);
             }
             let is_complete =
                 content == Content::Default || !WITH_IGNORED_FIELDS.iter().any(|(ignored, _)| *ignored == name);
@@ -100,14 +100,14 @@ fn compare<R: PartialEq + std::fmt::Debug>(
     let key = [&record_type.to_be_bytes(), &**key].concat();
     let tombstone = decode(&key, None);
     assert_eq!(encode(&tombstone), (key.clone().into(), None), "{name}: a tombstone");
-    assert!(named_values(&format!("{tombstone:?}"), name) >= 1, "{tombstone:?}");
+    assert!(check_named_values(&format!("{tombstone:?}"), name) >= 1, "{tombstone:?}");
 
     let (mut written, mut only_read) = (0, BTreeSet::new());
     for ((version, _, content), bytes) in values {
         let label = format!("{name} v{version} {content:?}");
         let value = [&version.to_be_bytes(), &*bytes].concat();
         let record = decode(&key, Some(&value));
-        let named = named_values(&format!("{record:?}"), &label);
+        let named = check_named_values(&format!("{record:?}"), &label);
         assert!(content == Content::Default || named >= 4, "{label}: {record:?}");
         let (encoded_key, encoded) = encode(&record);
         let encoded = encoded.expect("a value");

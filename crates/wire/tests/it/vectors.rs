@@ -20,10 +20,10 @@ use crate::recorded::parse_hex;
 fn requests_and_responses_match_apache_kafkas_encoding() {
     let mut comparison = Comparison::default();
     visit(&mut comparison);
-    let Comparison { checked, fields, dropped } = comparison;
+    let Comparison { checked, fields, removed } = comparison;
     assert!(checked >= 600, "only {checked} messages");
     assert!(fields >= 2_000, "only {fields} fields");
-    assert!(dropped >= 100, "only {dropped} messages in versions that Apache Kafka 4 dropped");
+    assert!(removed >= 100, "only {removed} messages in versions that Apache Kafka 4 removed");
 }
 
 #[derive(Default)]
@@ -32,8 +32,8 @@ struct Comparison {
     checked: usize,
     /// The number of fields whose value was checked.
     fields: usize,
-    /// The number of messages in versions that Apache Kafka 4 dropped.
-    dropped: usize,
+    /// The number of messages in versions that Apache Kafka 4 removed.
+    removed: usize,
 }
 
 impl Visitor for Comparison {
@@ -58,16 +58,18 @@ impl Visitor for Comparison {
             let label = format!("{api} v{version} {direction} {content:?}");
             if version < versions.min && !NOT_CONVERTED.contains(&api) {
                 match &*direction {
-                    "request" => self.fields += check_dropped_request::<Q>(&label, version, content, bytes.clone()),
+                    "request" => {
+                        self.fields += check_removed_version_request::<Q>(&label, version, content, bytes.clone())
+                    }
                     _ => {
                         // Messages without nullable fields have no `Nulls` vector.
                         let kept = [content, Content::Filled]
                             .into_iter()
                             .find_map(|content| vectors.get(&(versions.min, direction.clone(), content)).cloned());
-                        check_dropped_response::<S>(&label, version, versions.min, kept.expect(&label), &bytes);
+                        check_removed_version_response::<S>(&label, version, versions.min, kept.expect(&label), &bytes);
                     }
                 }
-                self.dropped += 1;
+                self.removed += 1;
             }
             if versions.contains(version) {
                 self.fields += match &*direction {
@@ -96,10 +98,10 @@ fn check<M: KafkaMessage + PartialEq + Debug>(label: &str, version: i16, content
     let version = ApiVersion::new(version);
     let message = M::decode_from_bytes(bytes.clone(), version, DecodeLimits::default()).expect(label);
     assert_eq!(message.encode_to_bytes(version).expect(label), bytes, "{label}");
-    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), label) }
+    if content == Content::Default { 0 } else { check_named_values(&format!("{message:?}"), label) }
 }
 
-/// Fields whose name here differs from the one in Messages.java: the name here, then the name there.
+/// Fields that are named differently in Messages.java, as pairs of our name and the Java name.
 const RENAMED: [(&str, &str); 12] = [
     ("generationidormemberepoch", "generationid"),
     ("commitoffset", "offset"),
@@ -115,28 +117,33 @@ const RENAMED: [(&str, &str); 12] = [
     ("topic", "topicname"),
 ];
 
-/// APIs with dropped versions that this crate does not convert. The broker handles ListOffsets 0 itself.
+/// APIs with removed versions that this crate does not convert. The broker handles ListOffsets 0 itself.
 /// WriteTxnMarkers 0 is not supported, because only brokers sent it.
 const NOT_CONVERTED: [ApiKey; 2] = [ApiKey::ListOffsets, ApiKey::WriteTxnMarkers];
 
-/// Decodes a request in a version that Apache Kafka 4 dropped. Returns the number of fields whose value was checked.
-fn check_dropped_request<M: KafkaRequest + Debug>(label: &str, version: i16, content: Content, bytes: Bytes) -> usize {
+/// Decodes a request in a version that Apache Kafka 4 removed. Returns the number of fields whose value was checked.
+fn check_removed_version_request<M: KafkaRequest + Debug>(
+    label: &str,
+    version: i16,
+    content: Content,
+    bytes: Bytes,
+) -> usize {
     for end in 0..bytes.len() {
         assert!(decode_request::<M>(bytes.slice(..end), version).is_err(), "{label} of {end} bytes");
     }
     let message: M = decode_request(bytes, version).expect(label);
-    if content == Content::Default { 0 } else { named_values(&format!("{message:?}"), label) }
+    if content == Content::Default { 0 } else { check_named_values(&format!("{message:?}"), label) }
 }
 
-/// Decodes the response `kept` in version `min` and encodes it in `version`, which Apache Kafka 4 dropped. The values
+/// Decodes the response `kept` in version `min` and encodes it in `version`, which Apache Kafka 4 removed. The values
 /// are derived from the field names in both versions, so the result must equal `bytes`.
-fn check_dropped_response<M: KafkaResponse>(label: &str, version: i16, min: i16, kept: Bytes, bytes: &[u8]) {
+fn check_removed_version_response<M: KafkaResponse>(label: &str, version: i16, min: i16, kept: Bytes, bytes: &[u8]) {
     let message = M::decode_from_bytes(kept, ApiVersion::new(min), DecodeLimits::default()).expect(label);
     let frame = encode_response(7, version, &message).expect(label).body();
     let (head, body) = frame.split_at(4);
     let mut expected = bytes.to_vec();
     if label == "DescribeConfigs v0 response Filled" || label == "DescribeConfigs v0 response Nulls" {
-        // Apache Kafka 3.9 always returns is_default = false, see dropped.rs.
+        // Apache Kafka 3.9 always returns is_default = false, see removed_api_versions.rs.
         let at = expected.len() - 2;
         assert_eq!(std::mem::take(&mut expected[at]), 1, "{label}");
     }
@@ -145,14 +152,14 @@ fn check_dropped_response<M: KafkaResponse>(label: &str, version: i16, min: i16,
 
 /// Checks that the values in the debug output of a message are derived from the field names, or defaults. Returns the
 /// number of checked values.
-pub fn named_values(text: &str, label: &str) -> usize {
+pub fn check_named_values(text: &str, label: &str) -> usize {
     let mut count = 0;
-    let pieces: Vec<&str> = text.split(": ").collect();
-    for pair in pieces.windows(2) {
+    let parts: Vec<&str> = text.split(": ").collect();
+    for pair in parts.windows(2) {
         let [before, after] = pair else { unreachable!("a window of two") };
         let name = before.rsplit([' ', '(']).next().unwrap_or_default().replace('_', "");
         let value = after.trim_start_matches("Some(").trim_start_matches('[');
-        let other_name = RENAMED.iter().find(|(here, _)| *here == name).map(|(_, there)| *there);
+        let other_name = RENAMED.iter().find(|(our_name, _)| *our_name == name).map(|(_, java_name)| *java_name);
         match is_derived_from(value, &name) {
             Some(true) => count += 1,
             Some(false) => {
@@ -190,7 +197,7 @@ fn is_derived_from(value: &str, name: &str) -> Option<bool> {
 fn fnv1a(name: &str) -> i64 {
     let hash = name
         .bytes()
-        .fold(0xcbf2_9ce4_8422_2325, |hash: u64, letter| (hash ^ u64::from(letter)).wrapping_mul(0x0100_0000_01b3));
+        .fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3));
     (hash & i64::MAX as u64 | 1) as i64
 }
 

@@ -9,7 +9,7 @@ export type OffsetsByTopicPartition = Offsets;
 export type TopicPartitionOffset = TopicPartition & PartitionOffset;
 export type TopicPartitionOffsetAndMetadata = TopicPartitionOffset & { metadata?: string | null };
 
-/** An array stands for several headers with the same name. */
+/** An array represents several headers with the same name. */
 export interface IHeaders {
   [name: string]: Buffer | string | (Buffer | string)[] | undefined;
 }

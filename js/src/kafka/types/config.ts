@@ -3,7 +3,7 @@ import type { Logger, logCreator, logLevel } from '../logger.js';
 
 /** All times are milliseconds on the cluster's clock. */
 export interface KafkaConfig {
-  /** Any address leads to the cluster of this process. */
+  /** Ignored: every address connects to the cluster in this process. */
   brokers: string[] | BrokersFunction;
   /** Also the name of these clients in actions, such as `cut-link from=shop to=1`. */
   clientId?: string;
@@ -13,7 +13,7 @@ export interface KafkaConfig {
   retry?: RetryOptions;
   logLevel?: logLevel;
   logCreator?: logCreator;
-  /** Refused, like `sasl` and `socketFactory`: there is no network within a process. */
+  /** Unsupported, like `sasl` and `socketFactory`: there is no network within a process. */
   ssl?: any;
   sasl?: SASLOptions | Mechanism;
   socketFactory?: ISocketFactory;
@@ -36,7 +36,7 @@ export interface RetryOptions {
   restartOnFailure?: (error: Error) => Promise<boolean>;
 }
 
-// The types of the refused options. Programs that set them only in production still compile.
+// The types of the unsupported options. Programs that set them only in production still compile.
 
 export type ISocketFactory = (args: ISocketFactoryArgs) => any;
 export type ISocketFactoryArgs = { host: string; port: number; ssl: any; onConnect: () => void };

@@ -57,7 +57,7 @@ export type EachMessageHandler = (payload: EachMessagePayload) => Promise<void>;
 export type EachBatchHandler = (payload: EachBatchPayload) => Promise<void>;
 
 interface HandlerPayload {
-  /** Rejects if the group rebalances. Heartbeats are sent in any case, also while a handler is busy. */
+  /** Rejects if the group rebalances. Heartbeats are sent regardless, even while a handler is busy. */
   heartbeat(): Promise<void>;
   /** Pauses the partition, and returns a function that resumes it. */
   pause(): () => void;
@@ -74,7 +74,7 @@ export interface EachBatchPayload extends HandlerPayload {
   commitOffsetsIfNecessary(offsets?: Offsets): Promise<void>;
   uncommittedOffsets(): Offsets;
   isRunning(): boolean;
-  /** Whether a seek has made the batch out of date. */
+  /** Whether a seek has made the batch stale. */
   isStale(): boolean;
 }
 

@@ -45,7 +45,7 @@ export interface Message {
 }
 
 interface SendOptions {
-  /** -1: all in-sync replicas, 1: the leader, 0: nobody has to acknowledge the messages. */
+  /** -1: all in-sync replicas, 1: the leader, 0: no acknowledgement. */
   acks?: number;
   /** How long the leader may wait for its followers. */
   timeout?: number;
@@ -68,7 +68,7 @@ export interface RecordMetadata {
   timestamp?: string;
 }
 
-/** Makes a function that chooses the partition of a message. */
+/** Creates a function that chooses the partition of a message. */
 export type ICustomPartitioner = () => (args: PartitionerArgs) => number;
 export type PartitionerArgs = { topic: string; partitionMetadata: PartitionMetadata[]; message: Message };
 export type { ICustomPartitioner as DefaultPartitioner, ICustomPartitioner as LegacyPartitioner };

@@ -1,7 +1,7 @@
 //! A large group takes time linear in the number of its members.
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Wall};
+use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{HeartbeatRequest, JoinGroupRequest, SyncGroupRequest};
@@ -22,7 +22,7 @@ fn five_thousand_members_join_in_one_generation() {
         ..GroupConfig::default()
     };
     let mut groups = GroupCoordinator::new(config, Random::stream(1, "members"));
-    let (mut now, wall) = (Instant::ZERO, Wall::from_millis(1));
+    let (mut now, wall) = (Instant::ZERO, WallTime::from_millis(1));
     groups.begin_load(0);
     groups.finish_load(now, wall, 0);
     let mut protocol = JoinGroupRequestProtocol::default();
@@ -89,7 +89,7 @@ fn caller(request: u64, version: i16) -> Caller<'static> {
 }
 
 /// All responses, after all writes have succeeded.
-fn responses(groups: &mut GroupCoordinator, now: Instant, wall: Wall) -> Vec<GroupResponse> {
+fn responses(groups: &mut GroupCoordinator, now: Instant, wall: WallTime) -> Vec<GroupResponse> {
     let mut responses = Vec::new();
     while let Some(output) = groups.poll() {
         match output {

@@ -1,15 +1,15 @@
 //! Tests of the group coordinator: transcripts, a large group, and randomized tests.
 
+mod formatting;
 mod large;
 mod names;
 mod requests;
-mod show;
 mod simulation;
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Wall};
+use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::{frame, messages};
@@ -20,8 +20,8 @@ use super::input::{Caller, Producer, Topics};
 use super::output::{GroupMarker, GroupOutput, WriteId};
 use crate::api::{GroupRequest, RequestId};
 use crate::transcript::Line;
+use formatting::{format_event, format_record, format_response, format_view};
 use names::{Names, id_of, name_of};
-use show::{show_event, show_record, show_response, show_view};
 
 /// One file per subject. `##` begins a scenario with a new coordinator.
 const TRANSCRIPTS: &[(&str, &str)] = &[
@@ -44,11 +44,11 @@ const TRANSCRIPTS: &[(&str, &str)] = &[
 
 #[test]
 fn transcripts_match() {
-    crate::transcript::check_all::<Bench>(TRANSCRIPTS);
+    crate::transcript::check_all::<Harness>(TRANSCRIPTS);
 }
 
 /// A coordinator and its log. Time moves only with `advance`.
-struct Bench {
+struct Harness {
     config: GroupConfig,
     groups: GroupCoordinator,
     now: Instant,
@@ -56,9 +56,9 @@ struct Bench {
     requests: BTreeMap<RequestId, (String, ApiKey, i16)>,
     next_request: u64,
     /// Entries whose writes succeeded. A restart loads them.
-    log: Vec<Logged>,
+    log: Vec<LogEntry>,
     /// After `hold`: writes in flight, until `written` or `fail`.
-    writes: Vec<(WriteId, Vec<Logged>)>,
+    writes: Vec<(WriteId, Vec<LogEntry>)>,
     /// Names of the markers. Their `slot` is the index.
     markers: Vec<String>,
     hold: bool,
@@ -68,22 +68,22 @@ struct Bench {
 
 /// An entry of a partition's log.
 #[derive(Clone)]
-enum Logged {
+enum LogEntry {
     Record { producer_id: Option<i64>, key: Bytes, value: Option<Bytes> },
     Marker { producer_id: i64, commit: bool },
 }
 
 /// All topics whose name is one letter, with three partitions each. `t'` is the id of another topic named `t`.
-struct Letters(Vec<String>);
+struct LetterTopics(Vec<String>);
 
-impl Topics for Letters {
+impl Topics for LetterTopics {
     fn topic_id(&self, name: &str) -> Option<shore_base::Uuid> {
-        self.0.iter().any(|there| there == name).then(|| shore_base::Uuid(id_of(name).to_bytes()))
+        self.0.iter().any(|topic| topic == name).then(|| shore_base::Uuid(id_of(name).to_bytes()))
     }
 
     fn topic_name(&self, id: shore_base::Uuid) -> Option<&str> {
         let name = name_of(shore_wire::messages::Uuid::from_bytes(id.0));
-        self.0.iter().find(|there| **there == name.trim_end_matches('\'')).map(String::as_str)
+        self.0.iter().find(|topic| **topic == name.trim_end_matches('\'')).map(String::as_str)
     }
 
     fn has_partition(&self, name: &str, partition: i32) -> bool {
@@ -91,13 +91,13 @@ impl Topics for Letters {
     }
 }
 
-fn letters(deleted: &[String]) -> Letters {
-    Letters(('a'..='z').map(String::from).filter(|name| !deleted.contains(name)).collect())
+fn letter_topics(deleted: &[String]) -> LetterTopics {
+    LetterTopics(('a'..='z').map(String::from).filter(|name| !deleted.contains(name)).collect())
 }
 
-const WALL: Wall = Wall::from_millis(1_000_000);
+const WALL: WallTime = WallTime::from_millis(1_000_000);
 
-impl crate::transcript::Bench for Bench {
+impl crate::transcript::Harness for Harness {
     /// Options: `delay=` (initial rebalance delay in ms), `size=` (group.max.size), `retention=` (in minutes).
     fn new(options: &str) -> Self {
         let options = Line::parse(options);
@@ -108,7 +108,7 @@ impl crate::transcript::Bench for Bench {
             offsets_topic_partitions: 1,
             ..GroupConfig::default()
         };
-        let mut bench = Self {
+        let mut harness = Self {
             groups: GroupCoordinator::new(config.clone(), Random::stream(1, "members")),
             config,
             now: Instant::ZERO,
@@ -121,11 +121,11 @@ impl crate::transcript::Bench for Bench {
             hold: false,
             deleted: Vec::new(),
         };
-        bench.load();
-        bench
+        harness.load();
+        harness
     }
 
-    fn play(&mut self, text: &str) -> Vec<String> {
+    fn execute(&mut self, text: &str) -> Vec<String> {
         let line = Line::parse(text);
         let (now, wall) = (self.now, self.wall());
         if let Some((api, version, frame)) = requests::request(&line, &self.names) {
@@ -186,8 +186,8 @@ impl crate::transcript::Bench for Bench {
     }
 }
 
-impl Bench {
-    fn wall(&self) -> Wall {
+impl Harness {
+    fn wall(&self) -> WallTime {
         WALL.at(self.now)
     }
 
@@ -195,10 +195,10 @@ impl Bench {
         self.groups.begin_load(0);
         for logged in &self.log {
             match logged {
-                Logged::Record { producer_id, key, value } => {
+                LogEntry::Record { producer_id, key, value } => {
                     self.groups.apply(0, *producer_id, key, value.as_deref()).expect("our own record");
                 }
-                Logged::Marker { producer_id, commit } => self.groups.apply_marker(0, *producer_id, *commit),
+                LogEntry::Marker { producer_id, commit } => self.groups.apply_marker(0, *producer_id, *commit),
             }
         }
         self.groups.finish_load(self.now, self.wall(), 0);
@@ -209,7 +209,7 @@ impl Bench {
         let (head, body) = frame::decode_request_head(&frame).expect("our own frame");
         let client_id = head.client_id.unwrap_or_default();
         let caller = Caller { request, version, client_id: &client_id, client_host: "127.0.0.1" };
-        let topics = letters(&self.deleted);
+        let topics = letter_topics(&self.deleted);
         let groups = &mut self.groups;
         macro_rules! serve {
             ($request:ident) => {{
@@ -261,15 +261,15 @@ impl Bench {
                     let producer_id = producer.map(|producer| producer.id);
                     for (key, value) in &records {
                         let of = producer_id.map_or_else(String::new, |id| format!(" by {id}"));
-                        writes.push(show_record(key, value.as_deref(), &mut self.names) + &of);
+                        writes.push(format_record(key, value.as_deref(), &mut self.names) + &of);
                     }
-                    let logged = |(key, value)| Logged::Record { producer_id, key, value };
+                    let logged = |(key, value)| LogEntry::Record { producer_id, key, value };
                     self.write(write, records.into_iter().map(logged).collect());
                 }
                 GroupOutput::AppendMarker { marker, write } => {
                     let GroupMarker { producer_id, commit, .. } = marker;
                     writes.push(format!("log {} of {producer_id}", if commit { "commit" } else { "abort" }));
-                    self.write(write, vec![Logged::Marker { producer_id, commit }]);
+                    self.write(write, vec![LogEntry::Marker { producer_id, commit }]);
                 }
                 GroupOutput::MarkerWritten { slot, result, .. } => {
                     let result = result.err().map_or("ok", ErrorCode::name);
@@ -281,7 +281,7 @@ impl Bench {
                         response.encode(1, version).unwrap_or_else(|error| panic!("{api:?} v{version}: {error}"));
                     responses.push((name, api, version, frame.body()));
                 }
-                GroupOutput::Event(event) => events.push(show_event(&event, &mut self.names)),
+                GroupOutput::Event(event) => events.push(format_event(&event, &mut self.names)),
             }
         }
         for group in self.groups.shards.values().flat_map(|shard| shard.groups.values()) {
@@ -290,13 +290,13 @@ impl Bench {
         responses.sort_by(|left, right| left.0.cmp(&right.0));
         let mut lines = events;
         for (name, api, version, frame) in responses {
-            lines.push(format!("{name} {}", show_response(api, version, frame, &mut self.names)));
+            lines.push(format!("{name} {}", format_response(api, version, frame, &mut self.names)));
         }
         lines.extend(writes);
         lines
     }
 
-    fn write(&mut self, write: WriteId, logged: Vec<Logged>) {
+    fn write(&mut self, write: WriteId, logged: Vec<LogEntry>) {
         if self.hold {
             self.writes.push((write, logged));
         } else {
@@ -307,6 +307,6 @@ impl Bench {
 
     fn views(&mut self) -> Vec<String> {
         let views = self.groups.view();
-        views.iter().map(|view| show_view(view, &mut self.names)).collect()
+        views.iter().map(|view| format_view(view, &mut self.names)).collect()
     }
 }

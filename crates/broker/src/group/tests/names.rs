@@ -12,10 +12,10 @@ pub struct Names {
 impl Names {
     /// The member id for a short name. `-` is the empty id, and other text stays as it is.
     pub fn id(&self, alias: &str) -> StrBytes {
-        let known = self.ids.iter().find(|(name, _)| name == alias);
+        let member_id = self.ids.iter().find(|(name, _)| name == alias);
         match alias {
             "-" => StrBytes::default(),
-            _ => known.map_or(alias, |(_, id)| id).into(),
+            _ => member_id.map_or(alias, |(_, id)| id).into(),
         }
     }
 
@@ -24,7 +24,7 @@ impl Names {
         if id.is_empty() {
             return "-".to_owned();
         }
-        if let Some((alias, _)) = self.ids.iter().find(|(_, known)| known == id) {
+        if let Some((alias, _)) = self.ids.iter().find(|(_, member_id)| member_id == id) {
             return alias.clone();
         }
         match id.len().checked_sub(37).map(|at| id.split_at(at)) {

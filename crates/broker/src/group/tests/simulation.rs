@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{Duration, Instant, Random, Wall};
+use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::leave_group_request::MemberIdentity;
@@ -25,7 +25,7 @@ use crate::api::RequestId;
 
 const SEEDS: u64 = 60;
 const STEPS: u32 = 400;
-const WALL: Wall = Wall::from_millis(1_000_000);
+const WALL: WallTime = WallTime::from_millis(1_000_000);
 const SESSION_MS: u64 = 10_000;
 const REBALANCE_MS: u64 = 20_000;
 
@@ -58,7 +58,7 @@ struct Client {
     member: String,
     generation: i32,
     /// The members of the group, if this client leads it.
-    leads: Option<Vec<String>>,
+    led_members: Option<Vec<String>>,
     /// The request that the client waits for.
     request: Option<RequestId>,
     has_assignment: bool,
@@ -118,7 +118,7 @@ impl Simulation {
         simulation
     }
 
-    fn wall(&self) -> Wall {
+    fn wall(&self) -> WallTime {
         WALL.at(self.now)
     }
 
@@ -146,14 +146,14 @@ impl Simulation {
 
     fn act(&mut self, client: usize) {
         let choice = self.random.below(100);
-        let now = &self.clients[client];
-        if now.request.is_some() {
+        let state = &self.clients[client];
+        if state.request.is_some() {
             return;
         }
         match choice {
-            _ if now.member.is_empty() || now.generation == 0 => self.join(client),
+            _ if state.member.is_empty() || state.generation == 0 => self.join(client),
             0..10 => self.join(client),
-            10..50 if !now.has_assignment => self.sync(client),
+            10..50 if !state.has_assignment => self.sync(client),
             50..75 => self.heartbeat(client),
             75..80 => self.leave(client),
             _ => self.commit(client),
@@ -166,7 +166,7 @@ impl Simulation {
         &mut self,
         client: usize,
         purpose: Purpose,
-        send: impl FnOnce(&mut GroupCoordinator, Instant, Wall, &Caller<'_>),
+        send: impl FnOnce(&mut GroupCoordinator, Instant, WallTime, &Caller<'_>),
     ) {
         let request = RequestId(self.next_request);
         self.next_request += 1;
@@ -202,7 +202,7 @@ impl Simulation {
         request.member_id = member.as_str().into();
         request.generation_id = generation;
         request.group_instance_id = instance.as_deref().map(Into::into);
-        for other in self.clients[client].leads.iter().flatten() {
+        for other in self.clients[client].led_members.iter().flatten() {
             let mut assignment = SyncGroupRequestAssignment::default();
             assignment.member_id = other.as_str().into();
             assignment.assignment = Bytes::from(format!("{generation}/{other}"));
@@ -296,10 +296,10 @@ impl Simulation {
                     let member = self.clients[client].member.clone();
                     if is_waiting && !self.is_replaced(client) {
                         let expected = format!("{generation}/{member}");
-                        let got = std::str::from_utf8(&response.assignment).expect("our own assignment");
+                        let actual = std::str::from_utf8(&response.assignment).expect("our own assignment");
                         // A restarted static member keeps the assignment of its old member id.
-                        let of_old_self = self.clients[client].instance.is_some();
-                        assert!(got == expected || got.is_empty() || of_old_self, "seed {}: {got}", self.seed);
+                        let is_static = self.clients[client].instance.is_some();
+                        assert!(actual == expected || actual.is_empty() || is_static, "seed {}: {actual}", self.seed);
                         self.clients[client].has_assignment = true;
                     }
                 }
@@ -337,7 +337,7 @@ impl Simulation {
             ErrorCode::None => {}
             ErrorCode::RebalanceInProgress => {
                 self.clients[client].has_assignment = false;
-                self.clients[client].leads = None;
+                self.clients[client].led_members = None;
                 self.join(client);
             }
             ErrorCode::UnknownMemberId | ErrorCode::FencedInstanceId => {
@@ -353,24 +353,24 @@ impl Simulation {
         let members: Vec<String> = response.members.iter().map(|member| member.member_id.to_string()).collect();
         let error = ErrorCode::from_code(response.error_code).expect("a known error");
         if error == ErrorCode::None {
-            let leads = response.leader == response.member_id;
-            assert!(leads || members.is_empty(), "seed {}: only the leader gets the members", self.seed);
+            let is_leader = response.leader == response.member_id;
+            assert!(is_leader || members.is_empty(), "seed {}: only the leader gets the members", self.seed);
             // A restarted static member may get its old member id as leader, so only the protocol is compared.
             let leader = (response.leader.to_string(), response.protocol_name.as_deref().unwrap_or("").to_owned());
-            let known = self.generations.entry(response.generation_id).or_insert_with(|| leader.clone());
-            assert_eq!(known.1, leader.1, "seed {}: one protocol per generation", self.seed);
+            let recorded = self.generations.entry(response.generation_id).or_insert_with(|| leader.clone());
+            assert_eq!(recorded.1, leader.1, "seed {}: one protocol per generation", self.seed);
         }
         if !is_waiting {
             return;
         }
         let state = &mut self.clients[client];
         state.has_assignment = false;
-        state.leads = None;
+        state.led_members = None;
         match error {
             ErrorCode::None => {
                 state.member = response.member_id.to_string();
                 state.generation = response.generation_id;
-                state.leads = (!members.is_empty()).then_some(members);
+                state.led_members = (!members.is_empty()).then_some(members);
             }
             ErrorCode::MemberIdRequired => state.member = response.member_id.to_string(),
             ErrorCode::UnknownMemberId | ErrorCode::FencedInstanceId | ErrorCode::NotCoordinator => {
@@ -401,12 +401,12 @@ impl Simulation {
         self.now = until;
     }
 
-    fn finish_writes(&mut self, safe: bool) {
+    fn finish_writes(&mut self, succeeds: bool) {
         for (write, records) in std::mem::take(&mut self.writes) {
-            if safe {
+            if succeeds {
                 self.log.extend(records);
             }
-            let result = if safe { Ok(()) } else { Err(ErrorCode::KafkaStorageError) };
+            let result = if succeeds { Ok(()) } else { Err(ErrorCode::KafkaStorageError) };
             self.groups.finish_write(self.now, self.wall(), write, result);
         }
         self.drain();
@@ -443,12 +443,12 @@ impl Simulation {
         for (partition, acknowledged) in &self.acknowledged {
             let latest = offsets.get(partition).copied();
             let open = self.open_commits.get(partition);
-            let explained =
+            let is_expected =
                 latest == Some(*acknowledged) || latest.is_some_and(|at| open.is_some_and(|open| open.contains(&at)));
             // A newer commit may have been written although its response was lost.
-            let lost = latest.is_some_and(|at| at > *acknowledged);
+            let is_newer = latest.is_some_and(|at| at > *acknowledged);
             assert!(
-                explained || lost,
+                is_expected || is_newer,
                 "seed {}: {acknowledged} was acknowledged, but the group has {latest:?}",
                 self.seed
             );

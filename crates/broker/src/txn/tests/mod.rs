@@ -5,14 +5,14 @@
 //! `v=`. `marked` reports the results of all markers; `marked t:0=NOT_ENOUGH_REPLICAS` reports an error for partition 0
 //! of topic `t`.
 
-mod show;
+mod formatting;
 mod simulation;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Wall};
+use shore_base::{Duration, Instant, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame;
@@ -23,8 +23,8 @@ use shore_wire::records::transaction::TransactionRecord;
 use super::{Markers, TransactionState, TxnConfig, TxnCoordinator, TxnEvent, TxnOutput};
 use crate::api::RequestId;
 use crate::group::{Records, WriteId};
-use crate::transcript::{Bench as _, Line};
-use show::{error, show_event, show_markers, show_record, show_response};
+use crate::transcript::{Harness as _, Line};
+use formatting::{error, format_event, format_markers, format_record, format_response};
 
 /// One file per subject. `##` begins a scenario with a new coordinator.
 const TRANSCRIPTS: &[(&str, &str)] = &[
@@ -40,7 +40,7 @@ const TRANSCRIPTS: &[(&str, &str)] = &[
 
 #[test]
 fn transcripts_match() {
-    crate::transcript::check_all::<Bench>(TRANSCRIPTS);
+    crate::transcript::check_all::<Harness>(TRANSCRIPTS);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn every_transition_is_one_that_kafka_allows() {
     }
     for (next, before) in allowed {
         for state in all {
-            assert_eq!(state.may_become(*next), before.contains(&state), "{state:?} to {next:?}");
+            assert_eq!(state.can_transition_to(*next), before.contains(&state), "{state:?} to {next:?}");
         }
     }
 }
@@ -91,7 +91,7 @@ fn load(transactions: &mut TxnCoordinator, log: &Records, epoch: i32, now: Insta
 }
 
 /// A coordinator and its log. Time moves only with `advance`.
-struct Bench {
+struct Harness {
     transactions: TxnCoordinator,
     epoch: i32,
     now: Instant,
@@ -106,17 +106,17 @@ struct Bench {
     markers: Vec<Markers>,
 }
 
-const WALL: Wall = Wall::from_millis(1_000_000);
+const WALL: WallTime = WallTime::from_millis(1_000_000);
 
 fn config() -> TxnConfig {
     TxnConfig { partitions: 1, ..TxnConfig::default() }
 }
 
-impl crate::transcript::Bench for Bench {
+impl crate::transcript::Harness for Harness {
     /// Options: `ids=` is the number of unused producer ids.
     fn new(options: &str) -> Self {
         let options = Line::parse(options);
-        let mut bench = Self {
+        let mut harness = Self {
             transactions: TxnCoordinator::new(config()),
             epoch: 1,
             now: Instant::ZERO,
@@ -128,11 +128,11 @@ impl crate::transcript::Bench for Bench {
             hold: false,
             markers: Vec::new(),
         };
-        bench.load();
-        bench
+        harness.load();
+        harness
     }
 
-    fn play(&mut self, text: &str) -> Vec<String> {
+    fn execute(&mut self, text: &str) -> Vec<String> {
         let line = Line::parse(text);
         let (now, wall) = (self.now, self.wall());
         match line.words[0] {
@@ -160,7 +160,7 @@ impl crate::transcript::Bench for Bench {
                     self.transactions.finish_write(now, wall, write, Err(error_named(line.word(1))));
                 }
             }
-            "marked" => self.marked(&line),
+            "marked" => self.report_marker_results(&line),
             "restart" => {
                 self.epoch += 1;
                 self.markers.clear();
@@ -180,8 +180,8 @@ impl crate::transcript::Bench for Bench {
     }
 }
 
-impl Bench {
-    fn wall(&self) -> Wall {
+impl Harness {
+    fn wall(&self) -> WallTime {
         WALL.at(self.now)
     }
 
@@ -247,8 +247,8 @@ impl Bench {
             }
             self.register(line, newest as i16, &request)
         };
-        let (now, wall, decided) = (self.now, self.wall(), transactions.iter().map(|_| None).collect());
-        self.transactions.add_partitions(now, wall, (id, version), &transactions, decided);
+        let (now, wall, rejections) = (self.now, self.wall(), transactions.iter().map(|_| None).collect());
+        self.transactions.add_partitions(now, wall, (id, version), &transactions, rejections);
     }
 
     /// `offsets REQUEST ID PID EPOCH PARTITION`
@@ -273,7 +273,7 @@ impl Bench {
         self.transactions.end_txn(now, wall, (id, version), &request, &mut self.ids);
     }
 
-    fn marked(&mut self, line: &Line<'_>) {
+    fn report_marker_results(&mut self, line: &Line<'_>) {
         let errors: BTreeMap<&str, ErrorCode> = line.words[1..]
             .iter()
             .map(|word| word.split_once('=').unwrap_or_else(|| panic!("{word} is not PARTITION=ERROR")))
@@ -307,7 +307,7 @@ impl Bench {
         value.producer_epoch = line.number("epoch", 0) as i16;
         let record = TransactionRecord::Transaction { transactional_id: id.into(), value: Some(value) };
         self.log.push(record.encode().expect("it fits"));
-        self.play("restart");
+        self.execute("restart");
     }
 
     /// Moves time forward and runs timers when they are due. Prefixes their output with the time.
@@ -329,7 +329,7 @@ impl Bench {
         while let Some(output) = self.transactions.poll() {
             match output {
                 TxnOutput::Append { records, write } => {
-                    lines.extend(records.iter().map(|(key, value)| show_record(key, value.as_deref())));
+                    lines.extend(records.iter().map(|(key, value)| format_record(key, value.as_deref())));
                     if self.hold {
                         self.writes.push((write, records));
                     } else {
@@ -341,13 +341,13 @@ impl Bench {
                     let (name, api, version) = self.requests.remove(&request).expect("one response per request");
                     let frame =
                         response.encode(1, version).unwrap_or_else(|error| panic!("{api:?} v{version}: {error}"));
-                    lines.push(format!("{name} {}", show_response(api, version, &frame)));
+                    lines.push(format!("{name} {}", format_response(api, version, &frame)));
                 }
                 TxnOutput::SendMarkers(markers) => {
-                    lines.push(show_markers(&markers));
+                    lines.push(format_markers(&markers));
                     self.markers.push(markers);
                 }
-                TxnOutput::Event(event) => lines.push(show_event(&event)),
+                TxnOutput::Event(event) => lines.push(format_event(&event)),
             }
         }
         lines
@@ -375,10 +375,10 @@ impl Bench {
 
     /// `list states=A,B pids=1,2 older=1000`
     fn list(&self, line: &Line<'_>) -> String {
-        let of = |key| line.option(key).into_iter().flat_map(|all| all.split(','));
+        let option_values = |key| line.option(key).into_iter().flat_map(|all| all.split(','));
         let mut request = ListTransactionsRequest::default();
-        request.state_filters = of("states").map(StrBytes::from).collect();
-        request.producer_id_filters = of("pids").map(|id| id.parse().expect("an id")).collect();
+        request.state_filters = option_values("states").map(StrBytes::from).collect();
+        request.producer_id_filters = option_values("pids").map(|id| id.parse().expect("an id")).collect();
         request.duration_filter = line.number("older", -1);
         let response = self.transactions.list(self.wall(), &request);
         let listed = response.transaction_states.iter().map(|listed| {

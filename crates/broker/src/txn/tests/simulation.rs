@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Duration, Instant, Random, Wall};
+use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use shore_wire::messages::{EndTxnRequest, InitProducerIdRequest};
@@ -75,7 +75,7 @@ impl Simulation {
         simulation
     }
 
-    fn wall(&self) -> Wall {
+    fn wall(&self) -> WallTime {
         WALL.at(self.now)
     }
 
@@ -90,9 +90,9 @@ impl Simulation {
             0..=2 => self.init(client),
             3..=6 => self.add(client),
             7..=9 => self.end(client),
-            10..=13 => self.store(),
-            14 => self.fail(),
-            15..=17 => self.mark(),
+            10..=13 => self.complete_write(),
+            14 => self.fail_writes(),
+            15..=17 => self.report_marker_results(),
             18 => self.advance(),
             _ => self.restart(),
         }
@@ -142,7 +142,7 @@ impl Simulation {
     }
 
     /// The oldest write succeeds.
-    fn store(&mut self) {
+    fn complete_write(&mut self) {
         if !self.writes.is_empty() {
             let (write, records) = self.writes.remove(0);
             self.log.extend(records);
@@ -151,14 +151,14 @@ impl Simulation {
     }
 
     /// All writes in flight fail.
-    fn fail(&mut self) {
+    fn fail_writes(&mut self) {
         for (write, _) in std::mem::take(&mut self.writes) {
             self.transactions.finish_write(self.now, self.wall(), write, Err(ErrorCode::KafkaStorageError));
         }
     }
 
     /// Reports results for random markers: some succeed, some fail, some are reported twice.
-    fn mark(&mut self) {
+    fn report_marker_results(&mut self) {
         if self.markers.is_empty() {
             return;
         }
@@ -247,7 +247,7 @@ impl Simulation {
     fn settle(&mut self) {
         for _ in 0..20 {
             while !self.writes.is_empty() || !self.markers.is_empty() {
-                self.store();
+                self.complete_write();
                 for markers in std::mem::take(&mut self.markers) {
                     let results: Vec<_> = markers
                         .partitions
@@ -281,8 +281,8 @@ fn each_transaction_has_one_outcome_and_fenced_producers_stay_fenced() {
         }
         simulation.restart();
         // Transactional ids whose first write failed are not in the log.
-        let known: Vec<_> = settled.into_iter().filter(|view| view.producer_epoch >= 0).collect();
-        assert_eq!(simulation.transactions.view(), known, "seed {seed}: a restart is a replay");
+        let stored: Vec<_> = settled.into_iter().filter(|view| view.producer_epoch >= 0).collect();
+        assert_eq!(simulation.transactions.view(), stored, "seed {seed}: a restart is a replay");
         outcomes.extend(simulation.outcomes.values().copied());
     }
     assert_eq!(outcomes.len(), 2, "some are committed and some aborted");

@@ -14,7 +14,7 @@ use super::{BrokenRule, OffsetKey, WireChecker};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Commits {
     accepted: Option<i64>,
-    /// Offsets of later commits without a response, or with an error that leaves open whether they were stored.
+    /// Offsets of later commits without a response, or with an error after which they may or may not be stored.
     uncertain: Vec<i64>,
     /// The group's offsets or the topic may have been deleted.
     may_be_deleted: bool,
@@ -45,7 +45,7 @@ pub(super) fn fetched_group(body: Bytes, version: i16) -> Option<String> {
 
 impl WireChecker {
     pub(super) fn read_commit(&mut self, at: Instant, request: OffsetCommitRequest) -> CommitRequest {
-        self.groups.note_request(at, &request.group_id, &request.member_id);
+        self.groups.on_request(at, &request.group_id, &request.member_id);
         let newest = self.joined_generations.get(request.group_id.as_str()).copied().unwrap_or(-1);
         let generation = request.generation_id_or_member_epoch;
         let stale_generation = (0..newest).contains(&generation).then_some(generation);
@@ -65,7 +65,7 @@ impl WireChecker {
     }
 
     /// These offsets count only if their transaction commits, so they stay uncertain.
-    pub(super) fn note_transactional_commit(&mut self, request: &TxnOffsetCommitRequest) {
+    pub(super) fn on_transactional_commit(&mut self, request: &TxnOffsetCommitRequest) {
         for topic in &request.topics {
             let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());
             for partition in &topic.partitions {
@@ -93,8 +93,8 @@ impl WireChecker {
                 let Some(index) = commits.uncertain.iter().position(|uncertain| uncertain == offset) else { continue };
                 if partition.error_code == 0 {
                     if let Some(generation) = request.stale_generation {
-                        let what = format!("{group} accepted offset {offset} from its old generation {generation}");
-                        broken.push(("35: only current members commit offsets", what));
+                        let details = format!("{group} accepted offset {offset} from its old generation {generation}");
+                        broken.push(("35: only current members commit offsets", details));
                     }
                     // The node serves the requests of one connection in order, so this commit replaces the earlier
                     // ones.
@@ -132,9 +132,9 @@ impl WireChecker {
                 || commits.accepted.unwrap_or(-1) == offset
                 || (offset == -1 && commits.may_be_deleted);
             if !is_possible {
-                let what =
+                let details =
                     format!("{group} got offset {offset} for {topic}-{partition}, but its commits were {commits:?}");
-                broken.push(("36: a group gets back the offsets that it committed", what));
+                broken.push(("36: a group gets back the offsets that it committed", details));
             }
         }
         broken

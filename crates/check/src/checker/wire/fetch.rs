@@ -14,7 +14,7 @@ use super::{BrokenRule, WireChecker};
 const STALE_EPOCH: &str = "18: clients with a stale leader epoch get no records";
 const LOG_START: &str = "49: no fetch returns records from before the log's start";
 
-/// What was known when the request arrived. Topics whose id has changed since then are not checked.
+/// The checker's state when the request arrived. Topics whose id has changed since then are not checked.
 #[derive(Default)]
 pub(super) struct FetchRequestState {
     topic_ids: BTreeMap<String, Option<Uuid>>,
@@ -60,13 +60,13 @@ impl WireChecker {
         for topic in response.responses {
             let name = topic.topic.as_str();
             let id = self.topic_id(name, topic.topic_id.to_bytes());
-            let has_new_id = !name.is_empty() && request.topic_ids.get(name).is_some_and(|before| *before != id);
+            let has_new_id = !name.is_empty() && request.topic_ids.get(name).is_some_and(|previous| *previous != id);
             for partition in &topic.partitions {
                 self.out_of_range += u64::from(partition.error_code == ErrorCode::OffsetOutOfRange.code());
                 let records = partition.records.as_deref().unwrap_or_default();
                 if partition.diverging_epoch.epoch >= 0 && !records.is_empty() {
-                    let what = format!("{name} returned records and a diverging epoch: {partition:?}");
-                    broken.push((STALE_EPOCH, what));
+                    let details = format!("{name} returned records and a diverging epoch: {partition:?}");
+                    broken.push((STALE_EPOCH, details));
                 }
                 if let Some(id) = id.filter(|_| !has_new_id) {
                     broken.extend(self.check_fetched_partition(request, (id, partition.partition_index), partition));
@@ -79,23 +79,23 @@ impl WireChecker {
     fn check_fetched_partition(
         &mut self,
         request: &FetchRequestState,
-        at: (Uuid, i32),
+        key: (Uuid, i32),
         response: &PartitionData,
     ) -> Vec<BrokenRule> {
         let records = response.records.as_deref().unwrap_or_default();
         let mut broken = Vec::new();
-        let name = self.topics.name(at.0).unwrap_or_default();
-        let partition_name = format!("{name}-{}", at.1);
-        if let Some(offset) = request.too_low_offsets.get(&at).filter(|_| response.error_code == 0) {
+        let name = self.topics.name(key.0).unwrap_or_default();
+        let partition_name = format!("{name}-{}", key.1);
+        if let Some(offset) = request.too_low_offsets.get(&key).filter(|_| response.error_code == 0) {
             broken.push((LOG_START, format!("a fetch of {partition_name} from {offset} did not fail")));
         }
-        if let Some((requested, newest)) = request.stale_epochs.get(&at).filter(|_| !records.is_empty()) {
-            let what = format!("{partition_name} is in epoch {newest} and returned records for epoch {requested}");
-            broken.push((STALE_EPOCH, what));
+        if let Some((requested, newest)) = request.stale_epochs.get(&key).filter(|_| !records.is_empty()) {
+            let details = format!("{partition_name} is in epoch {newest} and returned records for epoch {requested}");
+            broken.push((STALE_EPOCH, details));
         }
         let Ok(first) = BatchView::parse(records) else { return broken };
-        let deleted = self.deleted_up_to.get(&at).copied().unwrap_or(0);
-        let start = request.log_starts.get(&at).copied().unwrap_or(0).max(deleted);
+        let deleted = self.deleted_up_to.get(&key).copied().unwrap_or(0);
+        let start = request.log_starts.get(&key).copied().unwrap_or(0).max(deleted);
         if first.last_offset() < start {
             broken
                 .push((LOG_START, format!("{partition_name} starts at {start} and returned {}", first.last_offset())));
@@ -104,27 +104,27 @@ impl WireChecker {
         let is_compacted = self.topics.changes(name).compacted;
         let mut last = None;
         for batch in batches(records).map_while(Result::ok) {
-            let known = self.fetched_batches.entry(at).or_default();
-            let before = known.insert(batch.base_offset(), batch.crc());
-            if before != Some(batch.crc()) {
-                if before.is_some() && !is_compacted {
-                    let what = format!(
+            let checksums = self.fetched_batches.entry(key).or_default();
+            let previous = checksums.insert(batch.base_offset(), batch.crc());
+            if previous != Some(batch.crc()) {
+                if previous.is_some() && !is_compacted {
+                    let details = format!(
                         "the batch at {} of {partition_name} has another checksum than before",
                         batch.base_offset()
                     );
-                    broken.push(("8: records that were read never change", what));
+                    broken.push(("8: records that were read never change", details));
                 }
                 for record in self::records(&batch).iter().filter(|_| !batch.is_control()) {
-                    broken.extend(self.check_content(at, record.offset, record.hash));
+                    broken.extend(self.check_content(key, record.offset, record.hash));
                 }
             }
             if !is_compacted {
-                self.transaction_logs.note_fetched_batch(at, &batch);
+                self.transaction_logs.record_fetched_batch(key, &batch);
                 last = Some(batch.last_offset());
             }
         }
         if let Some(last) = last {
-            self.transaction_logs.note_aborted_transactions(at, first.base_offset(), last, response);
+            self.transaction_logs.record_aborted_transactions(key, first.base_offset(), last, response);
         }
         broken
     }

@@ -41,26 +41,26 @@ impl WireChecker {
     ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         for topic in response.topics.iter().filter(|topic| !self.topics.changes(topic.name.as_str()).deleted) {
-            for found in topic.partitions.iter().filter(|found| found.error_code == 0) {
-                let topic_partition = (topic.name.as_str().to_owned(), found.partition_index);
+            for result in topic.partitions.iter().filter(|result| result.error_code == 0) {
+                let topic_partition = (topic.name.as_str().to_owned(), result.partition_index);
                 let Some(requested) = requested.iter().find(|requested| requested.topic_partition == topic_partition)
                 else {
                     continue;
                 };
                 let end = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
                 let range = match requested.timestamp {
-                    // Open transactions end earlier.
+                    // With an open transaction, the last stable offset is below the high watermark.
                     LATEST if requested.read_committed => requested.log_start..=end,
                     LATEST => requested.high_watermark..=end,
                     EARLIEST => requested.log_start..=end,
                     _ => continue,
                 };
-                if !range.contains(&found.offset) {
-                    let what = format!(
+                if !range.contains(&result.offset) {
+                    let details = format!(
                         "{}-{} returned offset {} for {}, which is not in {range:?}",
-                        topic_partition.0, topic_partition.1, found.offset, requested.timestamp
+                        topic_partition.0, topic_partition.1, result.offset, requested.timestamp
                     );
-                    broken.push(("ListOffsets returns the ends of the log", what));
+                    broken.push(("ListOffsets returns the ends of the log", details));
                 }
             }
         }

@@ -58,7 +58,7 @@ pub(crate) struct WireChecker {
     log_starts: BTreeMap<TopicAndPartition, i64>,
     log_ends: BTreeMap<TopicAndPartition, i64>,
     /// The request that the node is serving, and the event that delivered it.
-    serving: Option<(ConnId, i32, Option<EventId>)>,
+    current_request: Option<(ConnId, i32, Option<EventId>)>,
     /// The log ends after the appends of each request. If a request waits and continues under another event, its later
     /// appends are missing here.
     appended: BTreeMap<(ConnId, i32), BTreeMap<TopicAndPartition, i64>>,
@@ -110,7 +110,7 @@ enum RequestDetails {
 }
 
 impl WireChecker {
-    pub fn note_request(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+    pub fn on_request(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
         let Ok((head, body)) = decode_request_head(frame) else { return };
         let Some(api) = ApiKey::from_key(head.api_key) else { return };
         let version = head.api_version;
@@ -119,7 +119,7 @@ impl WireChecker {
         }
     }
 
-    /// Returns `None` if no rule is about the response.
+    /// Returns `None` if no rule checks the response.
     fn read_request(&mut self, at: Instant, api: ApiKey, body: Bytes, version: i16) -> Option<RequestDetails> {
         Some(match api {
             ApiKey::DeleteRecords => RequestDetails::DeleteRecords,
@@ -130,14 +130,14 @@ impl WireChecker {
             ApiKey::Fetch => RequestDetails::Fetch(self.read_fetch(decode_request(body, version).ok()?)),
             ApiKey::Heartbeat => {
                 let request = decode_request::<HeartbeatRequest>(body, version).ok()?;
-                self.groups.note_request(at, &request.group_id, &request.member_id);
+                self.groups.on_request(at, &request.group_id, &request.member_id);
                 let (group, member) = (request.group_id.into_string(), request.member_id.into_string());
                 RequestDetails::Heartbeat { arrived: at, group, member }
             }
             ApiKey::InitProducerId => RequestDetails::InitProducerId,
             ApiKey::JoinGroup => {
                 let request = decode_request::<JoinGroupRequest>(body, version).ok()?;
-                self.groups.note_request(at, &request.group_id, &request.member_id);
+                self.groups.on_request(at, &request.group_id, &request.member_id);
                 let millis = |millis: i32| Duration::from_millis(millis.max(0) as u64);
                 let session_timeout = millis(request.session_timeout_ms);
                 // Version 0 has one timeout for both.
@@ -149,9 +149,9 @@ impl WireChecker {
             }
             ApiKey::LeaveGroup => {
                 let request = decode_request::<LeaveGroupRequest>(body, version).ok()?;
-                self.groups.note_leave_request(&request.group_id, &request.member_id);
+                self.groups.on_leave_request(&request.group_id, &request.member_id);
                 for member in &request.members {
-                    self.groups.note_leave_request(&request.group_id, &member.member_id);
+                    self.groups.on_leave_request(&request.group_id, &member.member_id);
                 }
                 return None;
             }
@@ -167,7 +167,7 @@ impl WireChecker {
             ApiKey::Produce => RequestDetails::Produce(self.read_produce(decode_request(body, version).ok()?)),
             ApiKey::SyncGroup => {
                 let request = decode_request::<SyncGroupRequest>(body, version).ok()?;
-                self.groups.note_request(at, &request.group_id, &request.member_id);
+                self.groups.on_request(at, &request.group_id, &request.member_id);
                 let decode = |assignment: &SyncGroupRequestAssignment| {
                     let partitions = decode_assignment(&assignment.assignment).unwrap_or_default();
                     (assignment.member_id.as_str().to_owned(), partitions)
@@ -177,7 +177,7 @@ impl WireChecker {
                 RequestDetails::SyncGroup { broken }
             }
             ApiKey::TxnOffsetCommit => {
-                self.note_transactional_commit(&decode_request(body, version).ok()?);
+                self.on_transactional_commit(&decode_request(body, version).ok()?);
                 return None;
             }
             _ => return None,
@@ -188,7 +188,7 @@ impl WireChecker {
         let Some(id) = response_correlation_id(frame) else { return Vec::new() };
         let appended = self.appended.remove(&(conn, id)).unwrap_or_default();
         let Some(request) = self.pending.remove(&(conn, id)) else { return Vec::new() };
-        self.compare_with_request(at, request, frame, &appended).unwrap_or_else(|unreadable| vec![unreadable])
+        self.compare_with_request(at, request, frame, &appended).unwrap_or_else(|decode_error| vec![decode_error])
     }
 
     /// Fails if the response cannot be decoded.
@@ -200,10 +200,10 @@ impl WireChecker {
         appended: &BTreeMap<TopicAndPartition, i64>,
     ) -> Result<Vec<BrokenRule>, BrokenRule> {
         let PendingRequest { api, version, details } = request;
-        let encoded = Encoded { api, version, frame };
+        let encoded = EncodedResponse { api, version, frame };
         Ok(match details {
             RequestDetails::DeleteRecords => {
-                self.note_deleted_records(&encoded.decode()?);
+                self.on_records_deleted(&encoded.decode()?);
                 Vec::new()
             }
             RequestDetails::EndTxn { fenced } => {
@@ -215,13 +215,13 @@ impl WireChecker {
                 let response: HeartbeatResponse = encoded.decode()?;
                 // The coordinator extends the session during a rebalance too.
                 if [0, ErrorCode::RebalanceInProgress.code()].contains(&response.error_code) {
-                    self.groups.note_heartbeat(arrived, &group, &member);
+                    self.groups.on_heartbeat(arrived, &group, &member);
                 }
                 Vec::new()
             }
             RequestDetails::InitProducerId => {
                 let response = encoded.decode()?;
-                self.transaction_logs.note_producer_epoch(&response);
+                self.transaction_logs.record_producer_epoch(&response);
                 self.check_producer_id(&response).into_iter().collect()
             }
             RequestDetails::JoinGroup { group, session_timeout, rebalance_timeout, claim } => {
@@ -229,8 +229,8 @@ impl WireChecker {
                 if response.error_code != 0 {
                     return Ok(Vec::new());
                 }
-                self.groups.note_claim(&group, response.generation_id, &response.member_id, claim);
-                self.groups.note_join(at, &group, &response.member_id, session_timeout, rebalance_timeout);
+                self.groups.record_claim(&group, response.generation_id, &response.member_id, claim);
+                self.groups.on_join(at, &group, &response.member_id, session_timeout, rebalance_timeout);
                 self.check_join(group, &response)
             }
             RequestDetails::ListOffsets(requested) => self.check_list_offsets(&requested, &encoded.decode()?),
@@ -245,33 +245,33 @@ impl WireChecker {
         })
     }
 
-    /// The node starts to serve a request. What it appends under the same event belongs to this request.
-    pub fn note_served_request(&mut self, conn: ConnId, correlation_id: i32, cause: Option<EventId>) {
-        self.serving = Some((conn, correlation_id, cause));
+    /// Called when the node starts to handle a request. Appends with the same `cause` belong to this request.
+    pub fn on_request_started(&mut self, conn: ConnId, correlation_id: i32, cause: Option<EventId>) {
+        self.current_request = Some((conn, correlation_id, cause));
     }
 
-    pub fn note_append(&mut self, topic: &str, partition: i32, last_offset: i64, cause: Option<EventId>) {
+    pub fn on_append(&mut self, topic: &str, partition: i32, last_offset: i64, cause: Option<EventId>) {
         let (topic_partition, end) = ((topic.to_owned(), partition), last_offset + 1);
         let log_end = self.log_ends.entry(topic_partition.clone()).or_default();
         *log_end = end.max(*log_end);
-        if let Some((conn, id, _)) = self.serving.filter(|(.., event)| *event == cause) {
+        if let Some((conn, id, _)) = self.current_request.filter(|(.., event)| *event == cause) {
             self.appended.entry((conn, id)).or_default().insert(topic_partition, end);
         }
     }
 
-    /// The node removes uncommitted records from its logs.
-    pub fn note_store_failure(&mut self) {
+    /// After a store failure, the node truncates its logs to their high watermarks.
+    pub fn on_store_failure(&mut self) {
         self.log_ends = self.high_watermarks.clone();
-        self.groups.forget_offsets();
+        self.groups.clear_offsets();
     }
 
-    pub fn note_log_start(&mut self, topic: &str, partition: i32, start: i64) {
+    pub fn record_log_start(&mut self, topic: &str, partition: i32, start: i64) {
         self.log_starts.insert((topic.to_owned(), partition), start);
     }
 
-    pub fn note_high_watermark(&mut self, topic: &str, partition: i32, high_watermark: i64) {
-        let known = self.high_watermarks.entry((topic.to_owned(), partition)).or_default();
-        *known = high_watermark.max(*known);
+    pub fn record_high_watermark(&mut self, topic: &str, partition: i32, high_watermark: i64) {
+        let highest = self.high_watermarks.entry((topic.to_owned(), partition)).or_default();
+        *highest = high_watermark.max(*highest);
     }
 
     /// The last known start of a log.
@@ -289,24 +289,24 @@ impl WireChecker {
 
     /// Checks the topics of a running node.
     pub fn check_topics(&mut self, topics: &[TopicView]) -> Vec<BrokenRule> {
-        let (gone, mut broken) = self.topics.update(topics);
-        for name in gone {
-            self.forget_topic(&name);
+        let (removed, mut broken) = self.topics.update(topics);
+        for name in removed {
+            self.remove_topic(&name);
         }
         for topic in topics {
             for partition in &topic.partitions {
                 let (index, epoch) = (partition.partition, partition.leader_epoch);
                 broken.extend(self.check_leader_epoch(&topic.name, (topic.id, index), epoch));
                 let Some(log) = &partition.log else { continue };
-                self.note_high_watermark(&topic.name, index, log.high_watermark);
-                self.note_log_start(&topic.name, index, log.start_offset);
+                self.record_high_watermark(&topic.name, index, log.high_watermark);
+                self.record_log_start(&topic.name, index, log.start_offset);
                 let deleted = self.deleted_up_to.get(&(topic.id, index)).copied().unwrap_or(0);
                 if log.start_offset < deleted {
-                    let what = format!(
+                    let details = format!(
                         "{}-{index} starts at {}, but its records before {deleted} were deleted",
                         topic.name, log.start_offset
                     );
-                    broken.push(("49: deleted records stay deleted", what));
+                    broken.push(("49: deleted records stay deleted", details));
                 }
             }
         }
@@ -315,26 +315,26 @@ impl WireChecker {
 
     fn check_leader_epoch(&mut self, topic: &str, at: (Uuid, i32), epoch: i32) -> Option<BrokenRule> {
         let before = self.leader_epochs.insert(at, epoch).filter(|before| *before > epoch)?;
-        let what = format!("the leader epoch of {topic}-{} fell from {before} to {epoch}", at.1);
-        Some(("4: leader epochs never fall", what))
+        let details = format!("the leader epoch of {topic}-{} fell from {before} to {epoch}", at.1);
+        Some(("4: leader epochs never fall", details))
     }
 
-    /// A topic was deleted, or another topic took its name. Groups may lose their offsets.
-    pub fn forget_topic(&mut self, topic: &str) {
-        for known in [&mut self.high_watermarks, &mut self.log_starts, &mut self.log_ends] {
-            known.retain(|(name, _), _| name != topic);
+    /// Called when a topic is deleted or recreated. Groups may lose their offsets.
+    pub fn remove_topic(&mut self, topic: &str) {
+        for offsets in [&mut self.high_watermarks, &mut self.log_starts, &mut self.log_ends] {
+            offsets.retain(|(name, _), _| name != topic);
         }
         self.allow_lost_offsets(|(_, name, _)| name == topic);
-        self.groups.forget_topic(topic);
+        self.groups.remove_topic(topic);
     }
 
-    /// Offsets of a group expired or were deleted.
-    pub fn note_deleted_offsets(&mut self, group: &str) {
+    /// Called when offsets of a group expire or are deleted.
+    pub fn on_offsets_deleted(&mut self, group: &str) {
         self.allow_lost_offsets(|(name, ..)| name == group);
     }
 
-    /// A group was deleted. A new group of that name starts again with generation 1.
-    pub fn forget_group(&mut self, group: &str) {
+    /// Called when a group is deleted. A new group of that name starts again with generation 1.
+    pub fn remove_group(&mut self, group: &str) {
         self.joined_generations.remove(group);
         self.started_generations.remove(group);
     }
@@ -345,28 +345,28 @@ impl WireChecker {
             .then(|| ("31: generations rise by one", format!("{group} went from {before} to {generation}")))
     }
 
-    pub fn forget_connection(&mut self, conn: ConnId) {
+    pub fn remove_connection(&mut self, conn: ConnId) {
         self.pending.retain(|(other, _), _| *other != conn);
         self.appended.retain(|(other, _), _| *other != conn);
     }
 
     /// A crash may bring deleted records back. The response to DeleteRecords does not wait for the store: like Apache
     /// Kafka, the node writes the log starts once a minute.
-    pub fn note_crash(&mut self) {
+    pub fn on_crash(&mut self) {
         self.deleted_up_to.clear();
     }
 
-    /// The node stopped or crashed, and lost what it had only in memory.
-    pub fn forget_node_state(&mut self) {
+    /// Called when the node stops or crashes, and so loses its in-memory state.
+    pub fn clear_node_state(&mut self) {
         self.pending.clear();
         self.joined_generations.clear();
         self.started_generations.clear();
         self.log_starts.clear();
         self.log_ends.clear();
-        self.serving = None;
+        self.current_request = None;
         self.appended.clear();
-        self.groups.forget_node_state();
-        self.transaction_logs.forget_node_state();
+        self.groups.clear_node_state();
+        self.transaction_logs.clear_node_state();
     }
 
     /// Newer request versions contain only the topic's id.
@@ -391,7 +391,7 @@ impl WireChecker {
             .then(|| ("29: producer ids are unique", format!("{} was returned twice", response.producer_id)))
     }
 
-    fn note_deleted_records(&mut self, response: &DeleteRecordsResponse) {
+    fn on_records_deleted(&mut self, response: &DeleteRecordsResponse) {
         for topic in &response.topics {
             let Some(id) = self.topics.id(topic.name.as_str()) else { continue };
             for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
@@ -415,8 +415,8 @@ impl WireChecker {
                 }
                 let (leader, isr, replicas) = (partition.leader_id, &partition.isr_nodes, &partition.replica_nodes);
                 if !isr.iter().all(|node| replicas.contains(node)) || leader >= 0 && !isr.contains(&leader) {
-                    let what = format!("{name}-{index} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
-                    broken.push(("12: the leader is in the ISR, and the ISR consists of replicas", what));
+                    let details = format!("{name}-{index} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
+                    broken.push(("12: the leader is in the ISR, and the ISR consists of replicas", details));
                 }
             }
         }
@@ -426,42 +426,42 @@ impl WireChecker {
     fn check_join(&mut self, group: String, response: &JoinGroupResponse) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         if response.leader != response.member_id && !response.members.is_empty() {
-            let what = format!("{} of {group} got the list, but does not lead", response.member_id);
-            broken.push(("31: only the group's leader gets the list of members", what));
+            let details = format!("{} of {group} got the list, but does not lead", response.member_id);
+            broken.push(("31: only the group's leader gets the list of members", details));
         }
         let generation = response.generation_id;
         let before = self.joined_generations.insert(group.clone(), generation);
         let started = self.started_generations.get(&group);
         if before.is_some_and(|before| before > generation) || started.is_some_and(|started| *started != generation) {
-            let what = format!(
+            let details = format!(
                 "{} joined generation {generation} of {group} after {before:?}, while {started:?} is the newest",
                 response.member_id
             );
-            broken.push(("31: members join the newest generation", what));
+            broken.push(("31: members join the newest generation", details));
         }
         broken
     }
 }
 
-struct Encoded<'a> {
+struct EncodedResponse<'a> {
     api: ApiKey,
     version: i16,
     frame: &'a Bytes,
 }
 
-impl Encoded<'_> {
+impl EncodedResponse<'_> {
     fn decode<S: KafkaResponse>(&self) -> Result<S, BrokenRule> {
         match decode_response(self.frame.clone(), self.version) {
             Ok((_, response)) => Ok(response),
             Err(_) => {
-                let what = format!("a {} response of version {} cannot be decoded", self.api.name(), self.version);
-                Err(("all responses can be decoded", what))
+                let details = format!("a {} response of version {} cannot be decoded", self.api.name(), self.version);
+                Err(("all responses can be decoded", details))
             }
         }
     }
 }
 
-/// The partitions that a cooperative member says it owns.
+/// The owned partitions in a cooperative member's subscription.
 fn claim(request: &JoinGroupRequest) -> Claim {
     let mut protocols = request.protocols.iter();
     let cooperative = protocols.find(|protocol| &*protocol.name == Assignor::CooperativeSticky.name());

@@ -11,11 +11,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{BrokenRule, TopicAndPartition, WireChecker};
 
-/// The largest decompressed batch that the rules look into.
+/// The largest decompressed batch that the rules inspect.
 const MAX_BATCH_BYTES: usize = 64 << 20;
 
 pub(super) struct ProducedBatches {
-    records: BTreeMap<TopicAndPartition, Vec<Content>>,
+    records: BTreeMap<TopicAndPartition, Vec<RecordContent>>,
     acks: i16,
     /// The request waits until its partitions are in the transaction, so its appends are not known.
     is_transactional: bool,
@@ -29,7 +29,7 @@ impl WireChecker {
             for data in topic.partition_data {
                 let Ok(batch) = BatchView::parse(data.records.as_deref().unwrap_or_default()) else { continue };
                 if batch.is_transactional() {
-                    self.topics.note_markers(&name);
+                    self.topics.mark_transactional(&name);
                     produced.is_transactional = true;
                 }
                 produced.records.insert((name.clone(), data.index), records(&batch));
@@ -68,36 +68,36 @@ impl WireChecker {
                 let end = partition.base_offset + records.len() as i64;
                 let committed = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
                 if request.acks == -1 && committed < end {
-                    let what = format!(
+                    let details = format!(
                         "{name}-{} acknowledged records up to {end} and committed {committed}",
                         topic_partition.1
                     );
-                    broken.push(("10: acks=all waits until the records are committed", what));
+                    broken.push(("10: acks=all waits until the records are committed", details));
                 }
                 if let Some(id) = id {
-                    broken.extend(self.note_acknowledged(id, &topic_partition, partition.base_offset, records));
+                    broken.extend(self.record_acknowledged(id, &topic_partition, partition.base_offset, records));
                 }
             }
         }
         broken
     }
 
-    fn note_acknowledged(
+    fn record_acknowledged(
         &mut self,
         id: Uuid,
         topic_partition: &TopicAndPartition,
         base_offset: i64,
-        records: &[Content],
+        records: &[RecordContent],
     ) -> Option<BrokenRule> {
-        for (offset, Content { value, hash, .. }) in (base_offset..).zip(records) {
+        for (offset, RecordContent { value, hash, .. }) in (base_offset..).zip(records) {
             let acknowledged = self.acknowledged.entry((id, topic_partition.1)).or_default();
             let before = acknowledged.entry(offset).or_insert_with(|| value.clone());
             if before != value {
-                let what = format!(
+                let details = format!(
                     "offset {offset} of {}-{} belongs to {before:?} and {value:?}",
                     topic_partition.0, topic_partition.1
                 );
-                return Some(("2: each offset is used once", what));
+                return Some(("2: each offset is used once", details));
             }
             if let Some(broken) = self.check_content((id, topic_partition.1), offset, *hash) {
                 return Some(broken);
@@ -106,14 +106,14 @@ impl WireChecker {
         None
     }
 
-    /// Compares a record with what was known about it: its key, value and headers never change.
+    /// Compares a record with its earlier hash: its key, value and headers never change.
     pub(super) fn check_content(&mut self, at: (Uuid, i32), offset: i64, hash: u64) -> Option<BrokenRule> {
         let before = *self.contents.entry(at).or_default().entry(offset).or_insert(hash);
         (before != hash).then(|| {
             let topic = self.topics.name(at.0).unwrap_or_default();
-            let what =
+            let details =
                 format!("the key, the value or the headers of the record at {offset} of {topic}-{} changed", at.1);
-            ("8: records that were read never change", what)
+            ("8: records that were read never change", details)
         })
     }
 
@@ -129,23 +129,23 @@ impl WireChecker {
             (ErrorCode::RequestTimedOut | ErrorCode::NotEnoughReplicasAfterAppend, end) => {
                 let is_in_log =
                     end.is_some_and(|end| self.log_ends.get(topic_partition).is_some_and(|log_end| *log_end >= end));
-                let what =
+                let details =
                     format!("{name}-{partition} responded with {}, but its log has no such records", error.name());
-                (!is_in_log).then_some(("11: after a timeout the records are in the log", what))
+                (!is_in_log).then_some(("11: after a timeout the records are in the log", details))
             }
             // The records may have been appended and then removed: with the topic, or because the store failed.
             (ErrorCode::None | ErrorCode::KafkaStorageError | ErrorCode::NotLeaderOrFollower, _) | (_, None) => None,
             (error, Some(end)) => {
-                let what =
+                let details =
                     format!("{name}-{partition} responded with {}, but its log has records up to {end}", error.name());
-                Some(("11: rejected records are not in the log", what))
+                Some(("11: rejected records are not in the log", details))
             }
         }
     }
 }
 
 /// The content of a record, without its timestamp.
-pub(super) struct Content {
+pub(super) struct RecordContent {
     pub offset: i64,
     pub value: Bytes,
     /// The hash of the key, the value and the headers.
@@ -153,7 +153,7 @@ pub(super) struct Content {
 }
 
 /// The records of a batch. Empty if the batch cannot be read.
-pub(super) fn records(batch: &BatchView<'_>) -> Vec<Content> {
+pub(super) fn records(batch: &BatchView<'_>) -> Vec<RecordContent> {
     let Ok(records) = batch.records(MAX_BATCH_BYTES) else { return Vec::new() };
     let read = |record: Record<'_>| {
         let mut hasher = DefaultHasher::new();
@@ -162,7 +162,7 @@ pub(super) fn records(batch: &BatchView<'_>) -> Vec<Content> {
             (header.key, header.value).hash(&mut hasher);
         }
         let value = Bytes::copy_from_slice(record.value.unwrap_or_default());
-        Content { offset: record.offset, value, hash: hasher.finish() }
+        RecordContent { offset: record.offset, value, hash: hasher.finish() }
     };
     records.iter().map_while(Result::ok).map(read).collect()
 }

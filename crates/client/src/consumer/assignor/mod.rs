@@ -16,7 +16,7 @@ pub enum Assignor {
     RoundRobin,
     Sticky,
     /// Like `Sticky`, for members that keep their partitions during a rebalance. A partition that moves stays
-    /// unassigned until its old member has given it up.
+    /// unassigned until its old member has revoked it.
     CooperativeSticky,
 }
 
@@ -45,7 +45,7 @@ impl Assignor {
     /// Assigns partitions to members. `counts` has the number of partitions of each existing topic.
     pub fn assign(self, counts: &BTreeMap<String, i32>, members: &[Member]) -> BTreeMap<String, Vec<TopicPartition>> {
         let mut members: Vec<&Member> = members.iter().collect();
-        members.sort_by(|a, b| a.rank().cmp(&b.rank()));
+        members.sort_by(|a, b| a.sort_key().cmp(&b.sort_key()));
         let mut assignment: BTreeMap<String, Vec<TopicPartition>> =
             members.iter().map(|member| (member.id.clone(), Vec::new())).collect();
         match self {
@@ -85,7 +85,7 @@ impl Default for Member {
 
 impl Member {
     /// The sort key: members with an instance id come first, ordered by it, then the others by member id.
-    fn rank(&self) -> (bool, &str) {
+    fn sort_key(&self) -> (bool, &str) {
         match &self.instance_id {
             Some(id) => (false, id),
             None => (true, &self.id),
@@ -100,8 +100,8 @@ impl Member {
 type Assignment = BTreeMap<String, Vec<TopicPartition>>;
 
 /// Adds a partition to the assignment of a member.
-fn assign_to(assignment: &mut Assignment, member: &Member, at: TopicPartition) {
-    assignment.get_mut(&member.id).expect("every member has an entry").push(at);
+fn assign_to(assignment: &mut Assignment, member: &Member, tp: TopicPartition) {
+    assignment.get_mut(&member.id).expect("every member has an entry").push(tp);
 }
 
 /// Splits each topic into ranges of consecutive partitions. If they differ in size, the first members get the larger
@@ -154,7 +154,7 @@ mod tests {
         topics.iter().map(|(topic, count)| ((*topic).to_owned(), *count)).collect()
     }
 
-    fn shown(assignment: &BTreeMap<String, Vec<TopicPartition>>) -> String {
+    fn format_assignment(assignment: &BTreeMap<String, Vec<TopicPartition>>) -> String {
         let member = |(id, partitions): (&String, &Vec<TopicPartition>)| {
             let partitions: Vec<String> = partitions.iter().map(ToString::to_string).collect();
             format!("{id}: {}", partitions.join(" "))
@@ -166,22 +166,25 @@ mod tests {
     fn range_and_round_robin_match_kafkas_documentation() {
         let two = [member("C0", &["t0", "t1"]), member("C1", &["t0", "t1"])];
         let topics = counts(&[("t0", 3), ("t1", 3)]);
-        assert_eq!(shown(&Assignor::Range.assign(&topics, &two)), "C0: t0-0 t0-1 t1-0 t1-1; C1: t0-2 t1-2");
-        assert_eq!(shown(&Assignor::RoundRobin.assign(&topics, &two)), "C0: t0-0 t0-2 t1-1; C1: t0-1 t1-0 t1-2");
+        assert_eq!(format_assignment(&Assignor::Range.assign(&topics, &two)), "C0: t0-0 t0-1 t1-0 t1-1; C1: t0-2 t1-2");
+        assert_eq!(
+            format_assignment(&Assignor::RoundRobin.assign(&topics, &two)),
+            "C0: t0-0 t0-2 t1-1; C1: t0-1 t1-0 t1-2"
+        );
         let unequal = [member("C0", &["t0"]), member("C1", &["t0", "t1"]), member("C2", &["t0", "t1", "t2"])];
         let topics = counts(&[("t0", 1), ("t1", 2), ("t2", 3)]);
         assert_eq!(
-            shown(&Assignor::RoundRobin.assign(&topics, &unequal)),
+            format_assignment(&Assignor::RoundRobin.assign(&topics, &unequal)),
             "C0: t0-0; C1: t1-0; C2: t1-1 t2-0 t2-1 t2-2"
         );
     }
 
     #[test]
     fn members_with_an_instance_id_come_first() {
-        let mut late = member("z", &["t"]);
-        late.instance_id = Some("instance".into());
-        let members = [member("a", &["t"]), late];
-        assert_eq!(shown(&Assignor::Range.assign(&counts(&[("t", 3)]), &members)), "a: t-2; z: t-0 t-1");
+        let mut static_member = member("z", &["t"]);
+        static_member.instance_id = Some("instance".into());
+        let members = [member("a", &["t"]), static_member];
+        assert_eq!(format_assignment(&Assignor::Range.assign(&counts(&[("t", 3)]), &members)), "a: t-2; z: t-0 t-1");
     }
 
     #[test]
@@ -189,7 +192,7 @@ mod tests {
         let members = [member("a", &["x"]), member("b", &["y"]), member("c", &[])];
         for assignor in Assignor::ALL {
             let shares = assignor.assign(&counts(&[("x", 2), ("y", 2), ("z", 2)]), &members);
-            assert_eq!(shown(&shares), "a: x-0 x-1; b: y-0 y-1; c: ", "{assignor}");
+            assert_eq!(format_assignment(&shares), "a: x-0 x-1; b: y-0 y-1; c: ", "{assignor}");
         }
     }
 
@@ -201,11 +204,11 @@ mod tests {
             Member { user_data: Some(protocol::encode_sticky(&owned, generation)), ..member(id, &["t"]) }
         };
         let joined = [with("a", &[0, 2, 4], 1), with("b", &[1, 3, 5], 1), member("c", &["t"])];
-        assert_eq!(shown(&Assignor::Sticky.assign(&topics, &joined)), "a: t-0 t-2; b: t-1 t-3; c: t-4 t-5");
+        assert_eq!(format_assignment(&Assignor::Sticky.assign(&topics, &joined)), "a: t-0 t-2; b: t-1 t-3; c: t-4 t-5");
         let left = [with("a", &[0, 2], 2), with("c", &[4, 5], 2)];
-        assert_eq!(shown(&Assignor::Sticky.assign(&topics, &left)), "a: t-0 t-1 t-2; c: t-3 t-4 t-5");
+        assert_eq!(format_assignment(&Assignor::Sticky.assign(&topics, &left)), "a: t-0 t-1 t-2; c: t-3 t-4 t-5");
         let both = [with("a", &[0, 1], 3), with("b", &[0, 1], 4)];
-        assert_eq!(shown(&Assignor::Sticky.assign(&counts(&[("t", 2)]), &both)), "a: t-1; b: t-0");
+        assert_eq!(format_assignment(&Assignor::Sticky.assign(&counts(&[("t", 2)]), &both)), "a: t-1; b: t-0");
     }
 
     #[test]
@@ -215,7 +218,7 @@ mod tests {
                 let members: Vec<Member> = (0..count).map(|index| member(&format!("m{index}"), &["t"])).collect();
                 for assignor in Assignor::ALL {
                     let shares = assignor.assign(&counts(&[("t", partitions)]), &members);
-                    let mut assigned: Vec<i32> = shares.values().flatten().map(|at| at.partition).collect();
+                    let mut assigned: Vec<i32> = shares.values().flatten().map(|tp| tp.partition).collect();
                     assigned.sort_unstable();
                     assert_eq!(assigned, (0..partitions).collect::<Vec<_>>());
                     let sizes = shares.values().map(Vec::len);
@@ -246,13 +249,13 @@ mod tests {
                 let topics = topics.map(|(topic, count)| (topic.to_owned(), count.parse().expect("a count"))).collect();
                 let members: Vec<Member> = words.map(|word| parse_member(word, assignor)).collect();
                 let shares = assignor.assign(&topics, &members);
-                let shown = |id: &str| {
+                let format_share = |id: &str| {
                     let share: Vec<String> =
-                        shares[id].iter().map(|at| format!("{}{}", at.topic, at.partition)).collect();
+                        shares[id].iter().map(|tp| format!("{}{}", tp.topic, tp.partition)).collect();
                     if share.is_empty() { " -".to_owned() } else { format!(" {}", share.join(",")) }
                 };
-                let shown: String = members.iter().map(|member| shown(&member.id)).collect();
-                assert_eq!(shown, expected, "{name}: {line}");
+                let actual: String = members.iter().map(|member| format_share(&member.id)).collect();
+                assert_eq!(actual, expected, "{name}: {line}");
             }
         }
     }
@@ -268,7 +271,7 @@ mod tests {
             ..Member::default()
         };
         if let Some((generation, owned)) = previous.split_once(':') {
-            let owned = owned.split(',').filter(|at| *at != "-").map(|at| at.split_at(1));
+            let owned = owned.split(',').filter(|tp| *tp != "-").map(|tp| tp.split_at(1));
             let owned: Vec<TopicPartition> =
                 owned.map(|(topic, index)| TopicPartition::new(topic, index.parse().expect("a partition"))).collect();
             let generation = generation.parse().expect("a generation");

@@ -76,7 +76,7 @@ impl Producer {
         self.transactions.as_ref().map(|transactions| &transactions.state)
     }
 
-    /// Checks that the producer can take a call.
+    /// Checks that the producer can accept a call.
     fn check_call(&mut self, now: Instant) -> Result<(), TransactionError> {
         self.now = now;
         let transactions = self.transactions.as_ref().ok_or(TransactionError::NotTransactional)?;

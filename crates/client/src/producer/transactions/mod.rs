@@ -33,7 +33,7 @@ pub(super) struct Transactions {
     state: TransactionState,
     /// The call that has not finished.
     pub call: Option<TransactionCall>,
-    /// The next steps, ordered by rank and then by age.
+    /// The next steps, ordered by priority and then by age.
     steps: Vec<PendingStep>,
     in_flight: bool,
     coordinator: Option<i32>,
@@ -105,17 +105,17 @@ impl Transactions {
         matches!(self.state, InTransaction | Committing | Aborting | AbortableError(_))
     }
 
-    pub fn next_try(&self) -> Option<Instant> {
+    pub fn next_retry(&self) -> Option<Instant> {
         self.steps.first().filter(|_| !self.in_flight).map(|pending| pending.not_before)
     }
 
     /// Adds a partition that records are sent to.
-    pub fn add_partition(&mut self, at: TopicPartition) {
+    pub fn add_partition(&mut self, tp: TopicPartition) {
         if self.version_2 {
-            self.partitions.insert(at, PartitionStatus::Added);
+            self.partitions.insert(tp, PartitionStatus::Added);
             self.started = true;
         } else {
-            self.partitions.entry(at).or_insert(PartitionStatus::Pending);
+            self.partitions.entry(tp).or_insert(PartitionStatus::Pending);
         }
     }
 
@@ -125,7 +125,7 @@ impl Transactions {
     }
 
     fn transition_to(&mut self, next: TransactionState) {
-        assert!(self.state.may_become(&next), "{:?} cannot become {next:?}", self.state);
+        assert!(self.state.can_transition_to(&next), "{:?} cannot become {next:?}", self.state);
         self.state = next;
     }
 }
@@ -133,7 +133,7 @@ impl Transactions {
 impl Producer {
     /// Sends the next step to its coordinator. Returns true while records have to wait.
     pub(super) fn pump_transactions(&mut self) -> bool {
-        self.abort_at_close();
+        self.abort_on_close();
         loop {
             let Some(transactions) = &mut self.transactions else { return false };
             if transactions.in_flight {
@@ -159,7 +159,7 @@ impl Producer {
     }
 
     /// Aborts the open transaction when the producer is closed, as in Java's producer.
-    fn abort_at_close(&mut self) {
+    fn abort_on_close(&mut self) {
         let features = self.network.features;
         let Some(transactions) = self.transactions.as_mut().filter(|_| self.closing && self.unfinished == 0) else {
             return;
@@ -177,13 +177,13 @@ impl Producer {
             let unfinished = self.unfinished > 0;
             let transactions = self.transactions.as_mut()?;
             let has_new = transactions.partitions.values().any(|status| *status == PartitionStatus::Pending);
-            let adds = |pending: &PendingStep| pending.step == Step::AddPartitions;
-            if has_new && transactions.state.error().is_none() && !transactions.steps.iter().any(adds) {
+            let is_add_partitions = |pending: &PendingStep| pending.step == Step::AddPartitions;
+            if has_new && transactions.state.error().is_none() && !transactions.steps.iter().any(is_add_partitions) {
                 transactions.enqueue(Step::AddPartitions, Instant::ZERO);
             }
             let pending = transactions.steps.first()?.clone();
-            let ends = matches!(pending.step, Step::End { .. });
-            if ends && unfinished {
+            let is_end = matches!(pending.step, Step::End { .. });
+            if is_end && unfinished {
                 return None;
             }
             if let TransactionState::AbortableError(error) = &transactions.state
@@ -197,7 +197,7 @@ impl Producer {
                 }
                 continue;
             }
-            if ends && !transactions.started {
+            if is_end && !transactions.started {
                 transactions.steps.remove(0);
                 self.finish_transaction();
                 continue;
@@ -288,7 +288,7 @@ impl Transactions {
     }
 
     fn enqueue_end(&mut self, commit: bool, features: Features) {
-        // The transaction ends with the protocol with which it began.
+        // The transaction ends with the protocol version that it began with.
         let version_2 = self.version_2;
         self.update_version(features, false);
         self.enqueue(Step::End { commit, version_2 }, Instant::ZERO);

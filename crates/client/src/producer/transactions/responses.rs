@@ -10,7 +10,7 @@ use shore_wire::messages::{
 };
 
 use super::super::Producer;
-use super::super::identity::Identity;
+use super::super::identity::ProducerIdentity;
 use super::{PartitionStatus, Step, TransactionState, Transactions};
 use crate::cluster::TopicPartition;
 use crate::coordinator::decode_coordinator;
@@ -73,7 +73,7 @@ impl Producer {
         let not_before = self.now + self.config.client.retry_backoff.initial;
         let Some(transactions) = self.finish_step() else { return };
         if !step.finds_coordinator() {
-            transactions.find_coordinator_of(&step, Instant::ZERO);
+            transactions.rediscover_coordinator(&step, Instant::ZERO);
         }
         transactions.enqueue(step, not_before);
     }
@@ -95,7 +95,7 @@ impl Producer {
         }
     }
 
-    /// Notes that the step in flight is finished. Returns `None` after a fatal error, when its result no longer
+    /// Records that the step in flight is finished. Returns `None` after a fatal error, when its result no longer
     /// matters.
     fn finish_step(&mut self) -> Option<&mut Transactions> {
         let transactions = self.transactions.as_mut()?;
@@ -127,7 +127,7 @@ impl Producer {
             self.handle_error(step, response.error_code);
             return Ok(());
         }
-        self.identity = Identity::Known { producer_id: response.producer_id, epoch: response.producer_epoch };
+        self.identity = ProducerIdentity::Known { producer_id: response.producer_id, epoch: response.producer_epoch };
         let features = self.network.features;
         if let Some(transactions) = &mut self.transactions {
             transactions.transition_to(TransactionState::Ready);
@@ -145,11 +145,11 @@ impl Producer {
         let codes = results.flat_map(|topic| &topic.results_by_partition).map(|result| result.partition_error_code);
         let mut failed = None;
         for code in codes.filter(|code| *code != 0) {
-            let decides = ErrorCode::from_code(code).is_none_or(|code| {
+            let is_decisive = ErrorCode::from_code(code).is_none_or(|code| {
                 !matches!(error_action(&Step::AddPartitions, code), ErrorAction::Abortable)
                     || code == ErrorCode::TransactionAbortable
             });
-            if decides {
+            if is_decisive {
                 self.handle_error(&Step::AddPartitions, code);
                 return Ok(());
             }
@@ -190,10 +190,10 @@ impl Producer {
         let mut retry_code = None;
         for topic in &response.topics {
             for partition in &topic.partitions {
-                let at = TopicPartition::new(topic.name.as_str(), partition.partition_index);
+                let tp = TopicPartition::new(topic.name.as_str(), partition.partition_index);
                 match ErrorCode::from_code(partition.error_code) {
                     Some(ErrorCode::None) => {
-                        transactions.offsets.remove(&at);
+                        transactions.offsets.remove(&tp);
                     }
                     Some(code) if error_action(step, code) == ErrorAction::FindCoordinator => retry_code = Some(code),
                     Some(code) if error_action(step, code) == ErrorAction::Retry => {
@@ -222,7 +222,8 @@ impl Producer {
             return Ok(());
         }
         if response.producer_id >= 0 {
-            self.identity = Identity::Known { producer_id: response.producer_id, epoch: response.producer_epoch };
+            self.identity =
+                ProducerIdentity::Known { producer_id: response.producer_id, epoch: response.producer_epoch };
         }
         self.finish_transaction();
         Ok(())
@@ -242,7 +243,7 @@ impl Producer {
                     backoff = backoff.min(ADD_PARTITIONS_BACKOFF);
                 }
                 if action == ErrorAction::FindCoordinator {
-                    transactions.find_coordinator_of(step, Instant::ZERO);
+                    transactions.rediscover_coordinator(step, Instant::ZERO);
                 }
                 transactions.enqueue(step.clone(), self.now + backoff);
             }

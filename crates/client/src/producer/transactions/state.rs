@@ -44,7 +44,7 @@ impl TransactionState {
         }
     }
 
-    pub(super) fn may_become(&self, next: &Self) -> bool {
+    pub(super) fn can_transition_to(&self, next: &Self) -> bool {
         use TransactionState::*;
         match next {
             Uninitialized => matches!(self, AbortableError(_)),

@@ -34,7 +34,7 @@ pub(in crate::producer) enum Step {
     AddPartitions,
     AddOffsets(GroupMetadata),
     CommitOffsets(GroupMetadata),
-    /// EndTxn, with the protocol with which the transaction began.
+    /// EndTxn, in the protocol version that the transaction began with.
     End {
         commit: bool,
         version_2: bool,
@@ -44,8 +44,8 @@ pub(in crate::producer) enum Step {
 }
 
 impl Step {
-    /// Kafka's priorities. Steps with a smaller rank come first.
-    pub(super) fn rank(&self) -> u8 {
+    /// Kafka's priorities. Lower values come first.
+    pub(super) fn priority(&self) -> u8 {
         match self {
             Self::FindCoordinator | Self::FindGroupCoordinator(_) => 0,
             Self::InitProducerId => 1,
@@ -67,22 +67,22 @@ impl Step {
 
 impl Transactions {
     pub(super) fn enqueue(&mut self, step: Step, not_before: Instant) {
-        let rank = step.rank();
-        let index = self.steps.iter().position(|pending| pending.step.rank() > rank);
+        let priority = step.priority();
+        let index = self.steps.iter().position(|pending| pending.step.priority() > priority);
         self.steps.insert(index.unwrap_or(self.steps.len()), PendingStep { step, not_before });
     }
 
     /// Marks the partitions that are not part of the transaction yet as requested, and returns them by topic.
     fn request_partitions(&mut self) -> Vec<AddPartitionsToTxnTopic> {
         let mut topics: Vec<AddPartitionsToTxnTopic> = Vec::new();
-        for (at, status) in self.partitions.iter_mut().filter(|(_, status)| **status != PartitionStatus::Added) {
+        for (tp, status) in self.partitions.iter_mut().filter(|(_, status)| **status != PartitionStatus::Added) {
             *status = PartitionStatus::Requested;
-            match topics.last_mut().filter(|topic| *topic.name == *at.topic) {
-                Some(topic) => topic.partitions.push(at.partition),
+            match topics.last_mut().filter(|topic| *topic.name == *tp.topic) {
+                Some(topic) => topic.partitions.push(tp.partition),
                 None => {
                     let mut topic = AddPartitionsToTxnTopic::default();
-                    topic.name = StrBytes::from(at.topic.as_str());
-                    topic.partitions = vec![at.partition];
+                    topic.name = StrBytes::from(tp.topic.as_str());
+                    topic.partitions = vec![tp.partition];
                     topics.push(topic);
                 }
             }
@@ -98,7 +98,7 @@ impl Transactions {
     }
 
     /// Adds a step that finds the coordinator for another step.
-    pub(super) fn find_coordinator_of(&mut self, step: &Step, not_before: Instant) {
+    pub(super) fn rediscover_coordinator(&mut self, step: &Step, not_before: Instant) {
         *self.coordinator_of(step) = None;
         let find = match step {
             Step::CommitOffsets(group) => Step::FindGroupCoordinator(StrBytes::from(group.group_id.as_str())),
@@ -122,18 +122,18 @@ impl Producer {
             if !ready && self.network.is_failing(target) {
                 // Another broker may be the coordinator by now.
                 let not_before = self.now + self.config.client.retry_backoff.initial;
-                transactions.find_coordinator_of(step, not_before);
+                transactions.rediscover_coordinator(step, not_before);
                 return true;
             }
             ready.then_some(target)
         } else {
-            transactions.find_coordinator_of(step, Instant::ZERO);
+            transactions.rediscover_coordinator(step, Instant::ZERO);
             return true;
         };
         let Some(target) = target else { return false };
         if goes_to_transaction_coordinator(step) {
-            let newest = self.network.version::<InitProducerIdRequest>(target, i16::MAX);
-            transactions.coordinator_can_bump = newest.is_some_and(|version| version >= 3);
+            let max_version = self.network.version::<InitProducerIdRequest>(target, i16::MAX);
+            transactions.coordinator_can_bump = max_version.is_some_and(|version| version >= 3);
         }
         transactions.steps.remove(0);
         match self.send_step_request(target, step) {
@@ -194,8 +194,8 @@ impl Producer {
                 request.member_id = StrBytes::from(group.member_id.as_str());
                 request.group_instance_id = group.instance_id.as_deref().map(StrBytes::from);
                 request.topics = offsets_by_topic(&transactions.offsets);
-                let cap = if transactions.version_2 { 5 } else { 4 };
-                self.send_request(target, step, &request, cap)
+                let max_version = if transactions.version_2 { 5 } else { 4 };
+                self.send_request(target, step, &request, max_version)
             }
             Step::End { commit, version_2 } => {
                 let mut request = EndTxnRequest::default();
@@ -224,9 +224,9 @@ impl Producer {
         target: Target,
         step: &Step,
         request: &M,
-        cap: i16,
+        max_version: i16,
     ) -> Result<(), ClientError> {
-        let version = self.network.version::<M>(target, cap).ok_or(ClientError::Unsupported(M::NAME))?;
+        let version = self.network.version::<M>(target, max_version).ok_or(ClientError::Unsupported(M::NAME))?;
         self.network.send(self.now, target, version, request, Purpose::Transaction(step.clone()))
     }
 }
@@ -238,16 +238,16 @@ fn goes_to_transaction_coordinator(step: &Step) -> bool {
 
 fn offsets_by_topic(offsets: &BTreeMap<TopicPartition, i64>) -> Vec<TxnOffsetCommitRequestTopic> {
     let mut topics: Vec<TxnOffsetCommitRequestTopic> = Vec::new();
-    for (at, offset) in offsets {
+    for (tp, offset) in offsets {
         let mut partition = TxnOffsetCommitRequestPartition::default();
-        partition.partition_index = at.partition;
+        partition.partition_index = tp.partition;
         partition.committed_offset = *offset;
         partition.committed_metadata = Some(StrBytes::from(""));
-        match topics.last_mut().filter(|topic| *topic.name == *at.topic) {
+        match topics.last_mut().filter(|topic| *topic.name == *tp.topic) {
             Some(topic) => topic.partitions.push(partition),
             None => {
                 let mut topic = TxnOffsetCommitRequestTopic::default();
-                topic.name = StrBytes::from(at.topic.as_str());
+                topic.name = StrBytes::from(tp.topic.as_str());
                 topic.partitions.push(partition);
                 topics.push(topic);
             }

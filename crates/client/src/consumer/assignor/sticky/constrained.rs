@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Group, Plan};
 
-/// Assigns partitions if all members have the same subscription. Members get `min_share` partitions, and
-/// `larger_shares` of them one more. The counterpart of Java's `ConstrainedAssignmentBuilder`.
+/// Assigns partitions if all members have the same subscription. Each member gets `min_share` partitions, and
+/// `larger_shares` members get one extra. The counterpart of Java's `ConstrainedAssignmentBuilder`.
 pub(super) struct Constrained<'a> {
     group: &'a Group<'a>,
     min_share: usize,
@@ -14,8 +14,8 @@ pub(super) struct Constrained<'a> {
     /// Partitions that their owner does not keep, with that owner.
     revoked: BTreeMap<usize, usize>,
     /// Members with fewer than `min_share` partitions, and members with exactly that many that may get one more.
-    below: Vec<usize>,
-    at_least: Vec<usize>,
+    unfilled: Vec<usize>,
+    at_min_share: Vec<usize>,
 }
 
 impl<'a> Constrained<'a> {
@@ -27,25 +27,26 @@ impl<'a> Constrained<'a> {
             larger_shares: partitions % members,
             shares: vec![Vec::new(); members],
             revoked: BTreeMap::new(),
-            below: Vec::new(),
-            at_least: Vec::new(),
+            unfilled: Vec::new(),
+            at_min_share: Vec::new(),
         }
     }
 
     pub fn balance(mut self) -> Plan {
         self.keep_owned();
         let kept: BTreeSet<usize> = self.shares.iter().flatten().copied().collect();
-        let free = (0..self.group.partitions.len()).filter(|partition| !kept.contains(partition));
-        self.below.sort();
-        self.at_least.sort();
-        let free: Vec<usize> = free.collect();
-        self.distribute(&free);
+        let unassigned = (0..self.group.partitions.len()).filter(|partition| !kept.contains(partition));
+        self.unfilled.sort();
+        self.at_min_share.sort();
+        let unassigned: Vec<usize> = unassigned.collect();
+        self.distribute(&unassigned);
         let owner = |partition: &usize| self.shares.iter().position(|share| share.contains(partition));
-        let from_another = |partition: &usize| {
-            let before = self.revoked.get(partition);
-            before.is_some_and(|before| owner(partition) != Some(*before)) || self.group.disputed.contains(partition)
+        let changes_owner = |partition: &usize| {
+            let old_owner = self.revoked.get(partition);
+            old_owner.is_some_and(|old_owner| owner(partition) != Some(*old_owner))
+                || self.group.disputed.contains(partition)
         };
-        let moving = free.iter().copied().filter(from_another).collect();
+        let moving = unassigned.iter().copied().filter(changes_owner).collect();
         Plan { shares: self.shares, moving }
     }
 
@@ -56,24 +57,24 @@ impl<'a> Constrained<'a> {
             owned.retain(|partition| !self.group.disputed.contains(partition));
             // Sort by partition number, then by topic, so that a member keeps partitions of several topics.
             let key = |partition: &usize| {
-                let at = &self.group.partitions[*partition];
-                (at.partition, &at.topic)
+                let tp = &self.group.partitions[*partition];
+                (tp.partition, &tp.topic)
             };
             owned.sort_by(|left, right| key(left).cmp(&key(right)));
-            let most = self.min_share + usize::from(self.larger_shares > 0);
+            let max_share = self.min_share + usize::from(self.larger_shares > 0);
             let mut revoked = Vec::new();
             if owned.len() < self.min_share {
-                self.below.push(member);
-            } else if owned.len() >= most && larger < self.larger_shares {
+                self.unfilled.push(member);
+            } else if owned.len() >= max_share && larger < self.larger_shares {
                 larger += 1;
-                revoked = owned.split_off(most);
+                revoked = owned.split_off(max_share);
                 if larger == self.larger_shares {
-                    self.at_least.clear();
+                    self.at_min_share.clear();
                 }
             } else {
                 revoked = owned.split_off(self.min_share);
                 if larger < self.larger_shares {
-                    self.at_least.push(member);
+                    self.at_min_share.push(member);
                 }
             }
             self.shares[member] = owned;
@@ -81,21 +82,21 @@ impl<'a> Constrained<'a> {
         }
     }
 
-    fn distribute(&mut self, free: &[usize]) {
+    fn distribute(&mut self, unassigned: &[usize]) {
         let mut cursor = 0;
-        for &partition in free {
-            if cursor >= self.below.len() && !self.below.is_empty() {
+        for &partition in unassigned {
+            if cursor >= self.unfilled.len() && !self.unfilled.is_empty() {
                 cursor = 0;
             }
-            if self.below.is_empty() {
-                self.shares[self.at_least.remove(0)].push(partition);
+            if self.unfilled.is_empty() {
+                self.shares[self.at_min_share.remove(0)].push(partition);
                 continue;
             }
-            let member = self.below[cursor];
+            let member = self.unfilled[cursor];
             self.shares[member].push(partition);
             if self.shares[member].len() == self.min_share {
-                self.below.remove(cursor);
-                self.at_least.push(member);
+                self.unfilled.remove(cursor);
+                self.at_min_share.push(member);
             } else {
                 cursor += 1;
             }

@@ -14,7 +14,7 @@ pub(super) struct General<'a> {
     /// The members that can still gain or lose partitions, ordered by number of partitions and then by id.
     by_size: BTreeSet<(usize, usize)>,
     /// The owner of a partition in a generation before the last one.
-    before: BTreeMap<usize, usize>,
+    previous_owner: BTreeMap<usize, usize>,
     /// Whether a member had partitions of a topic that it no longer subscribes to.
     revoked: bool,
     /// The source and destination of moved partitions.
@@ -37,18 +37,20 @@ impl<'a> General<'a> {
             share.iter().for_each(|partition| owner[*partition] = Some(member));
         }
         let by_size = shares.iter().enumerate().map(|(member, share)| (share.len(), member)).collect();
-        let last = group.previous.iter().map(|(generation, _)| *generation).max().unwrap_or(-1);
-        let mut before: BTreeMap<usize, usize> = BTreeMap::new();
+        let latest_generation = group.previous.iter().map(|(generation, _)| *generation).max().unwrap_or(-1);
+        let mut previous_owner: BTreeMap<usize, usize> = BTreeMap::new();
         for member in group.in_hash_map_order() {
             let (generation, owned) = &group.previous[member];
-            for partition in owned.iter().filter(|_| *generation < last).filter_map(|at| group.index_of(at)) {
-                let known = before.entry(partition).or_insert(member);
-                if *generation > group.previous[*known].0 {
-                    *known = member;
+            for partition in
+                owned.iter().filter(|_| *generation < latest_generation).filter_map(|tp| group.index_of(tp))
+            {
+                let candidate = previous_owner.entry(partition).or_insert(member);
+                if *generation > group.previous[*candidate].0 {
+                    *candidate = member;
                 }
             }
         }
-        Self { group, shares, owner, by_size, before, revoked, moves: BTreeMap::new() }
+        Self { group, shares, owner, by_size, previous_owner, revoked, moves: BTreeMap::new() }
     }
 
     pub fn balance(mut self) -> Vec<Vec<usize>> {
@@ -61,25 +63,26 @@ impl<'a> General<'a> {
         all.sort_by(|left, right| (subscribers(*left), left).cmp(&(subscribers(*right), right)));
         all.retain(|partition| subscribers(*partition) > 0);
         let movable: BTreeSet<usize> = all.iter().copied().filter(|partition| subscribers(*partition) > 1).collect();
-        let mut free: Vec<usize> = all.iter().copied().filter(|partition| self.owner[*partition].is_none()).collect();
-        for partition in &free {
+        let mut unassigned: Vec<usize> =
+            all.iter().copied().filter(|partition| self.owner[*partition].is_none()).collect();
+        for partition in &unassigned {
             self.assign_to_smallest(*partition);
         }
         all.retain(|partition| movable.contains(partition));
-        free.retain(|partition| movable.contains(partition));
+        unassigned.retain(|partition| movable.contains(partition));
         for member in 0..self.group.members.len() {
             let has_all = self.shares[member].len() >= self.largest_share(member);
             if has_all && !self.shares[member].iter().any(|partition| movable.contains(partition)) {
                 self.by_size.remove(&(self.shares[member].len(), member));
             }
         }
-        let unmoved = self.shares.clone();
+        let before_reassignment = self.shares.clone();
         if !self.revoked {
-            self.reassign(&free);
+            self.reassign(&unassigned);
         }
         let moved = self.reassign(&all);
-        if !initializing && moved && self.balance_score(&self.shares) >= self.balance_score(&unmoved) {
-            return unmoved;
+        if !initializing && moved && self.balance_score(&self.shares) >= self.balance_score(&before_reassignment) {
+            return before_reassignment;
         }
         self.shares
     }
@@ -122,7 +125,7 @@ impl<'a> General<'a> {
     }
 
     fn reassign(&mut self, partitions: &[usize]) -> bool {
-        let mut any = false;
+        let mut any_moved = false;
         loop {
             let mut moved = false;
             for &partition in partitions {
@@ -131,8 +134,8 @@ impl<'a> General<'a> {
                 }
                 let Some(owner) = self.owner[partition] else { continue };
                 let has_two_more = |than: usize| self.shares[owner].len() > self.shares[than].len() + 1;
-                let receiver = match self.before.get(&partition) {
-                    Some(&before) if has_two_more(before) => Some(before),
+                let receiver = match self.previous_owner.get(&partition) {
+                    Some(&previous_owner) if has_two_more(previous_owner) => Some(previous_owner),
                     _ => {
                         let subscribes = |member: usize| self.group.subscribes_to(member, partition);
                         let can_improve =
@@ -144,11 +147,11 @@ impl<'a> General<'a> {
                 if let Some(receiver) = receiver {
                     self.move_to(self.partition_to_move(partition, owner, receiver), receiver);
                     moved = true;
-                    any = true;
+                    any_moved = true;
                 }
             }
             if !moved {
-                return any;
+                return any_moved;
             }
         }
     }
@@ -158,14 +161,14 @@ impl<'a> General<'a> {
     fn partition_to_move(&self, partition: usize, owner: usize, receiver: usize) -> usize {
         let source = self.moves.get(&partition).map_or(owner, |(from, _)| *from);
         let topic = self.group.topic(partition);
-        let came_back = |(moved, way): (&usize, &(usize, usize))| {
-            (*way == (receiver, source) && self.group.topic(*moved) == topic).then_some(*moved)
+        let reverse_move = |(moved, direction): (&usize, &(usize, usize))| {
+            (*direction == (receiver, source) && self.group.topic(*moved) == topic).then_some(*moved)
         };
-        let candidates: Vec<usize> = self.moves.iter().filter_map(came_back).collect();
+        let candidates: Vec<usize> = self.moves.iter().filter_map(reverse_move).collect();
         let hash = |moved: &usize| {
-            let at = &self.group.partitions[*moved];
-            let number = 31_i32.wrapping_add(at.partition).wrapping_mul(31);
-            hash_map_bucket(number.wrapping_add(string_hash(&at.topic)), candidates.len())
+            let tp = &self.group.partitions[*moved];
+            let number = 31_i32.wrapping_add(tp.partition).wrapping_mul(31);
+            hash_map_bucket(number.wrapping_add(string_hash(&tp.topic)), candidates.len())
         };
         candidates.iter().min_by_key(|moved| hash(moved)).copied().unwrap_or(partition)
     }

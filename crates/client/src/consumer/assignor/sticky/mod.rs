@@ -35,7 +35,7 @@ struct Group<'a> {
     disputed: BTreeSet<usize>,
 }
 
-/// The new partitions of each member, and those that another member has to give up first.
+/// The new partitions of each member, and those that another member has to revoke first.
 struct Plan {
     shares: Vec<Vec<usize>>,
     moving: BTreeSet<usize>,
@@ -69,10 +69,10 @@ impl<'a> Group<'a> {
     fn new(counts: &'a BTreeMap<String, i32>, members: &[&'a Member], cooperative: bool) -> Self {
         let mut members = members.to_vec();
         members.sort_by(|left, right| left.id.cmp(&right.id));
-        let of_topic = |(topic, count): (&String, &i32)| {
+        let topic_partitions = |(topic, count): (&String, &i32)| {
             (0..*count).map(|index| TopicPartition::new(topic.clone(), index)).collect::<Vec<_>>()
         };
-        let partitions: Vec<TopicPartition> = counts.iter().flat_map(of_topic).collect();
+        let partitions: Vec<TopicPartition> = counts.iter().flat_map(topic_partitions).collect();
         let previous_partitions = if cooperative { previous_cooperative } else { previous_eager };
         let previous = members.iter().map(|member| previous_partitions(member)).collect();
         let mut group = Self { members, partitions, counts, previous, owned: Vec::new(), disputed: BTreeSet::new() };
@@ -92,7 +92,7 @@ impl<'a> Group<'a> {
         let mut disputed = BTreeSet::new();
         for member in self.in_hash_map_order() {
             let (generation, claimed) = &self.previous[member];
-            for partition in claimed.iter().filter_map(|at| self.index_of(at)) {
+            for partition in claimed.iter().filter_map(|tp| self.index_of(tp)) {
                 let Some(other) = owners.insert(partition, member) else {
                     owned[member].push(partition);
                     continue;
@@ -115,13 +115,13 @@ impl<'a> Group<'a> {
 
     /// Partitions that move from one member to another.
     fn moving(&self, shares: &[Vec<usize>]) -> BTreeSet<usize> {
-        let has = |member: usize| self.previous[member].1.iter().filter_map(|at| self.index_of(at));
+        let previous_of = |member: usize| self.previous[member].1.iter().filter_map(|tp| self.index_of(tp));
         let mut revoked: BTreeSet<usize> = BTreeSet::new();
         let mut added: BTreeSet<usize> = BTreeSet::new();
         for (member, share) in shares.iter().enumerate() {
-            let had: BTreeSet<usize> = has(member).collect();
-            revoked.extend(had.iter().copied().filter(|partition| !share.contains(partition)));
-            added.extend(share.iter().copied().filter(|partition| !had.contains(partition)));
+            let previous: BTreeSet<usize> = previous_of(member).collect();
+            revoked.extend(previous.iter().copied().filter(|partition| !share.contains(partition)));
+            added.extend(share.iter().copied().filter(|partition| !previous.contains(partition)));
         }
         added.retain(|partition| revoked.contains(partition));
         added
@@ -132,7 +132,7 @@ impl<'a> Group<'a> {
         let mut owners: BTreeMap<usize, usize> = BTreeMap::new();
         for member in self.in_hash_map_order() {
             let (generation, owned) = &self.previous[member];
-            for partition in owned.iter().filter_map(|at| self.index_of(at)) {
+            for partition in owned.iter().filter_map(|tp| self.index_of(tp)) {
                 let owner = owners.entry(partition).or_insert(member);
                 if *generation > self.previous[*owner].0 {
                     *owner = member;
@@ -146,8 +146,8 @@ impl<'a> Group<'a> {
         owned
     }
 
-    fn index_of(&self, at: &TopicPartition) -> Option<usize> {
-        self.partitions.binary_search(at).ok()
+    fn index_of(&self, tp: &TopicPartition) -> Option<usize> {
+        self.partitions.binary_search(tp).ok()
     }
 
     fn topic(&self, partition: usize) -> &str {

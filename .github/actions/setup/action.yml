@@ -1,0 +1,16 @@
+name: Set up
+description: Installs Rust, Node and cargo-binstall, with which `cargo xtask` downloads Trunk and wasm-bindgen.
+
+runs:
+  using: composite
+  steps:
+    - run: rustup toolchain install
+      shell: bash
+    - uses: Swatinem/rust-cache@v2
+    - uses: cargo-bins/cargo-binstall@v1.15.7
+    - uses: actions/setup-node@v4
+      with:
+        node-version: 20
+    # The runner has Chrome with a matching chromedriver. Ubuntu's own Chromium is a snap.
+    - run: echo "CHROMIUM=$(command -v google-chrome)" >> "$GITHUB_ENV"
+      shell: bash

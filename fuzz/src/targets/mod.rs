@@ -1,0 +1,29 @@
+//! The fuzz targets. Each takes any bytes, and panics if it finds a bug.
+
+mod batches;
+mod decompress;
+mod frames;
+mod records_of_internal_logs;
+mod recovery;
+mod request_head_and_bodies;
+mod requests_to_a_live_broker;
+mod responses_to_clients;
+
+use shore_wire::compress::Codec;
+
+pub type Target = fn(&[u8]);
+
+/// Each target has a file of the same name in `found/`.
+pub const TARGETS: &[(&str, Target)] = &[
+    ("batches", batches::run),
+    ("decompress_gzip", |bytes| decompress::run(Codec::Gzip, bytes)),
+    ("decompress_lz4", |bytes| decompress::run(Codec::Lz4, bytes)),
+    ("decompress_snappy", |bytes| decompress::run(Codec::Snappy, bytes)),
+    ("decompress_zstd", |bytes| decompress::run(Codec::Zstd, bytes)),
+    ("frames", frames::run),
+    ("records_of_internal_logs", records_of_internal_logs::run),
+    ("recovery", recovery::run),
+    ("request_head_and_bodies", request_head_and_bodies::run),
+    ("requests_to_a_live_broker", requests_to_a_live_broker::run),
+    ("responses_to_clients", responses_to_clients::run),
+];

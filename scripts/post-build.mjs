@@ -1,0 +1,43 @@
+// Trunk's post_build hook. Completes the page in Trunk's staging folder, which then becomes dist/.
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { buildCodeTab } from '../code/build.mjs';
+
+const staging = process.env.TRUNK_STAGING_DIR;
+const assets = join(staging, 'assets');
+const index = join(staging, 'index.html');
+
+await buildCodeTab(join(assets, 'code'));
+const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'utf8')));
+// Each build has its own URLs, so a cache cannot mix the files of two builds.
+const folder = `assets-${hashFolder(assets, createHash('sha256')).digest('hex').slice(0, 16)}`;
+renameSync(assets, join(staging, folder));
+writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
+
+/** Removes comments, and the link that Trunk leaves behind when it injects no scripts. */
+function removeBuildInstructions(html) {
+  return html.replace(/\s*(<!--.*?-->|<link data-trunk[^>]*>)/gs, '').replace(/\n\s*\n/g, '\n');
+}
+
+/** `trunk serve` reloads the page with an inline script, which the Content-Security-Policy forbids. Moves it to a file. */
+function extractReloadScript(html) {
+  return html.replace(/<script>(.*?)<\/script>/s, (_, script) => {
+    // Trunk's server fills in these placeholders only in HTML.
+    const resolved = script.replace("'{{__TRUNK_ADDRESS__}}'", 'location.host').replace('{{__TRUNK_WS_BASE__}}', '/');
+    writeFileSync(join(assets, 'reload.js'), resolved);
+    return '<script src="./assets/reload.js"></script>';
+  });
+}
+
+function hashFolder(folder, hash) {
+  const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
+  for (const entry of entries) {
+    const path = join(folder, entry.name);
+    hash.update(entry.name);
+    if (entry.isDirectory()) hashFolder(path, hash);
+    else hash.update(readFileSync(path));
+  }
+  return hash;
+}

@@ -1,0 +1,57 @@
+// Tests `trunk serve`: the page runs under its Content-Security-Policy, and a change causes one build and one reload.
+// Needs `trunk` and `wasm-bindgen` on PATH. It compiles, so it does not run beside the other browser tests.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { chromium } from 'playwright-core';
+import { EXECUTABLE, FLAGS } from './chromium.mjs';
+import { until, waitForNewRecords } from './page.mjs';
+
+const BUILD_TIMEOUT = 900_000;
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+const port = await findFreePort();
+const trunk = spawn('trunk', ['serve', '--skip-version-check', '--port', port, '--dist', 'target/trunk-serve'], { cwd: root });
+let log = '';
+for (const stream of [trunk.stdout, trunk.stderr]) stream.on('data', (chunk) => (log += chunk));
+const count = (text) => log.split(text).length - 1;
+
+const browser = await chromium.launch({ executablePath: EXECUTABLE, args: FLAGS });
+try {
+  await until(() => count('server listening') > 0 || trunk.exitCode !== null, BUILD_TIMEOUT);
+  const page = await browser.newPage();
+  const errors = [];
+  page.on('pageerror', (error) => errors.push(error.message));
+  page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
+  await page.goto(`http://127.0.0.1:${port}/`);
+  await waitForNewRecords(page);
+
+  const reloaded = page.waitForEvent('load', { timeout: BUILD_TIMEOUT });
+  const styleSheet = join(root, 'www/styles/base.css');
+  writeFileSync(styleSheet, readFileSync(styleSheet), { flag: 'r+' });
+  await reloaded;
+  await waitForNewRecords(page);
+  await page.getByRole('tab', { name: 'Code' }).click();
+  await page.locator('.cm-editor').waitFor();
+  assert.equal(count('starting build'), 2, 'one build at the start, and one for the change');
+  assert.deepEqual(errors, []);
+  console.log('ok   trunk serve shows the page, and builds it once after a change');
+} catch (error) {
+  console.log(log);
+  throw error;
+} finally {
+  await browser.close();
+  trunk.kill();
+}
+
+async function findFreePort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address();
+  await once(server.close(), 'close');
+  return port;
+}

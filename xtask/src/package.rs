@@ -1,0 +1,25 @@
+//! `cargo xtask package` builds the npm package and packs it into a tarball.
+
+use crate::runner::{Outcome, Profile, Run, root};
+use crate::setup;
+
+pub fn run(_: &[String]) -> Outcome {
+    build(Profile::Release)?;
+    let tarball = Run::line("npm pack --silent --pack-destination ../target").within("js").output()?;
+    let tarball = root().join("target").join(tarball.trim());
+    println!("\nInstall the package in your project with\n\n    npm install --save-dev {}", tarball.display());
+    Ok(())
+}
+
+/// Builds the package into `js/dist`.
+pub fn build(profile: Profile) -> Outcome {
+    setup::wasm_target()?;
+    setup::wasm_bindgen()?;
+    setup::npm_packages("js")?;
+    let build = Run::line("node js/scripts/build.mjs").args((profile == Profile::Dev).then_some("--dev"));
+    build.quiet_step("Building the npm package (3 minutes the first time)")?;
+    match profile {
+        Profile::Dev => Ok(()),
+        Profile::Release => Run::line("node scripts/check-size.mjs package").show(),
+    }
+}
