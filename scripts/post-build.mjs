@@ -5,7 +5,8 @@ import { join } from 'node:path';
 
 import { buildCodeTab } from '../code/build.mjs';
 
-const staging = process.env.TRUNK_STAGING_DIR;
+// On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
+const staging = process.env.TRUNK_STAGING_DIR.replace(/^\\\\\?\\(?=[A-Z]:)/i, '');
 const assets = join(staging, 'assets');
 const index = join(staging, 'index.html');
 

@@ -7,16 +7,16 @@
       cluster = worker;
       tab?.setCluster(worker);
     },
-    async show(place, lesson, samples) {
-      const say = (textContent) => place.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
-      say('Loading the editor');
+    async show(container, lesson, samples) {
+      const showMessage = (textContent) => container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
+      showMessage('Loading the editor');
       try {
         tab = await import('./code/tab.js');
       } catch {
-        return say('The editor cannot be loaded. Check the connection, and reload the page.');
+        return showMessage('The editor cannot be loaded. Check the connection, and reload the page.');
       }
       tab.setCluster(cluster);
-      if (place.isConnected) tab.show(place, lesson, samples);
+      if (container.isConnected) tab.show(container, lesson, samples);
     },
   };
 }

@@ -1,8 +1,7 @@
 name: Test
 
+# Pushes to main and tags call this from pages.yml and publish.yml.
 on:
-  push:
-    branches: [main]
   pull_request:
   workflow_call:
 

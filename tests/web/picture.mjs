@@ -1,5 +1,5 @@
-// Takes the pictures of the README from the built page: node picture.mjs
-import { join } from 'node:path';
+// Takes the pictures of the README from the built page: node picture.mjs DIST
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
@@ -7,7 +7,7 @@ import { broker, highWatermarks, setSpeed, speedUpShop, until, waitForNewRecords
 import { serve } from './server.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const server = await serve(join(root, 'dist'));
+const server = await serve(resolve(process.argv[2]));
 const browser = await chromium.launch({ executablePath: EXECUTABLE, args: FLAGS });
 for (const colorScheme of ['light', 'dark']) {
   const page = await browser.newPage({ viewport: { width: 1180, height: 900 }, deviceScaleFactor: 1.5, colorScheme });

@@ -1,6 +1,6 @@
 // Runs end-to-end tests of the built page in a real Chromium: node run.mjs [--all] [--dist DIR] [--shots DIR] [NAME]...
-// `cargo xtask test web` first builds what they need: the page, `shore` and the npm package. Chromium is $CHROMIUM or
-// /usr/bin/chromium.
+// `cargo xtask test web` first builds what they need: the page, `shore` and the npm package. Chromium is $CHROMIUM, or
+// `chromium` on PATH.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -25,7 +25,6 @@ import { topics } from './topics.mjs';
 
 /** Slow tests of features that other tests cover too. They run with --all, as in the long run, or by name. */
 const SLOW = [
-  'a cooperative rebalance can be compared with an eager one',
   'a hostile program does not harm the page',
   'a million records scroll',
   'every lesson has names for its controls, and enough contrast',
@@ -37,7 +36,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     all: { type: 'boolean' },
-    dist: { type: 'string', default: join(here, '../../dist') },
+    dist: { type: 'string', default: join(here, '../../target/page') },
     shots: { type: 'string', default: join(here, '../../target/web-shots') },
   },
 });

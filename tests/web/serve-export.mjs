@@ -3,11 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { SHORE } from '../oracle/brokers.mjs';
 
 /** Another broker leads the partition, or its followers have not fetched since the start. */
 const RETRIABLE_ERRORS = [6, 78];
-const SHORE = fileURLToPath(new URL('../../target/debug/shore', import.meta.url));
 
 /** Returns the cluster id, and the log end offset of each partition of `topic`. */
 export async function serveExport(directory, topic, partitions) {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,13 +14,17 @@ import { until, waitForNewRecords } from './page.mjs';
 const BUILD_TIMEOUT = 900_000;
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
+const newFile = join(root, 'www/written-by-a-test.txt');
+rmSync(newFile, { force: true });
+
+const browser = await chromium.launch({ executablePath: EXECUTABLE, args: FLAGS });
 const port = await findFreePort();
-const trunk = spawn('trunk', ['serve', '--skip-version-check', '--port', port, '--dist', 'target/trunk-serve'], { cwd: root });
+const options = ['--skip-version-check', '--log', 'trunk=info', '--port', port, '--dist', 'target/trunk-serve'];
+const trunk = spawn('trunk', ['serve', ...options], { cwd: root });
 let log = '';
 for (const stream of [trunk.stdout, trunk.stderr]) stream.on('data', (chunk) => (log += chunk));
 const count = (text) => log.split(text).length - 1;
 
-const browser = await chromium.launch({ executablePath: EXECUTABLE, args: FLAGS });
 try {
   await until(() => count('server listening') > 0 || trunk.exitCode !== null, BUILD_TIMEOUT);
   const page = await browser.newPage();
@@ -31,9 +35,14 @@ try {
   await waitForNewRecords(page);
 
   const reloaded = page.waitForEvent('load', { timeout: BUILD_TIMEOUT });
-  const styleSheet = join(root, 'www/styles/base.css');
-  writeFileSync(styleSheet, readFileSync(styleSheet), { flag: 'r+' });
+  const assetsUrl = () => page.evaluate(() => new URL('.', document.scripts[0].src).href);
+  const oldAssets = await assetsUrl();
+  writeFileSync(newFile, 'a change');
   await reloaded;
+  const newAssets = await assetsUrl();
+  assert.notEqual(newAssets, oldAssets, 'each build has its own URLs');
+  assert.equal(await (await fetch(`${newAssets}written-by-a-test.txt`)).text(), 'a change');
+  assert.equal((await fetch(`${oldAssets}worker_loader.js`)).status, 404);
   await waitForNewRecords(page);
   await page.getByRole('tab', { name: 'Code' }).click();
   await page.locator('.cm-editor').waitFor();
@@ -46,6 +55,7 @@ try {
 } finally {
   await browser.close();
   trunk.kill();
+  rmSync(newFile, { force: true });
 }
 
 async function findFreePort() {

@@ -18,6 +18,8 @@ pub fn is_planted(bug: usize) -> bool {
 "#;
 /// How many seeds of each kind may run until a bug is found.
 const SEEDS: &str = "500";
+/// How many seeds must pass with all bugs switched off.
+const CONTROL_SEEDS: &str = "20";
 
 struct Bug<'a> {
     description: &'a str,
@@ -61,12 +63,18 @@ pub fn run(words: &[String]) -> Outcome {
     let build = Run::line("cargo build --locked --quiet --profile sim -p shore-check --target-dir target").within(COPY);
     build.env("RUSTFLAGS", "--allow warnings").go()?;
     let program = root().join(COPY).join("target/sim/shore-check");
+    let hunt =
+        |seeds, bug: &str| Run::new(&program.to_string_lossy()).args(["hunt", seeds]).env("PLANTED_BUG", bug).output();
+    let is_found = |result: &str| result.starts_with("seed ") || result.starts_with("cluster ");
+    let control = hunt(CONTROL_SEEDS, "none")?;
+    if is_found(&control) {
+        return Err(format!("a run fails although no bug is switched on: {control}"));
+    }
     let mut missed = Vec::new();
     for (number, bug) in bugs.iter().enumerate().filter(|(_, bug)| is_chosen(bug)) {
-        let hunt = Run::new(&program.to_string_lossy()).args(["hunt", SEEDS]);
-        let result = hunt.env("PLANTED_BUG", number.to_string()).output()?;
+        let result = hunt(SEEDS, &number.to_string())?;
         println!("{}\n    {}", bug.description, result.trim().chars().take(300).collect::<String>());
-        if result.trim() == "nothing found" {
+        if !is_found(&result) {
             missed.push(bug.description);
         }
     }

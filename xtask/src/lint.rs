@@ -34,6 +34,16 @@ const DUPLICATES: &[(&str, &str)] = &[
 ];
 
 pub fn run(_: &[String]) -> Outcome {
+    check_sources()?;
+    if setup::find("cargo-deny").is_none() {
+        println!("lint: security advisories are not checked; `cargo install cargo-deny` enables this");
+        return Ok(());
+    }
+    Run::line("cargo deny check advisories").go()
+}
+
+/// The checks that depend only on the repository. The gate runs these, because new advisories must not fail it.
+pub fn check_sources() -> Outcome {
     Run::line("cargo fmt --all --check").go().map_err(|why| format!("{why}; run `cargo fmt --all`"))?;
     dependencies()?;
     clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;
@@ -78,11 +88,6 @@ fn dependencies() -> Outcome {
         if !DUPLICATES.iter().any(|(known, _)| *known == name) {
             wrong.push(format!("{name} is used in versions {}", versions.join(" and ")));
         }
-    }
-    if setup::find("cargo-deny").is_some() {
-        Run::line("cargo deny check advisories").go()?;
-    } else {
-        println!("lint: security advisories are not checked; `cargo install cargo-deny` enables this");
     }
     if wrong.is_empty() {
         println!("lint: the licences and sources of {} crates are allowed", dependencies.len());

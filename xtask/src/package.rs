@@ -5,7 +5,8 @@ use crate::setup;
 
 pub fn run(_: &[String]) -> Outcome {
     build(Profile::Release)?;
-    let tarball = Run::line("npm pack --silent --pack-destination ../target").within("js").output()?;
+    let npm = if cfg!(windows) { "npm.cmd" } else { "npm" };
+    let tarball = Run::line(&format!("{npm} pack --silent --pack-destination ../target")).within("js").output()?;
     let tarball = root().join("target").join(tarball.trim());
     println!("\nInstall the package in your project with\n\n    npm install --save-dev {}", tarball.display());
     Ok(())

@@ -38,15 +38,18 @@ pub fn pictures(_: &[String]) -> Outcome {
     setup::chromium()?;
     setup::npm_packages("tests/web")?;
     build(Profile::Dev)?;
-    Run::line("node tests/web/picture.mjs").go()
+    Run::line("node tests/web/picture.mjs").args([output_directory(Profile::Dev)]).go()
 }
 
-/// Builds the page into `dist/`.
+/// Builds the page into its [`output_directory`].
 pub fn build(profile: Profile) -> Outcome {
     setup::node()?;
     setup::wasm_target()?;
     setup::trunk()?;
-    let build = |what| trunk("build").args((profile == Profile::Release).then_some("--release")).quiet_step(what);
+    let build = |what| {
+        let release = (profile == Profile::Release).then_some("--release");
+        trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step(what)
+    };
     match build("Building the page with Trunk (5 minutes the first time)") {
         // Only Trunk knows whether it can download wasm-bindgen or has it in its cache.
         Err(why) if why.contains("running wasm-bindgen") && why.contains("download") => {
@@ -55,6 +58,14 @@ pub fn build(profile: Profile) -> Outcome {
             build("Finishing the page (20 seconds)")
         }
         outcome => outcome,
+    }
+}
+
+/// The folder of a finished build. A dev build stays out of `dist/`, which a running `trunk serve` may rewrite.
+pub fn output_directory(profile: Profile) -> &'static str {
+    match profile {
+        Profile::Dev => "target/page",
+        Profile::Release => "dist",
     }
 }
 

@@ -67,16 +67,25 @@ pub fn cmake() -> Outcome {
     require("cmake", "install CMake and a C++ compiler")
 }
 
-/// Installs Trunk unless it is on PATH: a prebuilt one if possible, because compiling it takes minutes.
+/// Installs Trunk unless PATH has a recent one: a prebuilt one if possible, because compiling it takes minutes.
 pub fn trunk() -> Outcome {
-    if find("trunk").is_some() {
+    if has_trunk() {
         return Ok(());
     }
     let package = format!("trunk@{TRUNK_VERSION}");
-    if binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}")) {
+    if (binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}"))) && has_trunk() {
         return Ok(());
     }
     compile(&package, &[], "6 minutes")
+}
+
+fn has_trunk() -> bool {
+    Run::line("trunk --version").output().is_ok_and(|printed| is_recent_trunk(&printed))
+}
+
+fn is_recent_trunk(printed_version: &str) -> bool {
+    let numbers = |version: &str| version.split(['.', '-']).map_while(|part| part.parse().ok()).collect::<Vec<u32>>();
+    printed_version.trim().strip_prefix("trunk ").is_some_and(|version| numbers(version) >= numbers(TRUNK_VERSION))
 }
 
 /// Installs `wasm-bindgen` and its test runner, unless PATH has them in the version of the crate `wasm-bindgen`.
@@ -148,4 +157,22 @@ pub fn chromium() -> Outcome {
         .output()
         .and_then(|_| apt(REMEDY).quiet_step("Installing Chromium and its driver with apt (1 minute, once)"))
         .map_err(|why| format!("{why}; run `{REMEDY}`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_trunk_or_another_program_of_that_name_is_not_used() {
+        let cases = [
+            ("trunk 0.21.14\n", true),
+            ("trunk 0.22.0-beta.1\n", true),
+            ("trunk 0.21.2\n", false),
+            ("1.24.0\n", false),
+        ];
+        for (printed, is_recent) in cases {
+            assert_eq!(is_recent_trunk(printed), is_recent, "{printed}");
+        }
+    }
 }

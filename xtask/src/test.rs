@@ -23,7 +23,7 @@ pub const GATE: &[Part] = &[
         name: "lint",
         about: "Layers, formatting, dependencies and clippy",
         needs: &[setup::wasm_target],
-        run: || layers::run(&[]).and_then(|()| lint::run(&[])),
+        run: || layers::run(&[]).and_then(|()| lint::check_sources()),
     },
     Part {
         name: "unit",
@@ -216,7 +216,8 @@ fn web(profile: Profile) -> Outcome {
     // The Code tab imports the package's types. Its bundler does not check them.
     Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
     setup::npm_packages("tests/web")?;
-    native::script("tests/web/run.mjs")?.args((profile == Profile::Release).then_some("--all")).go()
+    let tests = native::script("tests/web/run.mjs")?.args(["--dist", page::output_directory(profile)]);
+    tests.args((profile == Profile::Release).then_some("--all")).go()
 }
 
 fn npm(profile: Profile) -> Outcome {

@@ -15,7 +15,7 @@ use shore_base::{Instant, NodeId, Random, Uuid};
 use shore_broker::{
     CONTROLLERS, Node, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
 };
-use shore_sim::layout::{FIRST_BROKER, choose_controllers};
+use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::{Disk, World};
 
 use crate::args::Serve;
@@ -109,18 +109,14 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     };
     let owner = directory.as_ref().map(|directory| directory.owner(new_cluster_id, brokers[0].0)).transpose()?;
     let (mut listeners, addresses) = listen(&serve, Role::Broker, &brokers)?;
-    let controllers = match serve.controller_port {
-        _ if external_cluster.is_some() => Vec::new(),
-        None if brokers.len() == 1 => Vec::new(),
-        None => NodeAddress::of_controllers(&controllers(directory.as_ref(), &brokers)?),
-        Some(port) => {
-            let ids = controllers(directory.as_ref(), &brokers)?.into_iter();
-            let ports: Vec<_> = ids.enumerate().map(|(index, id)| (id, nth_port(port, index))).collect();
-            let (opened, controllers) = listen(&serve, Role::Controller, &ports)?;
-            listeners.extend(opened);
-            controllers
-        }
+    let controller_ids =
+        if external_cluster.is_some() { Vec::new() } else { controllers(directory.as_ref(), &brokers)? };
+    let controller_ports: Vec<_> = match serve.controller_port {
+        Some(port) => controller_ids.iter().enumerate().map(|(index, id)| (*id, nth_port(port, index))).collect(),
+        None => Vec::new(),
     };
+    let (controller_listeners, controllers) = listen(&serve, Role::Controller, &controller_ports)?;
+    listeners.extend(controller_listeners);
     let crash = |error: std::io::Error| Failure::Crash(error.to_string());
     let poll = Poll::new().map_err(crash)?;
     let waker = Resources::waker(&poll).map_err(crash)?;
@@ -165,8 +161,9 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
             }
             node.join(&addresses, &cluster.controllers)
         }
-        None if controllers.is_empty() => vec![node],
-        None => node.cluster(&addresses, &controllers),
+        // Other processes can join through these listeners, so the cluster may grow.
+        None if serve.controller_port.is_some() => node.cluster(&addresses, &controllers),
+        None => fixed_node_configs(node, &addresses, &controller_ids),
     };
     for node in &nodes {
         Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(Failure::Usage)?;

@@ -1,4 +1,4 @@
-//! A few simulated runs with crashes and disk faults. `cargo xtask test --strict` runs 2,000 seeds.
+//! A few simulated runs with crashes and disk faults. `cargo xtask test --long seeds` runs 2,000 seeds.
 
 use shore_broker::Durability;
 use shore_check::{Crash, Settings, run};
