@@ -26,6 +26,7 @@ import { parseTranscript, REFERENCE } from './transcript.mjs'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 const CONCURRENCY = 12
+const CHEAP_GROUPS_AT_ONCE = 6
 /** In a cluster, leaders change only as the transcripts demand. */
 const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false }
 
@@ -87,20 +88,25 @@ async function withBroker(start, transcripts) {
 
 /**
  * Groups the transcripts by Apache Kafka version. Plays each group to a new broker, or to three for `cluster`
- * transcripts.
+ * transcripts. If brokers are cheap, the groups run at the same time, and each `alone` transcript is a group.
  *
  * @returns {Promise<{results: Map<string, object[] | Error>, versions: Record<number, [number, number]>}>}
  */
-async function playByKafkaVersion(transcripts, start, startThreeBrokers, groupsAtOnce = 1) {
-  const groups = [...new Set(transcripts.map(transcript => transcript.kafkaVersion))].flatMap(version =>
-    [false, true].map(isCluster => ({
-      start: () => (isCluster ? startThreeBrokers : start)(version),
-      selected: transcripts.filter(one => one.kafkaVersion === version && Boolean(one.isCluster) === isCluster),
-    })),
-  )
-  const played = groups.filter(({ selected }) => selected.length > 0)
-  await atOnce(groupsAtOnce, played, async group => Object.assign(group, await withBroker(group.start, group.selected)))
-  return { results: new Map(played.flatMap(({ results }) => [...results])), versions: played.at(-1)?.versions ?? {} }
+async function playByKafkaVersion(transcripts, start, startThreeBrokers, { areBrokersCheap = false } = {}) {
+  const groups = new Map()
+  for (const transcript of transcripts) {
+    const { kafkaVersion, isCluster, alone, name } = transcript
+    const key = [kafkaVersion, Boolean(isCluster), areBrokersCheap && alone ? name : ''].join()
+    groups.set(key, [...(groups.get(key) ?? []), transcript])
+  }
+  const all = { results: new Map(), versions: {} }
+  await atOnce(areBrokersCheap ? CHEAP_GROUPS_AT_ONCE : 1, [...groups.values()], async group => {
+    const [{ kafkaVersion, isCluster }] = group
+    const { results, versions } = await withBroker(() => (isCluster ? startThreeBrokers : start)(kafkaVersion), group)
+    for (const [name, result] of results) all.results.set(name, result)
+    all.versions = versions
+  })
+  return all
 }
 
 class Report {
@@ -175,8 +181,7 @@ async function main(args) {
     transcripts,
     () => startShore(COMMON, ['--controller-port', 0]),
     () => startCluster(CLUSTER),
-    // Our brokers are cheap, and the transcripts mostly wait.
-    4,
+    { areBrokersCheap: true },
   )
   if (flags.includes('--show')) return show(ours)
   const report = new Report()
