@@ -5,7 +5,7 @@ import { errorName } from './errors.mjs'
 import { Normalizer } from './normalize.mjs'
 import { resolve } from './notation.mjs'
 import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs'
-import { settle, shouldRetry } from './settle.mjs'
+import { maxRetries, settle, shouldRetry } from './settle.mjs'
 
 /** The principal of a client without authentication, as brokers encode it. */
 const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0')
@@ -72,7 +72,7 @@ class Player {
     }
     if (step.later) return void (this.pending[step.as] = { step, body, response: send() })
     let response = await send()
-    for (let tries = 0; tries < 250 && shouldRetry(step, response); tries += 1) {
+    for (let tries = 0; tries < maxRetries(this.broker, step) && shouldRetry(step, response); tries += 1) {
       await new Promise(resolve => setTimeout(resolve, 20))
       response = await send()
     }

@@ -33,6 +33,14 @@ export function shouldRetry(step, response) {
   return typeof response === 'object' && errorCodes(response).some(code => again.includes(code))
 }
 
+/**
+ * Cluster transcripts expect NOT_COORDINATOR from many requests, and each of these uses up all its retries. Our brokers
+ * load a coordinator as soon as they have the metadata, so they need fewer.
+ */
+export function maxRetries(broker, step) {
+  return broker.nodes && broker.lag === 0 && step.again.length === 0 ? 50 : 250
+}
+
 export function errorCodes(value) {
   if (value === null || typeof value !== 'object' || Buffer.isBuffer(value)) return []
   return Object.entries(value).flatMap(([key, item]) =>
