@@ -50,7 +50,7 @@ pub fn build(profile: Profile) -> Outcome {
         let release = (profile == Profile::Release).then_some("--release");
         trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step(what)
     };
-    match build("Building the page with Trunk (5 minutes the first time)") {
+    match build("Building the page with Trunk (4 minutes the first time, 7 for a release)") {
         // Only Trunk knows whether it can download wasm-bindgen or has it in its cache.
         Err(why) if why.contains("running wasm-bindgen") && why.contains("download") => {
             eprintln!("Trunk cannot download wasm-bindgen");

@@ -76,7 +76,7 @@ pub fn trunk() -> Outcome {
     if (binstall(&package) || install_from_conda_forge(&format!("trunk={TRUNK_VERSION}"))) && has_trunk() {
         return Ok(());
     }
-    compile(&package, &[], "6 minutes")
+    compile(&package, &[], "3 minutes")
 }
 
 fn has_trunk() -> bool {
