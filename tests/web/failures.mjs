@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import {
-  download, highWatermarks, open, reset, rows, sendRecord, waitForNewRecords, waitUntilCaughtUp,
+  download, highWatermarks, open, reset, rows, sendRecord, until, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
@@ -183,7 +183,9 @@ export const browserFailures = {
 
 /** Makes timers fire synchronously, before the cluster has finished its iteration. That breaks an invariant. */
 async function crashWorker(page) {
-  const worker = page.workers().at(-1);
+  // During a restart the stage still shows the records of the previous worker.
+  await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
+  const worker = await until(() => page.workers().at(-1));
   await worker.evaluate(() => {
     self.setTimeout = (callback) => callback();
   });

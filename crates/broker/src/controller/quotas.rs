@@ -102,6 +102,7 @@ fn check_entity(entity: &QuotaEntity) -> Result<QuotaSpecs, String> {
     match entity.iter().find(|(kind, _)| kind == "ip") {
         None => Ok(CLIENT_QUOTAS),
         Some(_) if entity.len() > 1 => {
+            // The typo is Apache Kafka's.
             let message = "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId";
             Err(message.to_owned())
         }

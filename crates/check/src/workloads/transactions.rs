@@ -46,7 +46,7 @@ pub(super) fn plan(plan: &mut Plan<'_>) {
     }
 }
 
-/// Compaction finds the records of committed, aborted and open transactions.
+/// Adds a compacted topic, so that the cleaner meets committed, aborted and open transactions.
 fn plan_compacted_topic(plan: &mut Plan<'_>) {
     let configs = [("cleanup.policy", "compact"), ("segment.ms", "400"), ("min.cleanable.dirty.ratio", "0.01")];
     let create = plan.create_topic(BALANCES, 1, &configs);

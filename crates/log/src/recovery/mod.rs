@@ -34,7 +34,7 @@ pub struct Recovery {
     stage: Stage,
     /// Records before this offset were deleted.
     start_offset: i64,
-    /// Batches that reach this offset are removed.
+    /// Recovery truncates the log at the first batch that contains this offset or a later one.
     limit: i64,
     /// Files that the ops of this recovery will rename, as a map from final name to current name.
     current_names: BTreeMap<FileName, FileName>,

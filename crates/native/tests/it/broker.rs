@@ -33,6 +33,7 @@ impl Broker {
         if ready_line.is_empty() {
             panic!("not ready: {}", log.join().unwrap());
         }
+        // shore ready: ADDRESSES cluster=...
         let addresses = ready_line.split(' ').nth(2).unwrap();
         let address = addresses.split(',').next().unwrap().to_owned();
         Self { address, ready_line, process, stdout, log: Some(log) }

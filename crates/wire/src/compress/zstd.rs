@@ -4,8 +4,7 @@ use zrip::DecompressError;
 
 use super::{Codec, CompressError, corrupt};
 
-/// The levels that Kafka allows. The compressor supports fewer; higher and lower ones use its strongest and fastest
-/// level.
+/// The levels that Kafka allows. They are clamped to the narrower range of our compressor.
 const KAFKA_LEVELS: std::ops::RangeInclusive<i32> = -131_072..=22;
 const DEFAULT_LEVEL: i32 = 3;
 const FASTEST: i32 = -7;
