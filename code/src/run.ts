@@ -2,8 +2,7 @@
 import { element } from './dom.js';
 import { isEnd, type Entry, type Start } from './sandbox/messages.js';
 
-/** This script's query string is the page version. It keeps the HTTP cache from mixing two builds. */
-const urlOf = (file: string) => new URL(file + new URL(import.meta.url).search, import.meta.url).href;
+const urlOf = (file: string) => new URL(file, import.meta.url).href;
 
 let cluster: Worker | undefined;
 let files: Promise<[ArrayBuffer, ArrayBuffer]> | undefined;
