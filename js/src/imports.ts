@@ -36,11 +36,10 @@ export interface Files {
   replace(file: string, bytes: Uint8Array): void;
   /** Moves a file and overwrites the target. No effect if the file is absent. */
   rename(from: string, to: string): void;
-  renameDirectory(from: string, to: string): void;
   delete(file: string): void;
   deleteDirectory(directory: string): void;
-  /** Everything queued before this survives a power loss once `commit` has resolved. */
-  sync(): void;
+  /** Everything queued before this for the files below `directory` survives a power loss once `commit` has resolved. */
+  sync(directory: string): void;
   /** May fail after any prefix of the queue. The error codes `ENOSPC`, `EDQUOT` and `EFBIG` mean a full disk. */
   commit(): Promise<void>;
   /** Returns fewer bytes if the file ends earlier. Fails with the code `ENOENT` if the file is absent. */

@@ -34,7 +34,7 @@ test('a store can use more files than may be open at once', async () => {
   }
   assert.deepEqual(await store.list('t'), names.map((file) => [file, 2]));
   for (const file of names) assert.deepEqual(await store.read(file, 0, 9), Uint8Array.of(0, 1));
-  store.sync();
+  store.sync('t');
   await store.commit();
   await store.close();
 });

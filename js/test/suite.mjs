@@ -68,14 +68,12 @@ function queue(store, operation) {
       return store.replace(words[0], bytesOf(words[1]));
     case 'rename':
       return store.rename(words[0], words[1]);
-    case 'rename-directory':
-      return store.renameDirectory(words[0], words[1]);
     case 'delete':
       return store.delete(words[0]);
     case 'delete-directory':
       return store.deleteDirectory(words[0]);
     case 'sync':
-      return store.sync();
+      return store.sync(words[0]);
     default:
       throw new Error(`unknown operation: ${operation}`);
   }

@@ -172,6 +172,7 @@ impl Boot {
             ops.push(StoreOp::Replace { file, bytes: Bytes::from(text) });
             let file = self.node.directory.join("bootstrap.checkpoint");
             ops.push(StoreOp::Replace { file, bytes: bootstrap_checkpoint(wall) });
+            ops.push(StoreOp::Sync { directory: self.node.directory.clone() });
             id
         });
         if self.state_files.clean_epoch.is_some() {

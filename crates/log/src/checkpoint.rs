@@ -20,9 +20,9 @@ pub(crate) fn encode_entries(entries: &[String]) -> Bytes {
     text.into()
 }
 
-/// Returns the entries of a checkpoint file, or `None` if the file is damaged.
+/// Returns the entries of a checkpoint file, or `None` if the file is damaged or incomplete.
 pub(crate) fn decode_entries(bytes: &[u8]) -> Option<Vec<&str>> {
-    let mut lines = std::str::from_utf8(bytes).ok()?.lines().map(str::trim);
+    let mut lines = std::str::from_utf8(bytes).ok()?.strip_suffix('\n')?.lines().map(str::trim);
     if lines.next()? != VERSION {
         return None;
     }
@@ -89,7 +89,7 @@ mod tests {
         assert_eq!(OffsetCheckpoint::decode(&checkpoint.encode()), Some(checkpoint.clone()));
         assert!(checkpoint.set("orders-0", None) && checkpoint.set("a-b-12", None));
         assert_eq!(&checkpoint.encode()[..], b"0\n0\n");
-        for bad in ["", "1\n0\n", "0\n2\norders 0 1\n", "0\n1\norders 0\n", "0\n1\norders 0 -1\n"] {
+        for bad in ["", "1\n0\n", "0\n2\norders 0 1\n", "0\n1\norders 0\n", "0\n1\norders 0 1", "0\n1\norders 0 -1\n"] {
             assert_eq!(OffsetCheckpoint::decode(bad.as_bytes()), None, "{bad:?}");
         }
     }

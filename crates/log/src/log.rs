@@ -95,7 +95,6 @@ impl Log {
         let first = Segment::new(&log.dir, 0, now);
         log.ops.push(StoreOp::Append { file: first.log.clone(), position: 0, bytes: Bytes::new() });
         log.segments.push(Arc::new(first));
-        log.write_epochs();
         log
     }
 
@@ -202,9 +201,10 @@ impl Log {
         self.epochs.end_offset(epoch, self.end_offset)
     }
 
-    /// Begins the epoch of a new leader at the end of the log.
+    /// Begins the epoch of a new leader at the end of the log. The epoch is written with its first record, so an
+    /// election costs no I/O for idle partitions.
     pub fn begin_epoch(&mut self, epoch: i32) {
-        self.assign_epoch(epoch, self.end_offset);
+        self.epochs.assign(epoch, self.end_offset);
     }
 
     /// Removes the epochs that began at the end of the log, because their leaders appended no records.
@@ -239,11 +239,11 @@ impl Log {
         }
     }
 
-    /// Writes indexes and producer state, so that the next recovery does not have to scan the log for them.
+    /// Writes indexes and producer state, so that the next recovery does not have to scan the log for them. The
+    /// caller syncs them, together with those of its other logs.
     pub fn close(&mut self) {
         self.active_mut().update_time_index();
         self.checkpoint();
-        self.ops.push(StoreOp::Sync);
     }
 
     /// Caches loaded bytes, which [`Read::Load`](crate::Read::Load) has asked for. There must be one entry per range.
@@ -316,14 +316,19 @@ impl Log {
         Arc::make_mut(self.segments.last_mut().expect("a log has an active segment"))
     }
 
-    pub(crate) fn assign_epoch(&mut self, epoch: i32, start_offset: i64) {
-        if self.epochs.assign(epoch, start_offset) {
+    /// Records the epoch of a batch, and writes the epochs if the batch is the first one of its epoch.
+    pub(crate) fn assign_epoch(&mut self, epoch: i32, base_offset: i64) {
+        if self.epochs.assign(epoch, base_offset) || self.epochs.entries().last() == Some(&(epoch, base_offset)) {
             self.write_epochs();
         }
     }
 
+    /// Writes the epochs to a new file. An atomic `Replace` would cost a sync for each partition after an election,
+    /// and recovery can rebuild a missing or incomplete file from the records.
     pub(crate) fn write_epochs(&mut self) {
-        self.ops.push(StoreOp::Replace { file: self.dir.join(EPOCHS_FILE), bytes: self.epochs.encode() });
+        let file = self.dir.join(EPOCHS_FILE);
+        self.ops.push(StoreOp::Delete { file: file.clone() });
+        self.ops.push(StoreOp::Append { file, position: 0, bytes: self.epochs.encode() });
     }
 }
 

@@ -66,15 +66,6 @@ impl MemoryStore {
                     files.insert(to, existing);
                 }
             }
-            StoreOp::RenameDirectory { from, to } => {
-                check_name(&to)?;
-                for name in names_below(files, &from) {
-                    let rest = &name.as_str()[from.as_str().len() + 1..];
-                    if let Some(existing) = files.remove(&name) {
-                        files.insert(to.join(rest), existing);
-                    }
-                }
-            }
             StoreOp::Delete { file } => {
                 files.remove(&file);
             }
@@ -83,9 +74,18 @@ impl MemoryStore {
                     files.remove(&name);
                 }
             }
-            StoreOp::Sync => {}
+            StoreOp::Sync { .. } => {}
         }
         Ok(())
+    }
+
+    /// Replaces the files in a directory and its subdirectories by those of `other`.
+    pub fn copy_directory(&mut self, other: &Self, directory: &FileName) {
+        let files = Arc::make_mut(&mut self.files);
+        for name in names_below(files, directory) {
+            files.remove(&name);
+        }
+        files.extend(other.files.range(directory.names_below()).map(|(name, content)| (name.clone(), content.clone())));
     }
 
     /// The diff from an earlier clone to this store, as ops.
@@ -137,7 +137,7 @@ impl MemoryStore {
 
     /// The files in a directory and its subdirectories, sorted by name.
     pub fn list(&self, directory: &FileName) -> Vec<FileEntry> {
-        files_below(&self.files, directory).map(entry).collect()
+        self.files.range(directory.names_below()).map(entry).collect()
     }
 
     /// All files.
@@ -158,14 +158,7 @@ fn entry((file, content): (&FileName, &Arc<Cache>)) -> FileEntry {
 }
 
 fn names_below(files: &Files, directory: &FileName) -> Vec<FileName> {
-    files_below(files, directory).map(|(name, _)| name.clone()).collect()
-}
-
-fn files_below<'a>(files: &'a Files, directory: &FileName) -> impl Iterator<Item = (&'a FileName, &'a Arc<Cache>)> {
-    // The files in `a/b` are those between `a/b/` and `a/b0`, because '0' is the character after '/'.
-    let first = FileName::new(format!("{directory}/"));
-    let end = FileName::new(format!("{directory}0"));
-    files.range(first..end)
+    files.range(directory.names_below()).map(|(name, _)| name.clone()).collect()
 }
 
 fn check_name(file: &FileName) -> Result<(), StoreError> {

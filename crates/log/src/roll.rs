@@ -44,7 +44,7 @@ impl Log {
         self.active_mut().update_time_index();
         self.write_indexes();
         self.write_snapshot(base_offset);
-        self.ops.push(StoreOp::Sync);
+        self.ops.push(StoreOp::Sync { directory: self.dir.clone() });
         self.undo.push_back(Undo::Roll { stored_at: base_offset + 1, segment: mark });
         self.segments.push(Arc::new(Segment::new(&self.dir, base_offset, now)));
         self.flushed_entries = None;

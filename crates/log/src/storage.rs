@@ -6,8 +6,9 @@
 //! A node relies on these guarantees only:
 //! - The calls of a node are executed in the order in which it emitted them, and so are the ops of a `Store`. A `Load`
 //!   sees the effects of all earlier `Store` calls.
-//! - After a crash, the files contain the effects of some prefix of the ops since the last completed `Sync`. The last
-//!   append of that prefix may be incomplete. `Replace` and `Rename` are atomic.
+//! - After the process is killed, the files contain the effects of some prefix of the ops. The last append of that
+//!   prefix may be incomplete. `Replace` and `Rename` are atomic.
+//! - After a power loss, each file on its own may lack the ops since the last completed `Sync` of its directory.
 //! - If a `Store` fails, some prefix of its ops may have been executed.
 
 use std::fmt;
@@ -41,6 +42,12 @@ impl FileName {
     /// Whether the path is valid and stays inside the store. Backends reject all others.
     pub fn is_well_formed(&self) -> bool {
         self.0.split('/').all(|part| !matches!(part, "" | "." | "..") && !part.contains(['\0', '\\']))
+    }
+
+    /// The range of the names in this directory and its subdirectories, for sorted collections.
+    pub fn names_below(&self) -> std::ops::Range<Self> {
+        // '0' is the character after '/'.
+        Self::new(format!("{self}/"))..Self::new(format!("{self}0"))
     }
 
     /// Whether the file is in `directory` or one of its subdirectories.
@@ -83,14 +90,13 @@ pub enum StoreOp {
     Replace { file: FileName, bytes: Bytes },
     /// Renames a file and replaces `to` if it exists. A no-op if `from` is missing.
     Rename { from: FileName, to: FileName },
-    /// Moves all files in the directory `from` and its subdirectories to `to`.
-    RenameDirectory { from: FileName, to: FileName },
     /// Deletes a file. A no-op if the file is missing.
     Delete { file: FileName },
     /// Deletes all files in the directory and its subdirectories.
     DeleteDirectory { directory: FileName },
-    /// Makes all earlier ops survive a power loss, once the store has replied to the call.
-    Sync,
+    /// Makes all earlier ops on the files in the directory and its subdirectories survive a power loss, once the store
+    /// has replied to the call.
+    Sync { directory: FileName },
 }
 
 impl StoreOp {
@@ -99,7 +105,18 @@ impl StoreOp {
         match self {
             Self::Append { file, .. } | Self::Truncate { file, .. } | Self::Replace { file, .. } => Some(file),
             Self::Delete { file } => Some(file),
-            Self::Rename { .. } | Self::RenameDirectory { .. } | Self::DeleteDirectory { .. } | Self::Sync => None,
+            Self::Rename { .. } | Self::DeleteDirectory { .. } | Self::Sync { .. } => None,
+        }
+    }
+
+    /// Whether the op can change a file in `directory` or one of its subdirectories.
+    pub fn affects(&self, directory: &FileName) -> bool {
+        match self {
+            Self::Rename { from, to } => from.is_below(directory) || to.is_below(directory),
+            Self::DeleteDirectory { directory: deleted } => {
+                deleted == directory || deleted.is_below(directory) || directory.is_below(deleted)
+            }
+            _ => self.file().is_some_and(|file| file.is_below(directory)),
         }
     }
 
@@ -132,7 +149,8 @@ pub enum StoreCall {
         token: Token,
         reads: Vec<ReadRange>,
     },
-    /// Lists the files in a directory and its subdirectories, sorted by name.
+    /// Lists the files in a directory and its subdirectories, sorted by name. A node lists files before it opens them,
+    /// so the store must forget what it has cached about them: they may have been replaced while the node was down.
     List {
         token: Token,
         directory: FileName,

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, IoSlice, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bytes::Bytes;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply};
@@ -35,21 +36,23 @@ struct Handle {
 const MAX_HANDLES: usize = 256;
 /// The maximum number of appends in one vectored write.
 const MAX_APPENDS: usize = 64;
+/// With more dirty files than this, one sync of the whole file system is faster than a sync of each file.
+const MAX_SINGLE_SYNCS: usize = 256;
+/// The operating system writes a file back to the disk within this time.
+const WRITEBACK_TIME: Duration = Duration::from_secs(120);
 /// The suffix of the temporary file that `Replace` writes and then renames.
 const TEMP_SUFFIX: &str = ".unfinished";
 
 impl FileStore {
-    /// Opens a store. Creates its directory if it is missing.
-    pub fn open(root: &Path, buffers: Buffers) -> io::Result<Self> {
-        fs::create_dir_all(root)?;
-        Ok(Self {
+    pub fn new(root: &Path, buffers: Buffers) -> Self {
+        Self {
             root: root.to_owned(),
             buffers,
             handles: BTreeMap::new(),
             lru_clock: 0,
             dirty: BTreeSet::new(),
             dirty_directories: BTreeSet::new(),
-        })
+        }
     }
 
     pub fn execute(&mut self, call: StoreCall) -> StoreReply {
@@ -70,10 +73,9 @@ impl FileStore {
                 StoreOp::Truncate { file, len } => self.truncate(file, *len)?,
                 StoreOp::Replace { file, bytes } => self.replace(file, bytes)?,
                 StoreOp::Rename { from, to } => self.rename(from, to)?,
-                StoreOp::RenameDirectory { from, to } => self.rename_directory(from, to)?,
                 StoreOp::Delete { file } => self.delete(file)?,
                 StoreOp::DeleteDirectory { directory } => self.delete_directory(directory)?,
-                StoreOp::Sync => self.sync().map_err(store_error)?,
+                StoreOp::Sync { directory } => self.sync(directory)?,
             }
             ops = &ops[count..];
         }
@@ -81,20 +83,15 @@ impl FileStore {
     }
 
     fn append(&mut self, name: &FileName, position: u64, ops: &[StoreOp]) -> Result<(), StoreError> {
-        let path = self.path(name)?;
-        if !self.handles.contains_key(name) {
-            let existed = path.exists();
-            if !existed && position > 0 {
-                return Err(StoreError::Failed(format!("append at {position} to {name}, which does not exist")));
-            }
-            self.create_parents(&path)?;
+        if position == 0 && !self.handles.contains_key(name) {
             let options = OpenOptions::new().read(true).write(true).create(true).truncate(false).clone();
-            self.add_handle(name, options.open(&path).map_err(store_error)?).map_err(store_error)?;
-            if !existed {
-                self.mark_parent_dirty(&path);
-            }
+            let file = self.create(&self.path(name)?, |path| options.open(path))?;
+            self.add_handle(name, file).map_err(store_error)?;
         }
-        let handle = self.handles.get_mut(name).expect("the handle is open");
+        self.dirty.insert(name.clone());
+        let Some(handle) = self.handle(name)? else {
+            return Err(StoreError::Failed(format!("append at {position} to {name}, which does not exist")));
+        };
         if handle.len != position {
             return Err(StoreError::Failed(format!("append at {position} to {name}, which ends at {}", handle.len)));
         }
@@ -105,7 +102,6 @@ impl FileStore {
                 _ => unreachable!("all ops are appends"),
             })
             .collect();
-        self.dirty.insert(name.clone());
         match write_at(&mut handle.file, position, &slices) {
             Ok(()) => {
                 handle.len += slices.iter().map(|bytes| bytes.len() as u64).sum::<u64>();
@@ -131,21 +127,18 @@ impl FileStore {
 
     fn replace(&mut self, name: &FileName, bytes: &Bytes) -> Result<(), StoreError> {
         let path = self.path(name)?;
-        self.create_parents(&path)?;
         self.handles.remove(name);
         let temp = temp_path(&path);
-        let write = || -> io::Result<()> {
-            let mut file = File::create(&temp)?;
+        self.create(&temp, |temp| {
+            let mut file = File::create(temp)?;
             file.write_all(bytes)?;
             // After a power loss, the file must have its old or its new content. A new file has no content to lose.
             if path.exists() {
                 file.sync_data()?;
             }
-            fs::rename(&temp, &path)
-        };
-        write().map_err(store_error)?;
+            fs::rename(temp, &path)
+        })?;
         self.dirty.insert(name.clone());
-        self.mark_parent_dirty(&path);
         Ok(())
     }
 
@@ -154,38 +147,14 @@ impl FileStore {
         if !old.is_file() {
             return Ok(());
         }
-        self.create_parents(&new)?;
         self.handles.remove(from);
         self.handles.remove(to);
-        fs::rename(&old, &new).map_err(store_error)?;
+        self.create(&new, |new| fs::rename(&old, new))?;
         if self.dirty.remove(from) {
             self.dirty.insert(to.clone());
         }
         self.mark_parent_dirty(&old);
-        self.mark_parent_dirty(&new);
         Ok(())
-    }
-
-    fn rename_directory(&mut self, from: &FileName, to: &FileName) -> Result<(), StoreError> {
-        let (old, new) = (self.path(from)?, self.path(to)?);
-        if old.is_dir() && !new.exists() {
-            self.create_parents(&new)?;
-            self.handles.retain(|name, _| !name.is_below(from));
-            fs::rename(&old, &new).map_err(store_error)?;
-            let moved: Vec<FileName> = self.dirty.iter().filter(|name| name.is_below(from)).cloned().collect();
-            for name in moved {
-                self.dirty.remove(&name);
-                self.dirty.insert(to.join(&name.as_str()[from.as_str().len() + 1..]));
-            }
-            self.mark_parent_dirty(&old);
-            self.mark_parent_dirty(&new);
-            return Ok(());
-        }
-        for entry in self.list(from)? {
-            let rest = &entry.file.as_str()[from.as_str().len() + 1..];
-            self.rename(&entry.file, &to.join(rest))?;
-        }
-        self.delete_directory(from)
     }
 
     fn delete(&mut self, name: &FileName) -> Result<(), StoreError> {
@@ -203,9 +172,11 @@ impl FileStore {
 
     fn delete_directory(&mut self, directory: &FileName) -> Result<(), StoreError> {
         let path = self.path(directory)?;
-        self.handles.retain(|name, _| !name.is_below(directory));
-        self.dirty.retain(|name| !name.is_below(directory));
-        self.dirty_directories.retain(|dirty| !dirty.starts_with(&path));
+        self.close_below(directory);
+        self.dirty.extract_if(directory.names_below(), |_| true).for_each(drop);
+        for dirty in self.dirty_directories_below(&path) {
+            self.dirty_directories.remove(&dirty);
+        }
         match fs::remove_dir_all(&path) {
             Ok(()) => {
                 self.mark_parent_dirty(&path);
@@ -215,25 +186,37 @@ impl FileStore {
         }
     }
 
-    fn sync(&mut self) -> io::Result<()> {
-        while let Some(name) = self.dirty.first().cloned() {
-            let synced = match self.handles.get(&name) {
-                Some(handle) => handle.file.sync_data(),
-                // A sync also covers writes of other handles.
-                None => {
-                    OpenOptions::new().write(true).open(self.root.join(name.as_str())).and_then(|file| file.sync_data())
-                }
-            };
-            match synced {
-                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-                _ => self.dirty.remove(&name),
-            };
+    fn sync(&mut self, directory: &FileName) -> Result<(), StoreError> {
+        let path = self.path(directory)?;
+        let files: Vec<FileName> = self.dirty.range(directory.names_below()).cloned().collect();
+        // The directory is lost if its entry in a parent is.
+        let parents = path.ancestors().skip(1).filter(|parent| self.dirty_directories.contains(*parent));
+        let directories = [self.dirty_directories_below(&path), parents.map(Path::to_owned).collect()].concat();
+        if files.len() <= MAX_SINGLE_SYNCS || !sync_file_system(&self.root).map_err(store_error)? {
+            files.iter().try_for_each(|name| self.sync_file(name).or_else(ignore_missing))?;
+            directories.iter().try_for_each(|path| sync_directory(path).or_else(ignore_missing))?;
         }
-        while let Some(directory) = self.dirty_directories.first().cloned() {
-            sync_directory(&directory)?;
-            self.dirty_directories.remove(&directory);
+        for name in files {
+            self.dirty.remove(&name);
+        }
+        for path in directories {
+            self.dirty_directories.remove(&path);
         }
         Ok(())
+    }
+
+    fn sync_file(&self, name: &FileName) -> io::Result<()> {
+        match self.handles.get(name) {
+            Some(handle) => handle.file.sync_data(),
+            // A sync also covers writes of other handles.
+            None => OpenOptions::new().write(true).open(self.root.join(name.as_str()))?.sync_data(),
+        }
+    }
+
+    /// The dirty ones among a directory and its subdirectories.
+    fn dirty_directories_below(&self, path: &Path) -> Vec<PathBuf> {
+        let from_path = self.dirty_directories.range(path.to_owned()..);
+        from_path.take_while(|dirty| dirty.starts_with(path)).cloned().collect()
     }
 
     fn load(&mut self, range: &ReadRange) -> Result<Bytes, StoreError> {
@@ -252,11 +235,42 @@ impl FileStore {
         read.map(|()| bytes).map_err(store_error)
     }
 
-    fn list(&self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
+    fn list(&mut self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
+        // The files may have been replaced while their node was down. Writes to the old handles would be lost.
+        self.close_below(directory);
         let mut entries = Vec::new();
-        list_recursively(&self.path(directory)?, directory, &mut entries).map_err(store_error)?;
+        self.list_recursively(&self.path(directory)?, directory, &mut entries).map_err(store_error)?;
         entries.sort_unstable();
         Ok(entries)
+    }
+
+    fn list_recursively(&mut self, path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -> io::Result<()> {
+        let listing = match fs::read_dir(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            listing => listing?,
+        };
+        for entry in listing {
+            let entry = entry?;
+            // The store only creates UTF-8 names, so this file is not ours.
+            let Ok(name) = entry.file_name().into_string() else { continue };
+            let file = directory.join(&name);
+            if entry.file_type()?.is_dir() {
+                self.list_recursively(&entry.path(), &file, entries)?;
+            } else if !name.ends_with(TEMP_SUFFIX) {
+                let metadata = entry.metadata()?;
+                // A killed process may have left the file unsynced.
+                if metadata.modified()?.elapsed().is_ok_and(|age| age < WRITEBACK_TIME) {
+                    self.dirty.insert(file.clone());
+                    self.dirty_directories.insert(path.to_owned());
+                }
+                entries.push(FileEntry { file, len: metadata.len() });
+            }
+        }
+        Ok(())
+    }
+
+    fn close_below(&mut self, directory: &FileName) {
+        self.handles.extract_if(directory.names_below(), |_, _| true).for_each(drop);
     }
 
     /// Returns the handle of a file, or `None` if the file does not exist.
@@ -293,15 +307,18 @@ impl FileStore {
         }
     }
 
-    fn create_parents(&mut self, path: &Path) -> Result<(), StoreError> {
-        let parent = path.parent().unwrap_or(&self.root);
-        if !parent.is_dir() {
-            fs::create_dir_all(parent).map_err(store_error)?;
-            // Each new directory is a new entry in its parent.
-            let ancestors = parent.ancestors().skip(1).take_while(|ancestor| ancestor.starts_with(&self.root));
-            self.dirty_directories.extend(ancestors.map(Path::to_owned));
+    /// Runs `create`, which adds a file at `path`. Creates the directory of the file if it is missing.
+    fn create<T>(&mut self, path: &Path, create: impl Fn(&Path) -> io::Result<T>) -> Result<T, StoreError> {
+        self.mark_parent_dirty(path);
+        match create(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            result => return result.map_err(store_error),
         }
-        Ok(())
+        let parent = path.parent().unwrap_or(&self.root);
+        // Each new directory is a new entry in its parent.
+        let ancestors = parent.ancestors().skip(1).take_while(|ancestor| ancestor.starts_with(&self.root));
+        self.dirty_directories.extend(ancestors.map(Path::to_owned));
+        fs::create_dir_all(parent).and_then(|()| create(path)).map_err(store_error)
     }
 
     fn mark_parent_dirty(&mut self, path: &Path) {
@@ -357,37 +374,27 @@ fn write_at(file: &mut File, position: u64, parts: &[&Bytes]) -> io::Result<()> 
     Ok(())
 }
 
-fn list_recursively(path: &Path, directory: &FileName, entries: &mut Vec<FileEntry>) -> io::Result<()> {
-    let listing = match fs::read_dir(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        listing => listing?,
-    };
-    for entry in listing {
-        let entry = entry?;
-        // The store only creates UTF-8 names, so this file is not ours.
-        let Ok(name) = entry.file_name().into_string() else { continue };
-        let file = directory.join(&name);
-        if entry.file_type()?.is_dir() {
-            list_recursively(&entry.path(), &file, entries)?;
-        } else if !name.ends_with(TEMP_SUFFIX) {
-            entries.push(FileEntry { file, len: entry.metadata()?.len() });
-        }
-    }
-    Ok(())
-}
-
 fn temp_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(TEMP_SUFFIX);
     name.into()
 }
 
+/// Syncs the file system that contains `path`. Returns false if the operating system has no call for that.
+#[cfg(target_os = "linux")]
+fn sync_file_system(path: &Path) -> io::Result<bool> {
+    nix::unistd::syncfs(File::open(path)?)?;
+    Ok(true)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn sync_file_system(_path: &Path) -> io::Result<bool> {
+    Ok(false)
+}
+
 #[cfg(unix)]
 fn sync_directory(path: &Path) -> io::Result<()> {
-    match File::open(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        directory => directory?.sync_all(),
-    }
+    File::open(path)?.sync_all()
 }
 
 /// Windows syncs directories by itself.
@@ -414,6 +421,8 @@ fn store_error(error: io::Error) -> StoreError {
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
+    use shore_base::Random;
+    use shore_log::memory::MemoryStore;
     use shore_log::storage::Token;
     use shore_log::suite;
 
@@ -437,7 +446,7 @@ mod tests {
     }
 
     fn open_store(dir: TempDir) -> (TempDir, FileStore) {
-        let store = FileStore::open(&dir.0, Buffers::default()).expect("a scratch directory");
+        let store = FileStore::new(&dir.0, Buffers::default());
         (dir, store)
     }
 
@@ -465,8 +474,91 @@ mod tests {
             }
         }
         assert_eq!(files.handles.len(), MAX_HANDLES);
-        store(&mut files, vec![StoreOp::Sync]).expect("a sync");
+        store(&mut files, vec![StoreOp::Sync { directory: "d".into() }]).expect("a sync");
         assert!(files.dirty.is_empty() && files.dirty_directories.is_empty());
+    }
+
+    #[test]
+    fn a_sync_covers_only_its_directory() {
+        let (dir, mut files) = open_store(TempDir::new());
+        let append = |name: &str| StoreOp::Append { file: name.into(), position: 0, bytes: Bytes::from_static(b"x") };
+        let sync = StoreOp::Sync { directory: "n/a".into() };
+        store(&mut files, vec![append("n/a/f"), append("n/a/b/f"), append("n/ab/f"), append("n/f"), sync]).unwrap();
+        assert_eq!(files.dirty, ["n/ab/f".into(), "n/f".into()].into());
+        assert_eq!(files.dirty_directories, [dir.0.join("n/ab")].into());
+    }
+
+    /// Random calls go to the file store and to the files of the model disk. In between, the node restarts, with or
+    /// without its process, and somebody removes files while it is down.
+    #[test]
+    fn the_file_store_agrees_with_the_model() {
+        for seed in 0..20 {
+            let mut random = Random::stream(seed, "differential");
+            let (dir, mut files) = open_store(TempDir::new());
+            let mut model = MemoryStore::new();
+            for step in 0..300 {
+                let mut call = random_call(&mut random, &model);
+                if random.percent(5) {
+                    let (directory, file) = (random_directory(&mut random), random_file(&mut random));
+                    match random.below(4) {
+                        0 => files = FileStore::new(&dir.0, Buffers::default()),
+                        1 => {
+                            fs::remove_dir_all(dir.0.join(directory.as_str())).or_else(ignore_missing).unwrap();
+                            model.apply(StoreOp::DeleteDirectory { directory }).unwrap();
+                        }
+                        2 => {
+                            fs::remove_file(dir.0.join(file.as_str())).or_else(ignore_missing).unwrap();
+                            model.apply(StoreOp::Delete { file }).unwrap();
+                        }
+                        _ => {}
+                    }
+                    // The first call of every node.
+                    call = StoreCall::List { token: Token(0), directory: "n".into() };
+                }
+                let (found, expected) = (files.execute(call.clone()), model.execute(call.clone()));
+                match (found.error(), expected.error()) {
+                    // The messages differ.
+                    (Some(StoreError::Failed(_)), Some(StoreError::Failed(_))) => {}
+                    _ => assert_eq!(found, expected, "seed {seed}, step {step}: {call:?}"),
+                }
+            }
+            for FileEntry { file, len } in model.files() {
+                let on_disk = fs::read(dir.0.join(file.as_str())).expect("the file exists");
+                assert_eq!(on_disk, model.read(&ReadRange { file, position: 0, len }).unwrap(), "seed {seed}");
+            }
+        }
+    }
+
+    fn random_directory(random: &mut Random) -> FileName {
+        ["n", "n/a", "n/ab", "n/a/b"][random.below(4) as usize].into()
+    }
+
+    fn random_file(random: &mut Random) -> FileName {
+        random_directory(random).join(["f", "g"][random.below(2) as usize])
+    }
+
+    fn random_call(random: &mut Random, model: &MemoryStore) -> StoreCall {
+        let (token, file, directory) = (Token(0), random_file(random), random_directory(random));
+        let bytes: Bytes = (0..random.below(20)).map(|_| random.next_u32() as u8).collect();
+        let (end, number) = (model.len_of(&file), random.below(40));
+        let ops = match random.below(40) {
+            0..6 => return StoreCall::Load { token, reads: vec![ReadRange { file, position: number, len: 25 }] },
+            6 => return StoreCall::List { token, directory },
+            7 => vec![StoreOp::Sync { directory }],
+            8 => vec![StoreOp::DeleteDirectory { directory }],
+            9 | 10 => vec![StoreOp::Delete { file }],
+            11 => vec![StoreOp::Replace { file, bytes }],
+            12..15 => vec![StoreOp::Rename { from: file, to: random_file(random) }],
+            15..18 => vec![StoreOp::Truncate { file, len: number }],
+            18..20 => vec![StoreOp::Append { file, position: number, bytes }],
+            _ => {
+                let positions = (0..=random.below(3)).map(|index| end + index * bytes.len() as u64);
+                positions
+                    .map(|position| StoreOp::Append { file: file.clone(), position, bytes: bytes.clone() })
+                    .collect()
+            }
+        };
+        StoreCall::Store { token, ops }
     }
 
     #[test]

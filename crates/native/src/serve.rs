@@ -1,6 +1,6 @@
 //! `shore serve`: sets up the nodes, and runs them until a signal stops them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::Write;
 use std::path::Path;
@@ -124,8 +124,10 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let actions = serve.reads_actions.then(|| read_actions(waker.clone())).transpose().map_err(crash)?;
     let buffers = Buffers::default();
     let store = match &owner {
-        Some(owner) => Store::files(&owner.root, buffers.clone(), waker)
-            .map_err(|error| Failure::Directory(format!("cannot use {}: {error}", owner.root.display())))?,
+        Some(owner) => {
+            let nodes: BTreeSet<NodeId> = brokers.iter().map(|(id, _)| *id).chain(controller_ids.clone()).collect();
+            Store::files(&owner.root, &nodes, &buffers, &waker).map_err(crash)?
+        }
         None => Store::memory(),
     };
     let mut resources = Resources::new(poll, listeners, store, buffers, stop, limits).map_err(crash)?;

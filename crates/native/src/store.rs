@@ -1,13 +1,15 @@
-//! Executes the store calls of the node, in memory or in files.
+//! Executes the store calls of the nodes, in memory or in files.
 //!
-//! A separate thread writes and syncs the files. Calls that arrive while it works are passed to it as one batch.
+//! Each node has a thread that writes and syncs its files, so a node that waits for the disk delays no other node.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
 use mio::Waker;
+use shore_base::NodeId;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreReply};
 
@@ -16,7 +18,7 @@ use crate::file_store::FileStore;
 
 pub enum Store {
     Memory(MemoryStore),
-    Files(FileThread),
+    Files(BTreeMap<NodeId, FileThread>),
     #[cfg(test)]
     Faulty(tests::FaultyStore),
 }
@@ -26,38 +28,50 @@ impl Store {
         Self::Memory(MemoryStore::default())
     }
 
-    pub fn files(directory: &Path, buffers: Buffers, waker: Arc<Waker>) -> std::io::Result<Self> {
-        Ok(Self::Files(FileThread::start(FileStore::open(directory, buffers)?, waker)?))
+    pub fn files(
+        root: &Path,
+        nodes: &BTreeSet<NodeId>,
+        buffers: &Buffers,
+        waker: &Arc<Waker>,
+    ) -> std::io::Result<Self> {
+        let start = |&node: &NodeId| {
+            let mut store = FileStore::new(root, buffers.clone());
+            Ok((node, FileThread::start(node, move |call| store.execute(call), waker.clone())?))
+        };
+        nodes.iter().map(start).collect::<std::io::Result<_>>().map(Self::Files)
     }
 
-    pub fn start(&mut self, call: StoreCall, replies: &mut Vec<StoreReply>) {
+    pub fn start(&mut self, node: NodeId, call: StoreCall, replies: &mut Vec<(NodeId, StoreReply)>) {
         match self {
-            Self::Memory(store) => replies.push(store.execute(call)),
-            Self::Files(thread) => thread.queued.push(call),
+            Self::Memory(store) => replies.push((node, store.execute(call))),
+            Self::Files(threads) => threads.get_mut(&node).expect("each node has a thread").queued.push(call),
             #[cfg(test)]
-            Self::Faulty(store) => replies.push(store.execute(call)),
+            Self::Faulty(store) => replies.push((node, store.execute(call))),
         }
     }
 
-    /// Passes queued calls to the thread, and collects its replies.
-    pub fn flush(&mut self, replies: &mut Vec<StoreReply>) {
-        if let Self::Files(thread) = self {
-            thread.flush(replies);
+    /// Passes queued calls to the threads, and collects their replies.
+    pub fn flush(&mut self, replies: &mut Vec<(NodeId, StoreReply)>) {
+        if let Self::Files(threads) = self {
+            for (&node, thread) in threads {
+                replies.extend(thread.flush().into_iter().map(|reply| (node, reply)));
+            }
         }
     }
 
-    /// Drops the queued calls of a node that has crashed, and waits for those that the thread is executing.
+    /// Drops the queued calls of nodes that have crashed, and waits for those that the threads are executing.
     pub fn abandon_calls(&mut self) {
-        if let Self::Files(thread) = self {
+        let Self::Files(threads) = self else { return };
+        for thread in threads.values_mut() {
             thread.queued.clear();
-            if thread.is_busy {
-                thread.is_busy = false;
+            if std::mem::take(&mut thread.is_busy) {
                 let _ = thread.replies.recv();
             }
         }
     }
 }
 
+/// Calls that arrive while the thread works are passed to it as one batch.
 pub struct FileThread {
     calls: Sender<Vec<StoreCall>>,
     replies: Receiver<Vec<StoreReply>>,
@@ -67,12 +81,16 @@ pub struct FileThread {
 }
 
 impl FileThread {
-    fn start(mut store: FileStore, waker: Arc<Waker>) -> std::io::Result<Self> {
+    fn start(
+        node: NodeId,
+        mut execute: impl FnMut(StoreCall) -> StoreReply + Send + 'static,
+        waker: Arc<Waker>,
+    ) -> std::io::Result<Self> {
         let (calls, inbox) = channel::<Vec<StoreCall>>();
         let (outbox, replies) = channel();
-        thread::Builder::new().name("files".to_owned()).spawn(move || {
+        thread::Builder::new().name(format!("files of {node}")).spawn(move || {
             for batch in inbox {
-                let batch_replies = batch.into_iter().map(|call| store.execute(call)).collect();
+                let batch_replies = batch.into_iter().map(&mut execute).collect();
                 if outbox.send(batch_replies).is_err() || waker.wake().is_err() {
                     return;
                 }
@@ -81,17 +99,15 @@ impl FileThread {
         Ok(Self { calls, replies, queued: Vec::new(), is_busy: false })
     }
 
-    fn flush(&mut self, replies: &mut Vec<StoreReply>) {
-        if self.is_busy
-            && let Ok(batch_replies) = self.replies.try_recv()
-        {
-            replies.extend(batch_replies);
-            self.is_busy = false;
-        }
+    /// Starts the next batch if the thread is idle. Returns the replies of a finished batch.
+    fn flush(&mut self) -> Vec<StoreReply> {
+        let replies = if self.is_busy { self.replies.try_recv().unwrap_or_default() } else { Vec::new() };
+        self.is_busy &= replies.is_empty();
         if !self.is_busy && !self.queued.is_empty() {
             self.is_busy = true;
             self.calls.send(std::mem::take(&mut self.queued)).expect("the thread runs as long as the host");
         }
+        replies
     }
 }
 

@@ -214,7 +214,7 @@ impl ModelDisk {
         let (bytes, syncs) = match call {
             StoreCall::Store { ops, .. } => (
                 ops.iter().map(StoreOp::written_bytes).sum(),
-                ops.iter().filter(|op| matches!(op, StoreOp::Sync)).count() as u32,
+                ops.iter().filter(|op| matches!(op, StoreOp::Sync { .. })).count() as u32,
             ),
             // A range may reach beyond the end of its file.
             StoreCall::Load { reads, .. } => {
@@ -277,18 +277,20 @@ impl ModelDisk {
     }
 
     fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
-        let written = op.written_bytes();
-        if !matches!(op, StoreOp::Sync) {
-            self.visible.apply(op.clone())?;
-            self.dirty.push(op);
-            self.dirty_bytes += written;
-            if self.dirty.len() < MAX_DIRTY_OPS && self.dirty_bytes < MAX_DIRTY_BYTES {
-                return Ok(());
-            }
+        if let StoreOp::Sync { directory } = &op {
+            self.synced.copy_directory(&self.visible, directory);
+            self.dirty.retain(|op| !op.affects(directory));
+            self.dirty_bytes = self.dirty.iter().map(StoreOp::written_bytes).sum();
+            return Ok(());
         }
-        self.dirty.clear();
-        self.dirty_bytes = 0;
-        self.synced = self.visible.clone();
+        self.visible.apply(op.clone())?;
+        self.dirty_bytes += op.written_bytes();
+        self.dirty.push(op);
+        if self.dirty.len() >= MAX_DIRTY_OPS || self.dirty_bytes >= MAX_DIRTY_BYTES {
+            self.dirty.clear();
+            self.dirty_bytes = 0;
+            self.synced = self.visible.clone();
+        }
         Ok(())
     }
 
@@ -306,27 +308,23 @@ impl ModelDisk {
     /// each file on its own, so every file loses a different number of its last writes. The first one that is lost may
     /// be torn.
     pub fn lose_power(&mut self, random: &mut Random) {
-        let mut ops = core::mem::take(&mut self.dirty);
+        self.kill(random);
+        let unsynced = core::mem::take(&mut self.dirty);
         self.dirty_bytes = 0;
-        let mut in_flight_ops = self.take_in_flight_ops();
-        in_flight_ops.truncate(random.below(in_flight_ops.len() as u64 + 1) as usize);
-        ops.extend(in_flight_ops);
-        let unsynced = match ops.iter().rposition(|op| matches!(op, StoreOp::Sync)) {
-            Some(last_sync) => ops.split_off(last_sync),
-            None => core::mem::take(&mut ops),
-        };
         let count = unsynced.len() as u64;
         // The first lost op of each file. Renames are kept in their order.
         let mut ends: BTreeMap<Option<FileName>, u64> = BTreeMap::new();
+        // A file in a new directory cannot survive without the deletion of the old directory of that name.
+        let mut undeleted: Vec<FileName> = Vec::new();
         for (index, mut op) in (0..).zip(unsynced) {
             let end = *ends.entry(op.file().cloned()).or_insert_with(|| random.below(count + 1));
-            if index < end || (index == end && tear(&mut op, random)) {
-                ops.push(op);
+            let is_kept = index < end || (index == end && tear(&mut op, random));
+            if is_kept && !undeleted.iter().any(|directory| op.affects(directory)) {
+                // An op that fails changes nothing.
+                let _ = self.synced.apply(op);
+            } else if let StoreOp::DeleteDirectory { directory } = op {
+                undeleted.push(directory);
             }
-        }
-        for op in ops {
-            // An op that fails changes nothing.
-            let _ = self.synced.apply(op);
         }
         self.visible = self.synced.clone();
     }
@@ -376,6 +374,10 @@ mod tests {
         StoreOp::Append { file: "n1/d0/f".into(), position, bytes: Bytes::from_static(bytes) }
     }
 
+    fn sync(directory: &str) -> StoreOp {
+        StoreOp::Sync { directory: directory.into() }
+    }
+
     fn store(disk: &mut ModelDisk, token: u64, ops: Vec<StoreOp>) -> Instant {
         match disk.submit(Instant::ZERO, StoreCall::Store { token: Token(token), ops }) {
             Submission::DoneAt(at) => at,
@@ -402,7 +404,7 @@ mod tests {
     fn store_calls_take_time_and_complete_in_order() {
         let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
         let first = store(&mut disk, 1, vec![append(0, b"abc")]);
-        let second = store(&mut disk, 2, vec![StoreOp::Sync]);
+        let second = store(&mut disk, 2, vec![sync("n1")]);
         assert!(Instant::ZERO < first && first < second);
         assert_eq!(content(&mut disk), "");
         assert_eq!(complete_call(&mut disk), Ok(()));
@@ -430,7 +432,7 @@ mod tests {
         let mut lost = 0;
         for seed in 0..200 {
             let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
-            store(&mut disk, 1, vec![append(0, b"safe-"), StoreOp::Sync]);
+            store(&mut disk, 1, vec![append(0, b"safe-"), sync("n1")]);
             assert_eq!(complete_call(&mut disk), Ok(()));
             store(&mut disk, 2, vec![append(5, b"gone")]);
             assert_eq!(complete_call(&mut disk), Ok(()));
@@ -460,6 +462,21 @@ mod tests {
     }
 
     #[test]
+    fn a_sync_protects_only_its_directory() {
+        let mut outcomes = std::collections::BTreeSet::new();
+        for seed in 0..50 {
+            let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
+            let append =
+                |file: &str| StoreOp::Append { file: file.into(), position: 0, bytes: Bytes::from_static(b"x") };
+            store(&mut disk, 1, vec![append("n1/a/f"), append("n1/ab/f"), sync("n1/a")]);
+            assert_eq!(complete_call(&mut disk), Ok(()));
+            disk.lose_power(&mut Random::stream(seed, "crash"));
+            outcomes.insert(["n1/a/f", "n1/ab/f"].map(|file| disk.synced.len_of(&file.into())));
+        }
+        assert_eq!(outcomes, [[1, 0], [1, 1]].into());
+    }
+
+    #[test]
     fn a_locked_disk_can_be_read() {
         let mut disk = ModelDisk::new(DiskModel::default(), MemoryStore::new());
         store(&mut disk, 1, vec![append(0, b"abc")]);
@@ -478,7 +495,7 @@ mod tests {
                 DiskModel { fault: Some(DiskFault::Failing), ..DiskModel::default() },
                 MemoryStore::new(),
             );
-            store(&mut disk, 1, vec![append(0, b"one"), append(3, b"two"), StoreOp::Sync]);
+            store(&mut disk, 1, vec![append(0, b"one"), append(3, b"two"), sync("n1")]);
             let reply = disk.complete(&mut Random::stream(seed, "disk"));
             assert!(matches!(reply, Some(StoreReply::Stored { result: Err(StoreError::Failed(_)), .. })), "{reply:?}");
             let surviving = content(&mut disk);

@@ -139,8 +139,7 @@ impl FileTable {
     pub fn plan(&mut self, op: StoreOp, set: &mut WriteSet) -> Result<(), StoreError> {
         if let StoreOp::Append { file: target, .. }
         | StoreOp::Replace { file: target, .. }
-        | StoreOp::Rename { to: target, .. }
-        | StoreOp::RenameDirectory { to: target, .. } = &op
+        | StoreOp::Rename { to: target, .. } = &op
             && !target.is_well_formed()
         {
             return Err(StoreError::Failed(format!("{target:?} is not a valid file name")));
@@ -150,20 +149,13 @@ impl FileTable {
             StoreOp::Truncate { file, len } => self.truncate(&file, len, set),
             StoreOp::Replace { file, bytes } => self.replace(file, bytes, set),
             StoreOp::Rename { from, to } => self.rename(&from, to, set),
-            StoreOp::RenameDirectory { from, to } => {
-                for name in self.names_below(&from) {
-                    let rest = &name.as_str()[from.as_str().len() + 1..];
-                    let renamed = to.join(rest);
-                    self.rename(&name, renamed, set);
-                }
-            }
             StoreOp::Delete { file } => self.delete(&file, set),
             StoreOp::DeleteDirectory { directory } => {
                 for name in self.names_below(&directory) {
                     self.delete(&name, set);
                 }
             }
-            StoreOp::Sync => set.sync = true,
+            StoreOp::Sync { .. } => set.sync = true,
         }
         Ok(())
     }
@@ -271,7 +263,7 @@ impl FileTable {
     }
 
     fn names_below(&self, directory: &FileName) -> Vec<FileName> {
-        self.by_name.keys().filter(|name| name.is_below(directory)).cloned().collect()
+        self.by_name.range(directory.names_below()).map(|(name, _)| name.clone()).collect()
     }
 }
 
@@ -411,7 +403,7 @@ mod tests {
     fn a_rename_writes_names_and_no_chunks() {
         let mut files = FileTable::default();
         plan(&mut files, vec![append("n1/a/x", 0, "x"), append("n1/b/x", 0, "old")]);
-        let renamed = plan(&mut files, vec![StoreOp::RenameDirectory { from: "n1/a".into(), to: "n1/b".into() }]);
+        let renamed = plan(&mut files, vec![StoreOp::Rename { from: "n1/a/x".into(), to: "n1/b/x".into() }]);
         assert_eq!(
             renamed,
             [

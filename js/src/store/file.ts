@@ -79,10 +79,6 @@ export class FileStore implements Files {
     this.#queue.push(() => this.#rename(from, to));
   }
 
-  renameDirectory(from: string, to: string): void {
-    this.#queue.push(() => this.#renameDirectory(from, to));
-  }
-
   delete(file: string): void {
     this.#queue.push(() => this.#delete(file));
   }
@@ -91,8 +87,8 @@ export class FileStore implements Files {
     this.#queue.push(() => this.#deleteDirectory(directory));
   }
 
-  sync(): void {
-    this.#queue.push(() => this.#sync());
+  sync(directory: string): void {
+    this.#queue.push(() => this.#sync(directory));
   }
 
   async commit(): Promise<void> {
@@ -127,6 +123,8 @@ export class FileStore implements Files {
   }
 
   async list(directory: string): Promise<[file: string, length: number][]> {
+    // The files may have been replaced while their node was down.
+    await this.#closeBelow(directory);
     const entries: [string, number][] = [];
     const visit = async (name: string): Promise<void> => {
       const children = await orIfMissing(fs.readdir(this.#path(name), { withFileTypes: true }), []);
@@ -182,7 +180,11 @@ export class FileStore implements Files {
   async #rename(from: string, to: string): Promise<void> {
     await this.#release(from);
     await this.#release(to);
-    await this.#move(from, to);
+    const source = this.#path(from);
+    const target = this.#path(to);
+    await this.#makeDirectory(path.dirname(target));
+    await orIfMissing(fs.rename(source, target), undefined);
+    this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
   }
 
   async #delete(file: string): Promise<void> {
@@ -192,41 +194,26 @@ export class FileStore implements Files {
   }
 
   async #deleteDirectory(directory: string): Promise<void> {
-    await this.#releaseBelow(directory);
+    await this.#closeBelow(directory);
+    for (const file of this.#dirtyFiles) if (file.startsWith(`${directory}/`)) this.#dirtyFiles.delete(file);
     await fs.rm(this.#path(directory), { recursive: true, force: true });
     this.#dirtyDirectories.add(path.dirname(this.#path(directory)));
   }
 
-  async #move(from: string, to: string): Promise<void> {
-    const source = this.#path(from);
-    const target = this.#path(to);
-    await this.#makeDirectory(path.dirname(target));
-    await orIfMissing(fs.rename(source, target), undefined);
-    this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
-  }
-
-  async #renameDirectory(from: string, to: string): Promise<void> {
-    await this.#releaseBelow(from);
-    await this.#releaseBelow(to);
-    const source = this.#path(from);
-    const target = this.#path(to);
-    this.#dirtyDirectories.add(path.dirname(source)).add(path.dirname(target));
-    if ((await orIfMissing<Stats | undefined>(fs.stat(target), undefined)) === undefined) {
-      await this.#makeDirectory(path.dirname(target));
-      return orIfMissing(fs.rename(source, target), undefined);
-    }
-    for (const [file] of await this.list(from)) await this.#move(file, to + file.slice(from.length));
-    await fs.rm(source, { recursive: true, force: true });
-  }
-
-  async #sync(): Promise<void> {
+  async #sync(directory: string): Promise<void> {
     for (const file of this.#dirtyFiles) {
+      if (!file.startsWith(`${directory}/`)) continue;
       const open = await orIfMissing<OpenFile | undefined>(this.#open(file, false), undefined);
       await open?.handle.datasync();
+      this.#dirtyFiles.delete(file);
     }
-    this.#dirtyFiles.clear();
-    if (process.platform !== 'win32') for (const directory of this.#dirtyDirectories) await syncDirectory(directory);
-    this.#dirtyDirectories.clear();
+    // The directory is lost if its entry in a parent is.
+    const target = this.#path(directory) + path.sep;
+    for (const dirty of this.#dirtyDirectories) {
+      if (!target.startsWith(dirty + path.sep) && !dirty.startsWith(target)) continue;
+      if (process.platform !== 'win32') await syncDirectory(dirty);
+      this.#dirtyDirectories.delete(dirty);
+    }
   }
 
   async #open(file: string, create: boolean): Promise<OpenFile> {
@@ -270,11 +257,9 @@ export class FileStore implements Files {
     await open?.handle.close();
   }
 
-  async #releaseBelow(directory: string): Promise<void> {
-    const prefix = `${directory}/`;
-    await this.#closeFiles((file) => file.startsWith(prefix));
-    for (const file of this.#dirtyFiles) if (file.startsWith(prefix)) this.#dirtyFiles.delete(file);
-    // Directories below this one no longer exist.
+  async #closeBelow(directory: string): Promise<void> {
+    await this.#closeFiles((file) => file.startsWith(`${directory}/`));
+    // Directories below this one may no longer exist.
     this.#directories.clear();
   }
 

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, Uuid, WallTime};
-use shore_log::storage::{StoreCall, StoreReply};
+use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
 
@@ -500,8 +500,10 @@ impl Node {
     fn close_logs(&mut self, clean_epoch: Option<i64>) {
         if let Phase::Stopping { machines, is_fenced: is_fenced @ false } = &mut self.phase {
             *is_fenced = true;
+            // The file of a clean shutdown promises that no record is lost, so it must not reach the disk before them.
+            let sync = StoreOp::Sync { directory: self.config.directory.clone() };
             let file = clean_epoch.map(|epoch| clean_shutdown_file(&self.config.directory, epoch));
-            self.store.other_ops.extend(file);
+            self.store.final_ops = [sync.clone()].into_iter().chain(file).chain([sync]).collect();
             machines.broker.iter_mut().for_each(Broker::close_logs);
             machines.quorum.resign();
             machines.quorum.log.close();

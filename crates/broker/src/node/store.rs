@@ -20,6 +20,8 @@ pub(super) struct Store {
     pub loads: BTreeMap<Token, LoadFor>,
     /// Writes that belong to no log, such as checkpoints and deleted directories. After a failure they are repeated.
     pub other_ops: Vec<StoreOp>,
+    /// Writes of a stopping node that must follow those of its logs. They are not repeated.
+    pub final_ops: Vec<StoreOp>,
     /// The number of the cleaner's last call, if `other_ops` contains its writes.
     pub cleaner_call: Option<u64>,
     /// The reason why the last write failed. `None` after a successful write.
@@ -74,18 +76,20 @@ impl Node {
         let mut metadata_ops = quorum.log.take_ops();
         metadata_ops.extend(election_op);
         // Other nodes rely on this node's votes and metadata records, so these must survive a power loss.
-        let must_sync =
-            self.config.durability == Durability::Synced || (quorum.has_other_nodes() && !metadata_ops.is_empty());
+        if quorum.has_other_nodes() && !metadata_ops.is_empty() {
+            metadata_ops.push(StoreOp::Sync { directory: quorum.log.directory().clone() });
+        }
         ops.append(&mut metadata_ops);
         let metadata_end = quorum.log.end_offset();
         let extents = broker.as_mut().map(|broker| broker.replicas.take_ops(&mut ops)).unwrap_or_default();
+        ops.append(&mut self.store.final_ops);
         if ops.is_empty() {
             // There is nothing to write if all batches were duplicates.
             broker.iter_mut().for_each(|broker| broker.mark_stored(&extents));
             return made_progress || !extents.is_empty();
         }
-        if must_sync {
-            ops.push(StoreOp::Sync);
+        if self.config.durability == Durability::Synced {
+            ops.push(StoreOp::Sync { directory: self.config.directory.clone() });
         }
         let (token, cleaner_call) = (self.store.new_token(), self.store.cleaner_call.take());
         self.store.in_flight = Some(Write { election, token, metadata_end, extents, other_ops, cleaner_call });

@@ -51,7 +51,7 @@ pub(super) fn replace_ops(log: &Log, new: &Segment, group: &[i64]) -> Vec<StoreO
     for (kind, bytes) in indexes {
         ops.push(StoreOp::Replace { file: add_suffix(&file(kind), CLEANED_SUFFIX), bytes });
     }
-    ops.push(StoreOp::Sync);
+    ops.push(StoreOp::Sync { directory: log.dir.clone() });
     for kind in SEGMENT_FILE_KINDS {
         let file = file(kind);
         ops.push(StoreOp::Rename { from: add_suffix(&file, CLEANED_SUFFIX), to: add_suffix(&file, SWAP_SUFFIX) });
@@ -68,7 +68,7 @@ pub(super) fn replace_ops(log: &Log, new: &Segment, group: &[i64]) -> Vec<StoreO
         let file = file(kind);
         ops.push(StoreOp::Rename { from: add_suffix(&file, SWAP_SUFFIX), to: file });
     }
-    ops.push(StoreOp::Sync);
+    ops.push(StoreOp::Sync { directory: log.dir.clone() });
     ops
 }
 

@@ -227,12 +227,16 @@ impl Recovery {
         log.high_watermark = log.start_offset;
         let end_changed = log.epochs.truncate_from_end(log.end_offset);
         let start_changed = log.epochs.truncate_from_start(log.start_offset);
-        if end_changed || start_changed || !self.has_valid_epochs {
+        if end_changed || start_changed || (!self.has_valid_epochs && log.latest_epoch().is_some()) {
             log.write_epochs();
         }
         log.producers.expire(self.now.as_millis(), log.config.producer_id_expiration_ms);
         if log.start_offset == log.end_offset && log.producers.iter().next().is_some() {
             self.clear_producers();
+        }
+        if self.limit != i64::MAX {
+            // Otherwise a power loss could bring the removed segments back, behind records that are appended later.
+            self.log.ops.push(StoreOp::Sync { directory: self.log.dir.clone() });
         }
         (self.log, self.report)
     }

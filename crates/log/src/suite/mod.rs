@@ -133,10 +133,9 @@ fn parse_op(text: &str) -> StoreOp {
         ["truncate", file, len] => StoreOp::Truncate { file: file.into(), len: number(len) },
         ["replace", file, text] => StoreOp::Replace { file: file.into(), bytes: parse_bytes(text) },
         ["rename", from, to] => StoreOp::Rename { from: from.into(), to: to.into() },
-        ["rename-directory", from, to] => StoreOp::RenameDirectory { from: from.into(), to: to.into() },
         ["delete", file] => StoreOp::Delete { file: file.into() },
         ["delete-directory", directory] => StoreOp::DeleteDirectory { directory: directory.into() },
-        ["sync"] => StoreOp::Sync,
+        ["sync", directory] => StoreOp::Sync { directory: directory.into() },
         _ => panic!("unknown op: {text}"),
     }
 }

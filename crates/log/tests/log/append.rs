@@ -316,7 +316,8 @@ fn each_batch_is_stored_with_one_append() {
     assert_eq!(
         written,
         [
-            "replace leader-epoch-checkpoint".to_owned(),
+            "delete leader-epoch-checkpoint".to_owned(),
+            "append leader-epoch-checkpoint 0".to_owned(),
             "append 00000000000000000000.log 0".to_owned(),
             format!("append 00000000000000000000.log {}", batch(3).len())
         ]

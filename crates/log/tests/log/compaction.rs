@@ -435,7 +435,7 @@ fn after_a_crash_either_the_old_or_the_new_segments_exist() {
         let mut random = Random::stream(seed, "crash");
         let mut disk = Disk::new(LogConfig { segment_bytes: 700, ..compacted_topic() });
         append_random(&mut random, &mut disk, &mut [0; 4]);
-        disk.store.apply(StoreOp::Sync).expect("stored");
+        disk.store.apply(StoreOp::Sync { directory: crate::support::dir() }).expect("stored");
         disk.log.evict(0);
         let mut uninterrupted = disk.clone();
         clean(&mut uninterrupted, None, NOW).expect("the log is dirty");

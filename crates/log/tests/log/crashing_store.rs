@@ -5,7 +5,7 @@ use shore_log::memory::MemoryStore;
 use shore_log::storage::{ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
 use shore_log::suite;
 
-/// A store that can simulate a power loss. For that it remembers the ops since the last sync.
+/// A store for one log that can simulate a power loss. For that it remembers the ops since the last sync.
 #[derive(Clone, Debug, Default)]
 pub struct CrashingStore {
     synced: MemoryStore,
@@ -24,7 +24,7 @@ impl CrashingStore {
 
     pub fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
         self.current.apply(op.clone())?;
-        if op == StoreOp::Sync {
+        if matches!(op, StoreOp::Sync { .. }) {
             self.synced = self.current.clone();
             self.unsynced.clear();
         } else {
@@ -78,7 +78,7 @@ fn a_crash_keeps_a_prefix_of_the_ops_and_a_part_of_the_next_append() {
     };
     let ops = vec![
         append(0, "abc"),
-        StoreOp::Sync,
+        StoreOp::Sync { directory: crate::support::dir() },
         append(3, "def"),
         StoreOp::Replace { file: "g".into(), bytes: Bytes::from_static(b"new") },
         append(6, "ghi"),

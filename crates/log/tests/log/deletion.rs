@@ -65,7 +65,7 @@ fn the_active_segment_is_kept_after_all_records_were_deleted() {
 #[test]
 fn the_start_offset_survives_a_crash_at_any_point_of_a_deletion() {
     let mut disk = filled_log();
-    disk.store.apply(StoreOp::Sync).expect("stored");
+    disk.store.apply(StoreOp::Sync { directory: crate::support::dir() }).expect("stored");
     let start = disk.log.segments().nth(2).expect("a segment").base_offset + 1;
     disk.log.delete_records(start).expect("below the high watermark");
     disk.log.maintain(at(0));

@@ -123,11 +123,7 @@ fn all_files_are_written_after_the_first_store_call_failed() {
     disk.flush();
     let (reopened, _) = disk.reopen();
     assert_eq!(reopened.log.topic_id(), disk.log.topic_id());
-    assert_eq!(
-        reopened.store.current().list(&crate::support::dir()).len(),
-        3,
-        ".log, leader-epoch-checkpoint and partition.metadata"
-    );
+    assert_eq!(reopened.store.current().list(&crate::support::dir()).len(), 2, ".log and partition.metadata");
 }
 
 /// Records that are marked as durable are kept if a store call fails, and stored later. Until then, the files hold a

@@ -120,5 +120,5 @@ fn closing_an_unchanged_log_writes_nothing() {
     disk.flush();
     let mut reopened = disk.reopen().0;
     reopened.log.close();
-    assert_eq!(describe(&reopened.log.take_ops()), ["sync"]);
+    assert_eq!(describe(&reopened.log.take_ops()), [""; 0]);
 }

@@ -142,7 +142,7 @@ pub fn describe(ops: &[StoreOp]) -> Vec<String> {
             StoreOp::Replace { file, .. } => format!("replace {}", file.base_name()),
             StoreOp::Rename { from, to } => format!("rename {} {}", from.base_name(), to.base_name()),
             StoreOp::Delete { file } => format!("delete {}", file.base_name()),
-            StoreOp::Sync => "sync".to_owned(),
+            StoreOp::Sync { .. } => "sync".to_owned(),
             other => format!("{other:?}"),
         })
         .collect()

@@ -1,7 +1,7 @@
 //! Runs nodes and their sockets on one thread. Each iteration of the event loop reads requests, runs the nodes,
 //! executes their store calls, and sends responses.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 use std::io::{ErrorKind, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -112,9 +112,7 @@ pub struct Host<'a> {
     resume_accepting_at: Option<Instant>,
     next_timeout_check: Instant,
     last_request: Instant,
-    replies: Vec<StoreReply>,
-    /// The nodes of the pending store calls. Replies come in the same order.
-    callers: VecDeque<NodeId>,
+    replies: Vec<(NodeId, StoreReply)>,
     topics: TopicCreator,
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping_since: Option<Instant>,
@@ -151,7 +149,6 @@ impl<'a> Host<'a> {
             next_timeout_check: now,
             last_request: now,
             replies: Vec::new(),
-            callers: VecDeque::new(),
             topics,
             on_ready: Some(Box::new(on_ready)),
             stopping_since: None,
@@ -346,8 +343,7 @@ impl<'a> Host<'a> {
             if self.replies.is_empty() {
                 return Ok(());
             }
-            for reply in self.replies.drain(..) {
-                let node = self.callers.pop_front().expect("every reply belongs to a call");
+            for (node, reply) in self.replies.drain(..) {
                 self.world.store_reply(node, reply);
             }
         }
@@ -364,10 +360,7 @@ impl<'a> Host<'a> {
                 }
             }
             WorldOutput::Disconnect { conn } => self.remove_peer(conn),
-            WorldOutput::Store { node, call } => {
-                self.callers.push_back(node);
-                self.resources.store.start(call, &mut self.replies);
-            }
+            WorldOutput::Store { node, call } => self.resources.store.start(node, call, &mut self.replies),
             WorldOutput::Log { line, .. } if self.has_one_node => log_line(format_args!("{line}")),
             WorldOutput::Log { node, line } => log_line(format_args!("node {node}: {line}")),
             WorldOutput::Ready { .. } => {

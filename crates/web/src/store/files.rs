@@ -19,14 +19,12 @@ extern "C" {
     fn replace(this: &Files, file: &str, bytes: Uint8Array);
     #[wasm_bindgen(method)]
     fn rename(this: &Files, from: &str, to: &str);
-    #[wasm_bindgen(method, js_name = renameDirectory)]
-    fn rename_directory(this: &Files, from: &str, to: &str);
     #[wasm_bindgen(method)]
     fn delete(this: &Files, file: &str);
     #[wasm_bindgen(method, js_name = deleteDirectory)]
     fn delete_directory(this: &Files, directory: &str);
     #[wasm_bindgen(method)]
-    fn sync(this: &Files);
+    fn sync(this: &Files, directory: &str);
     #[wasm_bindgen(method, catch)]
     async fn commit(this: &Files) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(method, catch)]
@@ -81,10 +79,9 @@ impl Files {
             StoreOp::Truncate { file, len } => self.truncate(file.as_str(), *len as f64),
             StoreOp::Replace { file, bytes } => self.replace(file.as_str(), Uint8Array::from(&bytes[..])),
             StoreOp::Rename { from, to } => self.rename(from.as_str(), to.as_str()),
-            StoreOp::RenameDirectory { from, to } => self.rename_directory(from.as_str(), to.as_str()),
             StoreOp::Delete { file } => self.delete(file.as_str()),
             StoreOp::DeleteDirectory { directory } => self.delete_directory(directory.as_str()),
-            StoreOp::Sync => self.sync(),
+            StoreOp::Sync { directory } => self.sync(directory.as_str()),
         }
     }
 
