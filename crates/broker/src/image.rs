@@ -192,6 +192,11 @@ impl MetadataImage {
         Ok(())
     }
 
+    /// Whether a transaction of the metadata log has begun and not ended.
+    pub fn is_in_transaction(&self) -> bool {
+        self.before_transaction.is_some()
+    }
+
     /// Returns the level of a feature. A disabled feature has level 0.
     pub fn feature(&self, name: &str) -> i16 {
         self.features.get(name).copied().unwrap_or(0)

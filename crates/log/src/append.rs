@@ -6,7 +6,6 @@ use bytes::Bytes;
 use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
-use crate::arena::Arena;
 use crate::header::BatchHeader;
 use crate::index::Entry;
 use crate::log::{Log, Undo};
@@ -123,11 +122,9 @@ impl Log {
                 .check(&header, checked.marker, origin, self.config.transaction_verification)
                 .map_err(|error| AppendError::new(error.code, error.message))?;
         }
-        self.commit(
-            &[(header, checked.marker)],
-            |arena| arena.copy(&checked.bytes, |copy| checked.change.apply(copy, &header)),
-            now,
-        );
+        let mut copy = checked.bytes.to_vec();
+        checked.change.apply(&mut copy, &header);
+        self.commit(&[(header, checked.marker)], copy.into(), now);
         Ok(Appended {
             base_offset: header.base_offset,
             last_offset: header.last_offset,
@@ -145,7 +142,7 @@ impl Log {
             (Some((first, _)), Some((last, _))) => (first.base_offset, last.last_offset),
             _ => (self.end_offset, self.end_offset - 1),
         };
-        self.commit(&batches, |arena| arena.copy(&records[..size], |_| {}), now);
+        self.commit(&batches, Bytes::copy_from_slice(&records[..size]), now);
         Ok(Appended {
             base_offset,
             last_offset,
@@ -156,14 +153,9 @@ impl Log {
         })
     }
 
-    /// Appends valid batches whose offsets are already assigned. `batches` are their headers; `copy` copies their bytes
-    /// into the arena.
-    fn commit(
-        &mut self,
-        batches: &[(BatchHeader, Option<EndMarker>)],
-        copy: impl FnOnce(&mut Arena) -> Bytes,
-        now: WallTime,
-    ) {
+    /// Appends valid batches whose offsets are already assigned. `batches` are their headers. `bytes` must be an
+    /// allocation of its own: a slice would keep memory that no limit counts.
+    fn commit(&mut self, batches: &[(BatchHeader, Option<EndMarker>)], bytes: Bytes, now: WallTime) {
         let (Some((first, _)), Some((last, _))) = (batches.first(), batches.last()) else { return };
         let size = batches.iter().map(|(batch, _)| u64::from(batch.size)).sum();
         let max_timestamp = batches.iter().map(|(batch, _)| batch.max_timestamp).max().unwrap_or(-1);
@@ -175,7 +167,6 @@ impl Log {
         for (batch, _) in batches {
             self.assign_epoch(batch.leader_epoch, batch.base_offset);
         }
-        let bytes = copy(&mut self.arena);
         let (end_before, end_offset) = (self.end_offset, last.last_offset + 1);
         let interval = self.config.index_interval_bytes;
         let active = self.active_mut();

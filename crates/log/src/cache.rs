@@ -12,6 +12,8 @@ pub(crate) struct Cache {
     bytes: u64,
     /// The number of small chunks at the end that are not merged yet.
     small_chunks: usize,
+    /// The number of bytes that merging has copied.
+    merged_bytes: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -32,10 +34,18 @@ impl Chunk {
 const SMALL_CHUNK_BYTES: usize = 4 * 1024;
 /// The number of small chunks that are merged at once.
 const MERGE_COUNT: usize = 64;
+/// The memory of a chunk besides its bytes, in a log and in a memory store together.
+const CHUNK_OVERHEAD_BYTES: u64 = 192;
 
 impl Cache {
     pub fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// The memory that this cache adds to a memory store with the same bytes. The two share their chunks, except for
+    /// merged ones.
+    pub fn overhead_bytes(&self) -> u64 {
+        self.merged_bytes.min(self.bytes) + self.chunks.len() as u64 * CHUNK_OVERHEAD_BYTES
     }
 
     /// Adds bytes that were appended to the segment at `position`.
@@ -62,6 +72,7 @@ impl Cache {
         let len = self.chunks.range(first..).map(|chunk| chunk.bytes.len()).sum();
         let mut merged = BytesMut::with_capacity(len);
         self.chunks.drain(first..).for_each(|chunk| merged.extend_from_slice(&chunk.bytes));
+        self.merged_bytes += len as u64;
         self.chunks.push_back(Chunk { position, bytes: merged.freeze(), is_loaded: false });
         self.small_chunks = 0;
     }

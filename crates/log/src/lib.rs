@@ -1,7 +1,6 @@
 //! The log of a partition, and the interface to the store that keeps its files.
 
 mod append;
-mod arena;
 mod cache;
 mod checkpoint;
 mod clean;

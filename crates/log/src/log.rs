@@ -6,7 +6,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_base::{Uuid, WallTime};
 
-use crate::arena::Arena;
 use crate::config::LogConfig;
 use crate::epochs::EpochCache;
 use crate::producers::{ProducerStates, ProducerUndo};
@@ -33,7 +32,6 @@ pub struct Log {
     pub(crate) high_watermark: i64,
     pub(crate) epochs: EpochCache,
     pub(crate) producers: ProducerStates,
-    pub(crate) arena: Arena,
     /// Ops that the caller has not taken yet.
     pub(crate) ops: Vec<StoreOp>,
     /// Ops that the caller has taken and not yet reported as stored.
@@ -111,7 +109,6 @@ impl Log {
             high_watermark: 0,
             epochs: EpochCache::default(),
             producers: ProducerStates::default(),
-            arena: Arena::default(),
             ops: Vec::new(),
             in_flight_ops: Vec::new(),
             undo: VecDeque::new(),
@@ -290,12 +287,16 @@ impl Log {
                 cached -= freed;
             }
         }
-        self.arena.shrink();
     }
 
     /// The size of all segments in bytes.
     pub fn size_bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.size).sum()
+    }
+
+    /// The memory that the log takes, together with its files, if the store is a [`MemoryStore`](crate::memory).
+    pub fn memory_bytes(&self) -> u64 {
+        self.segments.iter().map(|segment| segment.size + segment.cache.overhead_bytes()).sum()
     }
 
     /// The end of the stored part of the log: a segment index and a position in that segment.

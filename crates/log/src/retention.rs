@@ -7,7 +7,7 @@ use bytes::Bytes;
 use shore_base::WallTime;
 use shore_wire::error::ErrorCode;
 
-use crate::log::{DELETED_SUFFIX, Log};
+use crate::log::{DELETED_SUFFIX, Log, Undo};
 use crate::segment::{FileKind, Segment};
 use crate::storage::{FileName, StoreOp};
 
@@ -100,9 +100,28 @@ impl Log {
         if deleted == 0 {
             return None;
         }
+        self.delete_pending_files();
+        Some(size)
+    }
+
+    /// Deletes the files of deleted segments without waiting for `file.delete.delay.ms`.
+    pub fn delete_pending_files(&mut self) {
         let files = self.pending_deletions.drain(..).flat_map(|(_, files)| files);
         self.ops.extend(files.map(|file| StoreOp::Delete { file }));
-        Some(size)
+    }
+
+    /// Whether [`Log::roll_early`] is possible and worthwhile. The active segment must be at least half of the log,
+    /// which keeps the number of segments small.
+    pub fn should_roll_early(&self) -> bool {
+        let is_stored = self.undo.is_empty() && self.in_flight_ops.is_empty() && !self.is_repairing;
+        is_stored && self.active().size > self.size_bytes() / 2
+    }
+
+    /// Closes the active segment although it is not full, so that it can be compacted or deleted.
+    pub fn roll_early(&mut self, now: WallTime) {
+        let (stored_at, segment) = (self.end_offset, self.active().mark());
+        self.roll_empty(now);
+        self.undo.push_back(Undo::Roll { stored_at, segment });
     }
 
     /// Deletes segments from the oldest on while `should_delete` returns true. Returns their number.
@@ -147,7 +166,6 @@ impl Log {
             }
             self.delete_files(files, now);
         }
-        self.arena.shrink();
         count
     }
 
@@ -164,8 +182,8 @@ impl Log {
         self.pending_deletions.push_back((due, names));
     }
 
-    /// Begins an empty segment at the end of the log. Its file name preserves the end offset. Unlike other rolls, this
-    /// one is not undone if a store call fails, because the previous segments are deleted.
+    /// Begins an empty segment at the end of the log. Its file name preserves the end offset. Leaves no undo
+    /// entry, because the roll must stay if the previous segments are deleted.
     fn roll_empty(&mut self, now: WallTime) {
         self.roll(self.end_offset, now);
         self.undo.pop_back();

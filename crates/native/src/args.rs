@@ -79,8 +79,9 @@ struct ServeArgs {
     durability: Option<Durability>,
 
     /// Without --data, the maximum size of all logs; above it, the oldest
-    /// segments are deleted. With --data, the size of the cache. Accepts the
-    /// suffixes K, M and G [default: 256M with --data, otherwise 1G]
+    /// segments are deleted, except those of internal and compacted topics.
+    /// With --data, the size of the cache. Accepts the suffixes K, M and G
+    /// [default: 256M with --data, otherwise 1G]
     #[arg(long, value_name = "BYTES", value_parser = parse_bytes, verbatim_doc_comment)]
     memory_ceiling: Option<u64>,
 

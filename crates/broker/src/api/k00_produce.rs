@@ -70,6 +70,10 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     if let Some((error, message)) = request_error(&request) {
         return Ok(refuse_all(&ctx, &request, error, message.as_deref()));
     }
+    if let Some(message) = broker.memory_refusal() {
+        // Like a full disk. The error is retriable, because compaction or replication can make room.
+        return Ok(refuse_all(&ctx, &request, ErrorCode::KafkaStorageError, Some(&message)));
+    }
     Ok(match transactional_batches(broker, &ctx, &request) {
         Ok(batches) if batches.is_empty() => produce(broker, ctx, &request, &Verified::new()),
         Ok(_) => {

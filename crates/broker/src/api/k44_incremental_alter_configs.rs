@@ -13,7 +13,7 @@ use shore_wire::messages::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{RequestContext, Served};
+use super::{RequestContext, Served, text};
 use crate::broker::{Broker, Purpose};
 use crate::config::alter::{Alteration, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Operation, TOPIC};
 use crate::config::dynamic::{check_dynamic, check_reconfiguration};
@@ -153,31 +153,27 @@ impl PreparedAlteration {
     /// Merges the controller's response with the resources that the broker rejected.
     pub fn complete(mut self, ctx: &RequestContext, response: Bytes) -> Result<Frame, DecodeError> {
         let version = ctx.api_version;
+        let mut results = BTreeMap::new();
         match ctx.api {
             ApiKey::AlterConfigs => {
-                let (_, decoded) = frame::decode_response::<AlterConfigsResponse>(response, version)?;
-                for part in decoded.responses {
-                    self.set_result(part.resource_type, &part.resource_name, part.error_code, part.error_message);
+                for part in frame::decode_response::<AlterConfigsResponse>(response, version)?.1.responses {
+                    results.insert((part.resource_type, part.resource_name), (part.error_code, part.error_message));
                 }
             }
             _ => {
-                let (_, decoded) = frame::decode_response::<IncrementalAlterConfigsResponse>(response, version)?;
-                for part in decoded.responses {
-                    self.set_result(part.resource_type, &part.resource_name, part.error_code, part.error_message);
+                for part in frame::decode_response::<IncrementalAlterConfigsResponse>(response, version)?.1.responses {
+                    results.insert((part.resource_type, part.resource_name), (part.error_code, part.error_message));
                 }
             }
         }
-        Ok(self.encode_response(ctx))
-    }
-
-    fn set_result(&mut self, kind: i8, name: &str, code: i16, message: Option<shore_wire::messages::StrBytes>) {
-        let requested = self.resources.iter_mut().find(|(alteration, result)| {
-            result.is_ok() && alteration.resource_type == kind && alteration.resource_name == name
-        });
-        if let Some((_, result)) = requested.filter(|_| code != 0) {
-            let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
-            *result = Err((error, message.unwrap_or_default().to_string()));
+        for (alteration, result) in self.resources.iter_mut().filter(|(_, result)| result.is_ok()) {
+            let forwarded = results.remove(&(alteration.resource_type, text(&alteration.resource_name)));
+            if let Some((code, message)) = forwarded.filter(|(code, _)| *code != 0) {
+                let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
+                *result = Err((error, message.unwrap_or_default().to_string()));
+            }
         }
+        Ok(self.encode_response(ctx))
     }
 
     fn encode_response(&self, ctx: &RequestContext) -> Frame {

@@ -37,8 +37,10 @@ impl Broker {
                     // Errors cannot occur: the controller has applied the same record.
                     let _ = image.apply_control(&record);
                 } else if let Ok(record) = MetadataRecord::decode(record.value.unwrap_or_default()) {
-                    changes.add(image, &record);
-                    image.apply(&record);
+                    for record in self.metadata_transaction.add(record) {
+                        changes.add(image, &record);
+                        image.apply(&record);
+                    }
                 }
             }
         }
@@ -338,6 +340,25 @@ impl Broker {
 
     pub fn log_config(&self, topic: &str) -> LogConfig {
         log_config(self.image.topic_configs(topic), self.image.dynamic_configs(self.id()), &self.settings)
+    }
+}
+
+/// The records of an open transaction of the metadata log. A broker must not act on them before the transaction ends:
+/// an abort could not bring back a deleted partition.
+#[derive(Clone, Default)]
+pub(super) struct MetadataTransaction(Option<Vec<MetadataRecord>>);
+
+impl MetadataTransaction {
+    /// Adds the next record of the log. Returns the records that take effect now.
+    fn add(&mut self, record: MetadataRecord) -> Vec<MetadataRecord> {
+        match (record, &mut self.0) {
+            (MetadataRecord::BeginTransaction { .. }, open) => *open = Some(Vec::new()),
+            (MetadataRecord::AbortTransaction { .. }, open) => *open = None,
+            (MetadataRecord::EndTransaction, open) => return open.take().unwrap_or_default(),
+            (record, Some(records)) => records.push(record),
+            (record, None) => return vec![record],
+        }
+        Vec::new()
     }
 }
 

@@ -73,6 +73,7 @@ pub(crate) struct Broker {
     /// The result of applying the metadata records before `image_end`.
     pub image: Arc<MetadataImage>,
     image_end: i64,
+    metadata_transaction: metadata::MetadataTransaction,
     pub replicas: Replicas,
     /// The files of partition directories that existed at the start, until their partitions are opened.
     unopened: BTreeMap<String, Vec<FileEntry>>,
@@ -114,6 +115,8 @@ pub(crate) struct Broker {
     last_maintained: Option<PartitionId>,
     /// Bytes stored since the last check of the memory limits.
     unchecked_bytes: u64,
+    /// Whether the logs exceeded the memory ceiling at the last check, although everything possible was deleted.
+    is_memory_full: bool,
     /// Records that were loaded and are still in memory.
     loads: loads::Loads,
     outputs: VecDeque<BrokerOutput>,
@@ -276,6 +279,7 @@ impl Broker {
             lifecycle: Lifecycle::Starting,
             image: Arc::new(base.image),
             image_end: base.next_offset,
+            metadata_transaction: metadata::MetadataTransaction::default(),
             replicas: Replicas::new(node.directory.clone(), start_offsets, high_watermarks),
             unopened: partition_files,
             opening: BTreeMap::new(),
@@ -303,6 +307,7 @@ impl Broker {
             creating: BTreeSet::new(),
             last_maintained: None,
             unchecked_bytes: 0,
+            is_memory_full: false,
             loads: loads::Loads::default(),
             outputs: VecDeque::new(),
             node,

@@ -7,23 +7,27 @@ use shore_base::Duration;
 use super::{Broker, Timer};
 use crate::event::Event;
 use crate::replica::{Partition, PartitionId};
+use crate::topic_name;
 
 /// How many partitions retention checks in one step.
 const PARTITIONS_PER_STEP: usize = 64;
-/// How many bytes are stored between two checks of the memory limits.
-const BYTES_BETWEEN_CHECKS: u64 = 1 << 20;
+/// A memory limit is checked whenever this fraction of it has been stored.
+const CHECKS_PER_LIMIT: u64 = 32;
+/// A small cache is checked less often than that.
+const MIN_BYTES_BETWEEN_CACHE_CHECKS: u64 = 1 << 20;
 
 impl Broker {
-    /// Keeps cached records within `cache` bytes. If `ceiling` is set, also keeps the total size of all logs within it.
-    pub fn limit_memory(&mut self, cache: u64, ceiling: Option<u64>) {
+    /// Keeps the logs within the node's memory ceiling, and the cached records within its cache size.
+    pub fn limit_memory(&mut self) {
+        let cache = self.node.cache_bytes;
         self.evict_loaded(cache);
-        if self.unchecked_bytes < BYTES_BETWEEN_CHECKS {
+        let cache_interval = (cache / CHECKS_PER_LIMIT).max(MIN_BYTES_BETWEEN_CACHE_CHECKS);
+        let ceiling_interval = self.node.memory_ceiling_bytes.map_or(u64::MAX, |ceiling| ceiling / CHECKS_PER_LIMIT);
+        if self.unchecked_bytes < cache_interval.min(ceiling_interval) {
             return;
         }
         self.unchecked_bytes = 0;
-        if let Some(ceiling) = ceiling {
-            self.delete_oldest_segments(ceiling);
-        }
+        self.enforce_ceiling();
         let cached: u64 = self.replicas.iter().map(|partition| partition.log.cached_bytes()).sum();
         if cached <= cache {
             return;
@@ -37,31 +41,75 @@ impl Broker {
         }
     }
 
-    /// Deletes the segments with the oldest records until all logs fit into the ceiling.
-    fn delete_oldest_segments(&mut self, ceiling: u64) {
-        let mut total: u64 = self.replicas.iter().map(|partition| partition.log.size_bytes()).sum();
-        if total <= ceiling {
-            return;
+    /// The reason why producers must wait, if the logs exceed the memory ceiling and nothing can be deleted.
+    pub fn memory_refusal(&mut self) -> Option<String> {
+        // No records are stored while producers wait, so nothing else would check again.
+        if self.is_memory_full {
+            self.enforce_ceiling();
         }
-        let mut oldest: BTreeSet<(i64, PartitionId)> = self
-            .replicas
-            .iter()
-            .filter_map(|partition| Some((oldest_segment_timestamp(partition)?, partition.id)))
-            .collect();
+        self.node.memory_ceiling_bytes.filter(|_| self.is_memory_full).map(|ceiling| self.memory_full_message(ceiling))
+    }
+
+    fn memory_full_message(&self, ceiling: u64) -> String {
+        let protected = self.replicas.iter().filter(|partition| is_protected(partition));
+        let protected: u64 = protected.map(|partition| partition.log.memory_bytes()).sum();
+        let cause = if protected > ceiling / 2 {
+            format!("{protected} bytes belong to internal and compacted topics. Delete topics")
+        } else {
+            "the in-sync replicas do not have its records yet. Wait for the followers".to_owned()
+        };
+        format!(
+            "Broker {} refuses records because its memory ceiling of {ceiling} bytes is reached, and {cause}, raise \
+             the ceiling, or store the logs on disk.",
+            self.id()
+        )
+    }
+
+    /// Deletes the segments with the oldest records until all logs fit into the ceiling, as far as that is allowed.
+    fn enforce_ceiling(&mut self) {
+        let Some(ceiling) = self.node.memory_ceiling_bytes else { return };
+        let mut total: u64 = self.replicas.iter().map(|partition| partition.log.memory_bytes()).sum();
+        let mut oldest = BTreeSet::new();
+        // Logs whose oldest segment has to stay for now.
+        let mut kept = Vec::new();
+        if total > ceiling {
+            for partition in self.replicas.iter() {
+                if is_protected(partition) {
+                    kept.push(partition.id);
+                } else {
+                    oldest.extend(oldest_segment_timestamp(partition).map(|at| (at, partition.id)));
+                }
+            }
+        }
         while let Some((_, id)) = oldest.pop_first().filter(|_| total > ceiling) {
             let wall = self.wall;
             let Some(partition) = self.replicas.get_mut(id) else { continue };
-            let from = partition.log.start_offset();
-            let Some(freed) = partition.log.delete_oldest_segment(wall) else { continue };
-            total -= freed;
+            let (from, before) = (partition.log.start_offset(), partition.log.memory_bytes());
+            let Some(deleted) = partition.log.delete_oldest_segment(wall) else {
+                kept.push(id);
+                continue;
+            };
+            total -= before - partition.log.memory_bytes();
             let (topic, to) = (partition.topic.clone(), partition.log.start_offset());
             oldest.extend(oldest_segment_timestamp(partition).map(|at| (at, id)));
             self.log_line(format!(
-                "the logs exceed the memory ceiling of {ceiling} bytes: {topic}-{} now starts at offset {to}, {freed} \
-                 bytes are deleted",
+                "the logs exceed the memory ceiling of {ceiling} bytes: {topic}-{} now starts at offset {to}, \
+                 {deleted} bytes are deleted",
                 id.partition
             ));
             self.emit(|| Event::LogStartMoved { topic, partition: id.partition, from, to });
+        }
+        // An active segment cannot be compacted, nor deleted while records keep arriving.
+        for id in kept {
+            if self.replicas.get(id).is_some_and(|partition| partition.log.should_roll_early())
+                && let Some(partition) = self.replicas.get_mut(id)
+            {
+                partition.log.roll_early(self.wall);
+            }
+        }
+        let was_full = std::mem::replace(&mut self.is_memory_full, total > ceiling);
+        if self.is_memory_full && !was_full {
+            self.log_line(self.memory_full_message(ceiling));
         }
     }
 
@@ -105,9 +153,20 @@ impl Broker {
 
     pub(super) fn schedule_deletion(&mut self, id: PartitionId) {
         let Some(due) = self.replicas.get(id).and_then(|partition| partition.log.next_deletion()) else { return };
+        if self.node.memory_ceiling_bytes.is_some() {
+            // The ceiling does not count these files, so they must not wait.
+            self.replicas.get_mut(id).into_iter().for_each(|partition| partition.log.delete_pending_files());
+            return;
+        }
         let wait = u64::try_from(due.as_millis() - self.wall.as_millis()).unwrap_or(0);
         self.set_timer(self.now + Duration::from_millis(wait), Timer::Deletion(id));
     }
+}
+
+/// Whether the memory ceiling must not delete a log's segments. Its old records can be the only copy of current state,
+/// such as a committed offset.
+fn is_protected(partition: &Partition) -> bool {
+    topic_name::is_internal(&partition.topic) || partition.log.config().cleanup_policy.compact
 }
 
 /// The largest timestamp in a log's oldest segment.

@@ -48,6 +48,9 @@ impl Controller {
             let result = self.config_records(alteration).map(|mut changed| records.append(&mut changed));
             altered.push(Altered { alteration, result });
         }
+        if let Err(error) = self.propose_atomically(&records, validate_only) {
+            altered.iter_mut().for_each(|altered| altered.result = Err(error.clone()));
+        }
         let response = respond(&altered);
         for altered in &mut altered {
             if altered.result.is_ok() {
@@ -55,9 +58,6 @@ impl Controller {
             }
         }
         let failed = respond(&altered);
-        if !validate_only {
-            self.propose(&records);
-        }
         self.respond_when_committed(to, &response, &failed);
     }
 

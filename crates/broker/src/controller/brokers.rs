@@ -13,6 +13,7 @@ use shore_wire::records::metadata::{
     BrokerRegistrationChangeRecord, EndPoint, MetadataRecord, RegisterBrokerRecord, SupportedFeature,
 };
 
+use super::batches::check_size;
 use super::partition_change::{Election, PartitionChange};
 use super::{Controller, STORAGE_ERROR};
 use crate::api::{from_wire, text};
@@ -56,8 +57,8 @@ enum State {
 /// An event that can change the leaders and in-sync replicas of a broker's partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Change {
-    /// The broker can lead again.
-    Joins(i32),
+    /// The broker can lead again. With `None`, only the brokers that are active already can.
+    Joins(Option<i32>),
     Leaves(i32),
     /// The broker was killed and may have lost records.
     LosesRecords(i32),
@@ -82,7 +83,8 @@ impl Controller {
                 let is_clean = existing.is_some_and(|existing| existing.epoch == request.previous_broker_epoch);
                 let change = if is_clean || !self.has_elr() { Change::Leaves(id) } else { Change::LosesRecords(id) };
                 let mut records = self.leadership_records(change);
-                // The broker's epoch is the offset of its registration record.
+                // The broker's epoch is the offset of its registration record. That record comes last, so that the
+                // broker has to register again if a failover loses some of the records.
                 let epoch = self.end + records.len() as i64;
                 records.push(MetadataRecord::RegisterBroker(registration(&request, epoch)));
                 self.propose(&records);
@@ -112,6 +114,9 @@ impl Controller {
         let has_metadata_version = request.features.iter().any(|feature| &*feature.name == METADATA_VERSION);
         if !self.has_valid_directories(request) || !has_metadata_version {
             return Some(ErrorCode::InvalidRegistration);
+        }
+        if let Err((error, _)) = check_size(&[MetadataRecord::RegisterBroker(registration(request, -1))]) {
+            return Some(error);
         }
         (!self.supports_features(request)).then_some(ErrorCode::UnsupportedVersion)
     }
@@ -228,8 +233,14 @@ impl Controller {
         let (broker_id, broker_epoch) = (id, epoch);
         let change = BrokerRegistrationChangeRecord { broker_id, broker_epoch, fenced: -1, in_controlled_shutdown: 0 };
         let mut records = vec![MetadataRecord::BrokerRegistrationChange(change)];
-        records.extend(self.leadership_records(Change::Joins(id)));
+        records.extend(self.leadership_records(Change::Joins(Some(id))));
         self.propose(&records);
+    }
+
+    /// Elects leaders for the partitions that have none but could have one. They are left over if a failover cuts the
+    /// batches of `fence` or `unfence` short.
+    pub(super) fn elect_missing_leaders(&mut self) {
+        self.propose(&self.leadership_records(Change::Joins(None)));
     }
 
     /// Begins a controlled shutdown, which moves the broker's leaderships to other brokers.
@@ -256,7 +267,11 @@ impl Controller {
         };
         let mut records = self.leadership_records(Change::Leaves(id));
         records.push(MetadataRecord::UnregisterBroker { broker_id: id, broker_epoch: epoch });
-        self.propose(&records);
+        if let Err((error, message)) = self.propose_atomically(&records, false) {
+            response.error_code = error.code();
+            response.error_message = Some(text(&message));
+            return self.respond(to, &response);
+        }
         self.sessions.remove(&id);
         let mut failed = UnregisterBrokerResponse::default();
         failed.error_code = STORAGE_ERROR.code();
@@ -267,7 +282,7 @@ impl Controller {
     /// Returns the records that change the leaders and in-sync replicas of partitions because a broker joins or leaves.
     fn leadership_records(&self, change: Change) -> Vec<MetadataRecord> {
         let (leaving, unclean, joining) = match change {
-            Change::Joins(id) => (None, None, Some(id)),
+            Change::Joins(id) => (None, None, id),
             Change::Leaves(id) => (Some(id), None, None),
             Change::LosesRecords(id) => (Some(id), Some(id), None),
         };

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use super::create_topics::duplicate_names;
 use super::placement::partition_record;
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR, error_message};
+use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -32,7 +32,7 @@ impl Controller {
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
             let added = self.added_partitions(topic).and_then(|mut added| {
-                if records.len() + added.len() > MAX_RECORDS_PER_REQUEST {
+                if records.len() + added.len() > MAX_RECORDS_PER_BATCH {
                     return Err(too_many_partitions());
                 }
                 records.append(&mut added);
@@ -42,8 +42,9 @@ impl Controller {
             let storage_error = added.and(Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned())));
             failed.results.push(result(&topic.name, &storage_error));
         }
-        if !request.validate_only {
-            self.propose(&records);
+        if let Err(error) = self.propose_atomically(&records, request.validate_only) {
+            response.results = request.topics.iter().map(|topic| result(&topic.name, &Err(error.clone()))).collect();
+            return self.respond(to, &response);
         }
         self.respond_when_committed(to, &response, &failed);
     }
@@ -68,7 +69,7 @@ impl Controller {
         let (added, factor) = (target - current, existing.partitions[0].replicas.len());
         let placement = match &topic.assignments {
             // `place` also rejects too many partitions, but with a different error.
-            None if added > MAX_RECORDS_PER_REQUEST => return Err(too_many_partitions()),
+            None if added > MAX_RECORDS_PER_BATCH => return Err(too_many_partitions()),
             None => self.place(added, factor)?,
             Some(assignments) if assignments.len() != added => {
                 let message = format!(

@@ -9,7 +9,7 @@ use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::placement::partition_record;
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR, error_message, too_many_records};
+use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
 use crate::api::{text, to_wire};
 use crate::config::alter::TOPIC;
 use crate::config::{ConfigMap, TOPIC_CONFIGS, check_topic_configs, topic_value};
@@ -34,7 +34,7 @@ impl Controller {
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
             results.push(match self.check_new_topic(topic) {
-                Ok(new) if records.len() + new.configs.len() + new.placement.len() >= MAX_RECORDS_PER_REQUEST => {
+                Ok(new) if records.len() + new.configs.len() + new.placement.len() >= MAX_RECORDS_PER_BATCH => {
                     return self.reject_topics(to, &request, &too_many_records());
                 }
                 Ok(new) => {
@@ -62,8 +62,8 @@ impl Controller {
             .collect();
         let mut response = CreateTopicsResponse::default();
         response.topics = results;
-        if !request.validate_only {
-            self.propose(&records);
+        if let Err(error) = self.propose_atomically(&records, request.validate_only) {
+            return self.reject_topics(to, &request, &error);
         }
         self.respond_when_committed(to, &response, &failed);
     }
@@ -88,7 +88,7 @@ impl Controller {
             (0, requested) => i64::from(requested.max(0)),
             (assigned, _) => assigned as i64,
         };
-        let exceeds_limit = topics.map(partitions).sum::<i64>() > MAX_RECORDS_PER_REQUEST as i64;
+        let exceeds_limit = topics.map(partitions).sum::<i64>() > MAX_RECORDS_PER_BATCH as i64;
         let message = "Excessively large number of partitions per request.";
         exceeds_limit.then(|| (ErrorCode::PolicyViolation, message.to_owned()))
     }

@@ -7,7 +7,7 @@ use shore_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Controller, STORAGE_ERROR};
+use super::{Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, too_many_records};
 use crate::api::{from_wire, text, to_wire};
 use crate::reply::ReplyTo;
 
@@ -69,6 +69,11 @@ impl Controller {
                 let message = "The provided topic name maps to an ID that was already supplied.";
                 results.reject(Some(name), id, ErrorCode::InvalidRequest, message);
             }
+        }
+        while deleted.len() > MAX_RECORDS_PER_BATCH
+            && let Some((id, name)) = deleted.pop_last()
+        {
+            results.reject(Some(&name), id, ErrorCode::UnknownServerError, &too_many_records().1);
         }
         let mut failed = results.clone();
         let mut records = Vec::new();

@@ -7,7 +7,7 @@ use shore_wire::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, NO_LEADER};
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, STORAGE_ERROR};
+use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -23,7 +23,8 @@ impl Controller {
         let mut response = ElectLeadersResponse::default();
         let mut failed = ElectLeadersResponse::default();
         if request.timeout_ms <= 0 && !is_empty {
-            return self.respond(to, &timed_out_elections(to.version, &request));
+            // The request timed out before the controller could handle it.
+            return self.respond(to, &refusal(to.version, &request, &(ErrorCode::RequestTimedOut, String::new())));
         }
         if !is_valid_type && !is_empty && to.version >= 1 {
             response.error_code = ErrorCode::InvalidRequest.code();
@@ -58,7 +59,9 @@ impl Controller {
             let results = results.into_iter().map(|(partition, elected)| partition_result(partition, elected));
             response.replica_election_results.push(election_result(&topic, results.collect()));
         }
-        self.propose(&records);
+        if let Err(error) = self.propose_atomically(&records, false) {
+            return self.respond(to, &refusal(to.version, &request, &error));
+        }
         self.respond_when_committed(to, &response, &failed);
     }
 
@@ -105,7 +108,7 @@ impl Controller {
             }
         }
         // The remaining elections run in the next round.
-        records.truncate(MAX_RECORDS_PER_REQUEST);
+        records.truncate(MAX_RECORDS_PER_BATCH);
         self.propose(&records);
     }
 }
@@ -114,16 +117,17 @@ fn has_preferred_leader(partition: &PartitionRecord) -> bool {
     partition.replicas.first() == Some(&partition.leader)
 }
 
-/// The response to a request that timed out before the controller could handle it.
-fn timed_out_elections(version: i16, request: &ElectLeadersRequest) -> ElectLeadersResponse {
+/// The response to a request that fails as a whole.
+fn refusal(version: i16, request: &ElectLeadersRequest, (error, message): &ApiError) -> ElectLeadersResponse {
     let mut response = ElectLeadersResponse::default();
     if version >= 1 {
-        response.error_code = ErrorCode::RequestTimedOut.code();
+        response.error_code = error.code();
     }
     for topic in request.topic_partitions.iter().flatten() {
         let results = topic.partitions.iter().map(|&partition| {
             let mut result = partition_result(partition, Ok(()));
-            result.error_code = ErrorCode::RequestTimedOut.code();
+            result.error_code = error.code();
+            result.error_message = error_message(message);
             result
         });
         response.replica_election_results.push(election_result(&topic.topic, results.collect()));

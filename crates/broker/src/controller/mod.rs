@@ -1,11 +1,12 @@
 //! The controller: the requests that change the cluster's metadata. It exists only while this node leads the quorum.
 //!
 //! A handler proposes records and a response. The controller applies the records at once, and the quorum appends them
-//! as one batch. The response waits until the records are committed. If they cannot be stored, the controller rolls
+//! (`batches`). The response waits until the records are committed. If they cannot be stored, the controller rolls
 //! them back.
 
 mod alter_configs;
 mod alter_partition;
+mod batches;
 mod bootstrap;
 mod brokers;
 mod create_partitions;
@@ -26,7 +27,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
-use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
@@ -44,6 +44,7 @@ use crate::quorum::Quorum;
 use crate::reply::{Received, ReplyTo};
 
 pub(crate) use alter_configs::{Altered, incremental_response, legacy_response};
+use batches::{MAX_RECORDS_PER_BATCH, too_many_records};
 pub(crate) use bootstrap::bootstrap_checkpoint;
 use brokers::Session;
 use partition_change::PartitionChange;
@@ -123,28 +124,17 @@ impl Controller {
         controller
     }
 
-    /// Proposes the bootstrap records if the cluster is new.
+    /// Cleans up after an earlier controller that did not finish a write, and proposes the bootstrap records if the
+    /// cluster is new.
     fn bootstrap(&mut self) {
+        if self.image.is_in_transaction() {
+            self.propose(&[MetadataRecord::AbortTransaction { reason: Some("Controller failover".to_owned()) }]);
+        }
+        self.elect_missing_leaders();
         if self.image.features.is_empty() {
             self.propose(&bootstrap::bootstrap_records());
         }
         self.active_from = self.end;
-    }
-
-    /// Proposes records as one batch and applies them.
-    fn propose(&mut self, records: &[MetadataRecord]) {
-        if records.is_empty() {
-            return;
-        }
-        let mut batch = BatchBuilder::new(BatchOptions::default());
-        for record in records {
-            batch.append(self.wall.as_millis(), None, Some(&record.encode()), []);
-        }
-        self.propose_batch(batch.finish(), records.len());
-        for record in records {
-            self.image.apply(record);
-            self.emit_event(record);
-        }
     }
 
     fn propose_batch(&mut self, batch: Bytes, records: usize) {
@@ -319,11 +309,4 @@ pub(crate) type ApiError = (ErrorCode, String);
 /// Returns an error's message for a response, which has null instead of an empty string.
 fn error_message(message: &str) -> Option<shore_wire::messages::StrBytes> {
     (!message.is_empty()).then(|| text(message))
-}
-
-/// Kafka's limit for the records that one request can write.
-const MAX_RECORDS_PER_REQUEST: usize = 10_000;
-
-fn too_many_records() -> ApiError {
-    (ErrorCode::PolicyViolation, "Unable to perform excessively large batch operation.".to_owned())
 }

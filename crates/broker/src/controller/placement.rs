@@ -6,7 +6,7 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 use std::collections::BTreeMap;
 
 use super::partition_change::NO_LEADER;
-use super::{ApiError, Controller, MAX_RECORDS_PER_REQUEST, too_many_records};
+use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, too_many_records};
 use crate::image::MetadataImage;
 
 /// Places replicas like Kafka's `StripedReplicaPlacer`. First replicas go round-robin over the racks, and over the live
@@ -131,7 +131,7 @@ impl Controller {
                  registered or some brokers have all their log directories cordoned."
             ));
         }
-        if partitions > MAX_RECORDS_PER_REQUEST {
+        if partitions > MAX_RECORDS_PER_BATCH {
             return Err(too_many_records());
         }
         let random = Random::stream(self.node.seed, &format!("placement at offset {}", self.end));

@@ -27,8 +27,8 @@ impl Controller {
             };
             results.insert(entity, result);
         }
-        if !request.validate_only {
-            self.propose(&records);
+        if let Err(error) = self.propose_atomically(&records, request.validate_only) {
+            results.values_mut().for_each(|result| *result = Err(error.clone()));
         }
         let response = response(&results);
         let failed = response_of(results.iter().map(|(entity, result)| {

@@ -18,7 +18,7 @@ use shore_wire::messages::{
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, without};
-use super::{ApiError, Controller, STORAGE_ERROR, error_message};
+use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
 use crate::api::text;
 use crate::image::Topic;
 use crate::reply::ReplyTo;
@@ -49,6 +49,8 @@ impl Controller {
                 partition.error_message = None;
                 let outcome = if has_timed_out {
                     Err((ErrorCode::RequestTimedOut, String::new()))
+                } else if records.len() == MAX_RECORDS_PER_BATCH {
+                    Err((ErrorCode::UnknownServerError, too_many_records().1))
                 } else {
                     self.reassign(&topic.name, requested, may_change_factor)
                 };

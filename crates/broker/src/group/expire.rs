@@ -16,9 +16,6 @@ use super::shard::{FollowUp, Proposal, Shard};
 use super::state::StateName;
 use super::timer::Timer;
 
-/// Keeps each batch well below `max.message.bytes`.
-const TOMBSTONES_PER_WRITE: usize = 1_000;
-
 impl GroupCoordinator {
     pub(super) fn schedule_retention(&mut self) {
         let due = self.fx.now + self.fx.config.offsets_retention_check_interval;
@@ -88,9 +85,18 @@ impl Shard {
 
 /// Writes tombstones, in several batches if there are many.
 pub(super) fn propose_tombstones(shard: &mut Arc<Shard>, fx: &mut Effects, tombstones: &[GroupRecord]) {
-    for records in tombstones.chunks(TOMBSTONES_PER_WRITE) {
+    let key_bytes = |record: &GroupRecord| record.encode().map_or(0, |(key, _)| key.len());
+    for records in tombstone_batches(tombstones, key_bytes) {
         Arc::make_mut(shard).propose(fx, Proposal { records: records.to_vec(), follow_up: FollowUp::Nothing });
     }
+}
+
+/// Splits tombstones into batches that stay well below `max.message.bytes`, even if their keys are long.
+pub(crate) fn tombstone_batches<T>(tombstones: &[T], key_bytes: impl Fn(&T) -> usize) -> std::slice::Chunks<'_, T> {
+    const MAX_TOMBSTONES: usize = 1_000;
+    const MAX_KEY_BYTES: usize = 512 << 10;
+    let longest = tombstones.iter().map(key_bytes).fold(1, usize::max);
+    tombstones.chunks((MAX_KEY_BYTES / longest).clamp(1, MAX_TOMBSTONES))
 }
 
 /// The start of an offset's retention period.

@@ -66,6 +66,7 @@ use shore_wire::messages::StrBytes;
 pub(crate) use commit::add_commit_result;
 pub(crate) use config::GroupConfig;
 pub(crate) use coordinator::GroupCoordinator;
+pub(crate) use expire::tombstone_batches;
 pub(crate) use input::{Caller, Producer, Topics};
 pub(crate) use output::{GroupMarker, GroupOutput, Records, WriteId};
 pub(crate) use shard::response_error;

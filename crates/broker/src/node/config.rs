@@ -24,7 +24,8 @@ pub struct NodeConfig {
     /// How many bytes of the logs stay in memory. Older records are loaded from the store when a request reads them.
     pub cache_bytes: u64,
     /// For a store in memory: the largest size of all logs together. Above it, the node deletes the oldest segments,
-    /// whatever the retention configs are.
+    /// whatever the retention configs are. It keeps those of internal and compacted topics, and refuses Produce
+    /// requests if they leave no room.
     pub memory_ceiling_bytes: Option<u64>,
     /// The seed of all random values, such as ids. Each node of a cluster needs a seed of its own.
     pub seed: u64,

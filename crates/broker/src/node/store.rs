@@ -241,9 +241,8 @@ impl Node {
 
     /// Keeps the logs within the memory limits.
     fn limit_memory(&mut self) {
-        let (cache, ceiling) = (self.config.cache_bytes, self.config.memory_ceiling_bytes);
         if let Some(broker) = self.phase.broker_mut() {
-            broker.limit_memory(cache, ceiling);
+            broker.limit_memory();
         }
     }
 }

@@ -42,6 +42,9 @@ pub(crate) use recovery::{MetadataRecovery, MetadataReplay, RecoveredMetadata, R
 /// Kafka's topic id for the metadata log.
 pub(crate) const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
+/// Kafka's limit for a batch of the metadata log.
+pub(crate) const MAX_BATCH_BYTES: u32 = 8 << 20;
+
 const READ_BYTES: usize = 1 << 20;
 
 #[derive(Clone)]

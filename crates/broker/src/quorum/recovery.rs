@@ -155,7 +155,12 @@ fn snapshot_end(directory: &FileName, file: &FileName) -> Option<i64> {
 
 /// The metadata log is kept forever, because this node writes no snapshots.
 fn log_config() -> LogConfig {
-    LogConfig { retention_ms: -1, retention_bytes: -1, max_message_bytes: 8 << 20, ..LogConfig::default() }
+    LogConfig {
+        retention_ms: -1,
+        retention_bytes: -1,
+        max_message_bytes: super::MAX_BATCH_BYTES,
+        ..LogConfig::default()
+    }
 }
 
 /// Builds an image from the metadata log.

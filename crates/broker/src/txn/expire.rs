@@ -9,9 +9,7 @@ use super::end::EndCause;
 use super::event::TxnEvent;
 use super::shard::{Shard, Transaction};
 use super::state::TransactionState;
-
-/// Keeps each batch well below `max.message.bytes`.
-const TOMBSTONES_PER_WRITE: usize = 1_000;
+use crate::group::tombstone_batches;
 
 impl TxnCoordinator {
     pub(super) fn abort_timed_out(&mut self, ids: &mut Range<i64>) {
@@ -36,7 +34,7 @@ impl TxnCoordinator {
         let mut is_any_left = false;
         for shard in self.shards.values_mut().filter(|shard| !shard.loading) {
             is_any_left |= !shard.transactions.is_empty();
-            for ids in shard.expired(&self.fx).chunks(TOMBSTONES_PER_WRITE) {
+            for ids in tombstone_batches(&shard.expired(&self.fx), |id| id.len()) {
                 Arc::make_mut(shard).propose_tombstones(&mut self.fx, ids);
             }
         }

@@ -21,8 +21,8 @@ use shore_wire::messages::{
 use crate::harness::{Server, batch, config, new_topic, produce_request};
 
 /// A node with the brokers 2, 3 and 4.
-struct Cluster {
-    server: Server,
+pub struct Cluster {
+    pub server: Server,
     controller: ConnId,
     /// The epochs of the brokers 2, 3 and 4.
     epochs: [i64; 3],
@@ -30,8 +30,11 @@ struct Cluster {
 
 impl Cluster {
     /// Starts the brokers, and creates a topic with one partition.
-    fn start(replicas: &[i32]) -> Self {
-        let mut server = Server::start();
+    pub fn start(replicas: &[i32]) -> Self {
+        Self::on(Server::start(), replicas)
+    }
+
+    pub fn on(mut server: Server, replicas: &[i32]) -> Self {
         let controller = server.connect_to(Role::Controller);
         let mut cluster = Self { server, controller, epochs: [0; 3] };
         for broker in 2..=4 {
@@ -50,7 +53,7 @@ impl Cluster {
     }
 
     /// Registers a broker. Returns the error code.
-    fn register(&mut self, broker: i32, incarnation: u8, previous_epoch: i64) -> i16 {
+    pub fn register(&mut self, broker: i32, incarnation: u8, previous_epoch: i64) -> i16 {
         let mut listener = Listener::default();
         listener.name = "PLAINTEXT".into();
         listener.host = "localhost".into();
@@ -75,7 +78,7 @@ impl Cluster {
         response.error_code
     }
 
-    fn heartbeat(&mut self, broker: i32, want_shut_down: bool) -> BrokerHeartbeatResponse {
+    pub fn heartbeat(&mut self, broker: i32, want_shut_down: bool) -> BrokerHeartbeatResponse {
         let mut request = BrokerHeartbeatRequest::default();
         request.broker_id = broker;
         request.broker_epoch = self.epochs[broker as usize - 2];
@@ -108,7 +111,7 @@ impl Cluster {
     }
 
     /// A follower fetches from broker 1, and tells where its log ends and begins.
-    fn fetch_as(&mut self, follower: i32, offset: i64, log_start: i64) {
+    pub fn fetch_as(&mut self, follower: i32, offset: i64, log_start: i64) {
         let mut partition = FetchPartition::default();
         partition.fetch_offset = offset;
         partition.log_start_offset = log_start;
@@ -140,7 +143,7 @@ impl Cluster {
     }
 
     /// The partition, without empty fields: `1,2,3 leader=1 isr=1,2`.
-    fn partition(&mut self) -> String {
+    pub fn partition(&mut self) -> String {
         let mut topic = TopicRequest::default();
         topic.name = "orders".into();
         let mut request = DescribeTopicPartitionsRequest::default();

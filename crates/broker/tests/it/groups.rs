@@ -10,13 +10,13 @@ use shore_wire::messages::offset_commit_response::OffsetCommitResponseTopic;
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{
-    FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest,
-    OffsetFetchRequest, SyncGroupRequest,
+    DeleteGroupsRequest, FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse,
+    OffsetCommitRequest, OffsetFetchRequest, SyncGroupRequest,
 };
 
 use crate::harness::{Disk, Server};
 
-fn find_coordinator(server: &mut Server) -> (i16, i32) {
+pub fn find_coordinator(server: &mut Server) -> (i16, i32) {
     let mut request = FindCoordinatorRequest::default();
     request.key = "g".into();
     let response = server.call(2, &request);
@@ -58,7 +58,7 @@ fn join(server: &mut Server) -> JoinGroupResponse {
     server.take_response::<JoinGroupResponse>(conn, 2).expect("a response").1
 }
 
-fn commit(server: &mut Server, member: &str, generation: i32, offset: i64) -> i16 {
+pub fn commit(server: &mut Server, member: &str, generation: i32, offset: i64) -> i16 {
     let mut partition = OffsetCommitRequestPartition::default();
     partition.committed_offset = offset;
     partition.committed_metadata = Some("m".into());
@@ -109,7 +109,7 @@ fn commit_results_are_grouped_by_topic() {
     assert_eq!(response.topics.len(), 30_003);
 }
 
-fn committed(server: &mut Server) -> (i16, i64) {
+pub fn committed(server: &mut Server) -> (i16, i64) {
     let mut topic = OffsetFetchRequestTopic::default();
     topic.name = "t".into();
     topic.partition_indexes = vec![0];
@@ -178,4 +178,21 @@ fn batches_of_the_offsets_topic_begin_at_sequence_0_as_in_apache_kafka() {
         }
     }
     assert_eq!(batches, 1);
+}
+
+#[test]
+fn a_commit_must_fit_into_a_batch_but_a_deletion_need_not() {
+    let mut server = server_with_coordinator();
+    server.create_topic("wide", 40, &[]);
+    let mut request = OffsetCommitRequest::default();
+    request.group_id = "g".repeat(32_000).into();
+    request.generation_id_or_member_epoch = -1;
+    for (partitions, error) in [(0..40, ErrorCode::UnknownServerError.code()), (0..20, 0), (20..40, 0)] {
+        request.topics = vec![commit_topic("wide", &partitions.collect::<Vec<_>>())];
+        assert_eq!(server.call(6, &request).topics[0].partitions[0].error_code, error);
+    }
+    let mut deletion = DeleteGroupsRequest::default();
+    deletion.groups_names = vec![request.group_id];
+    assert_eq!(server.call(1, &deletion).results[0].error_code, 0);
+    assert!(server.crash().node.view().groups.is_empty());
 }

@@ -11,6 +11,8 @@ mod fetch;
 mod groups;
 mod harness;
 mod joining;
+mod large_writes;
+mod memory;
 mod parked;
 mod produce;
 mod quotas;

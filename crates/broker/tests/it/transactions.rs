@@ -831,3 +831,18 @@ fn a_producer_with_the_largest_epoch_gets_a_new_id() {
     end(&mut server, next, true).expect("a commit");
     assert_eq!(read(&mut server, 0, 0), (vec!["a".into(), "b".into()], vec![], 4));
 }
+
+#[test]
+fn transactional_ids_expire_even_if_their_tombstones_exceed_a_batch() {
+    let mut config = config();
+    config.static_configs.insert("transactional.id.expiration.ms".to_owned(), "1000".to_owned());
+    config
+        .static_configs
+        .insert("transaction.remove.expired.transaction.cleanup.interval.ms".to_owned(), "5000".to_owned());
+    let mut server = with_coordinators(Server::with(config));
+    for number in 0..120 {
+        assert!(init(&mut server, &format!("{number:032000}")).is_ok());
+    }
+    server.advance(Duration::from_secs(10));
+    assert_eq!(server.node.view().transactions.len(), 0);
+}

@@ -94,6 +94,5 @@ impl Log {
             let due = WallTime::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
             self.pending_deletions.push_back((due, deleted));
         }
-        self.arena.shrink();
     }
 }
