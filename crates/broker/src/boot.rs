@@ -12,7 +12,7 @@ use crate::broker::DiskState;
 use crate::controller::bootstrap_checkpoint;
 use crate::features::FEATURES;
 use crate::image::MetadataImage;
-use crate::node::NodeConfig;
+use crate::node::{NodeConfig, Role};
 use crate::quorum::{Election, MetadataRecovery, RecoveredMetadata, RecoveryStep};
 
 /// Listing -> Reading -> Recovering. After a disk error, the boot retries the current stage's store call.
@@ -178,10 +178,7 @@ impl Boot {
         if self.state_files.clean_epoch.is_some() {
             ops.push(StoreOp::Delete { file: self.node.directory.join(CLEAN_SHUTDOWN) });
         }
-        let mut election = self.state_files.election;
-        if let Some(epoch) = metadata.log.latest_epoch().filter(|&epoch| epoch > election.epoch) {
-            election = Election { epoch, ..Election::default() };
-        }
+        let election = self.state_files.election.recover(metadata.log.latest_epoch().unwrap_or(0))?;
         let disk = DiskState {
             directory_id,
             clean_epoch: self.state_files.clean_epoch.unwrap_or(-1),
@@ -191,6 +188,9 @@ impl Boot {
             cleaned_offsets: self.state_files.cleaned_offsets.clone(),
         };
         check_features(&metadata.image)?;
+        if self.node.has_role(Role::Controller) && metadata.image.has_several_voters() {
+            return Err("the quorum has several voters: only a cluster of one node can be opened".to_owned());
+        }
         self.check_directories(&metadata.image, directory_id)?;
         Ok(Booted { metadata, election, disk, ops })
     }

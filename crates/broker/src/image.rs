@@ -29,6 +29,8 @@ pub(crate) struct MetadataImage {
     /// By entity and name of the quota, such as `producer_byte_rate`.
     pub quotas: BTreeMap<(QuotaEntity, String), f64>,
     pub next_producer_id: i64,
+    /// The value of the last control record that lists the voters.
+    pub voters: Option<Vec<u8>>,
     /// The image before the open transaction of the metadata log. An abort restores it.
     before_transaction: Option<Box<Self>>,
 }
@@ -177,19 +179,21 @@ impl MetadataImage {
         }
     }
 
-    /// Applies a control record of the quorum: `kraft.version`, or the voters. Fails if there are several voters.
-    pub fn apply_control(&mut self, record: &Record<'_>) -> Result<(), String> {
+    /// Applies a control record of the quorum: `kraft.version`, or the voters.
+    pub fn apply_control(&mut self, record: &Record<'_>) {
         match (ControlKind::of(record), record.value.unwrap_or_default()) {
             (Some(ControlKind::KRaftVersion), &[_, _, high, low, ..]) => {
                 self.features.insert(KRAFT_VERSION.to_owned(), i16::from_be_bytes([high, low]));
             }
-            // An array's length is encoded plus one.
-            (Some(ControlKind::KRaftVoters), &[_, _, 3..=u8::MAX, ..]) => {
-                return Err("the quorum has several voters: only a cluster of one node can be opened".to_owned());
-            }
+            (Some(ControlKind::KRaftVoters), voters) => self.voters = Some(voters.to_vec()),
             _ => {}
         }
-        Ok(())
+    }
+
+    /// Whether the log lists several voters. It lists none before `kraft.version` 1.
+    pub fn has_several_voters(&self) -> bool {
+        // An array's length is encoded plus one.
+        matches!(self.voters.as_deref(), Some([_, _, 3..=u8::MAX, ..]))
     }
 
     /// Whether a transaction of the metadata log has begun and not ended.

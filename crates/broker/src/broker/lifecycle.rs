@@ -87,19 +87,39 @@ impl Broker {
     }
 
     pub(super) fn handle_registration(&mut self, response: Option<BrokerRegistrationResponse>) {
-        match response {
-            Some(response) if response.error_code == 0 => {
+        let Some(response) = response else { return self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register) };
+        let id = self.id();
+        let problem = match ErrorCode::from_code(response.error_code) {
+            Some(ErrorCode::None) => {
+                self.duplicate_since = None;
                 self.lifecycle = Lifecycle::CatchingUp { epoch: response.broker_epoch };
-                self.heartbeat();
+                return self.heartbeat();
             }
-            Some(response) if response.error_code == ErrorCode::InconsistentClusterId.code() => {
-                self.log_line("the controller belongs to another cluster".to_owned());
+            Some(ErrorCode::InconsistentClusterId) => {
+                "the controller belongs to another cluster; start the broker with an empty directory".to_owned()
             }
-            Some(response) if response.error_code == ErrorCode::UnsupportedVersion.code() => {
-                self.log_line("the cluster has features of a newer release than Apache Kafka 4.3.1".to_owned());
+            Some(ErrorCode::UnsupportedVersion) => {
+                "the cluster has features of a newer release than Apache Kafka 4.3.1; lower their levels".to_owned()
             }
-            _ => self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register),
-        }
+            Some(ErrorCode::InvalidRegistration) => format!(
+                "another broker has the same directory.id {}; start the broker with an empty directory",
+                self.directory_id
+            ),
+            Some(ErrorCode::DuplicateBrokerRegistration) if self.has_waited_for_other_process() => {
+                format!("another running broker has the id {id}; stop it, or choose another id")
+            }
+            _ => return self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register),
+        };
+        self.outputs
+            .push_back(BrokerOutput::Fail(format!("the controller refuses to register broker {id}: {problem}")));
+    }
+
+    /// Whether the other process with this broker's id must be alive. After a kill, it is this broker's own predecessor,
+    /// whose session will expire.
+    fn has_waited_for_other_process(&mut self) -> bool {
+        let timeout = self.settings.millis("initial.broker.registration.timeout.ms");
+        let timeout = timeout.max(self.settings.millis("broker.session.timeout.ms").saturating_mul(2));
+        self.now >= *self.duplicate_since.get_or_insert(self.now) + timeout
     }
 
     pub(super) fn heartbeat(&mut self) {

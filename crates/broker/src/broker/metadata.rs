@@ -7,7 +7,6 @@ use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::{FileName, StoreOp};
 use shore_log::{LogConfig, Recovery};
-use shore_wire::batch::batches;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
@@ -17,33 +16,25 @@ use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{log_config, topic_config, topic_value};
 use crate::event::Event;
 use crate::image::MetadataImage;
+use crate::quorum::apply_batches;
 use crate::replica::{Partition, PartitionId, Waiter, directory_name};
 
-const MAX_RECORDS_BYTES: usize = 64 << 20;
-
 impl Broker {
-    /// Applies batches of the metadata log to the image, then updates the broker's partitions and configs.
-    pub fn apply_metadata(&mut self, bytes: &[u8]) {
+    /// Applies the next batches of the metadata log to the image, then updates the broker's partitions and configs.
+    pub fn apply_metadata(&mut self, bytes: &[u8]) -> Result<(), String> {
         let mut changes = Changes::default();
-        let image = Arc::make_mut(&mut self.image);
-        for batch in batches(bytes).map_while(Result::ok) {
-            if batch.base_offset() < self.image_end {
-                continue;
+        let end = apply_batches(Arc::make_mut(&mut self.image), bytes, |image, record| {
+            for record in self.metadata_transaction.add(record) {
+                changes.add(image, &record);
+                image.apply(&record);
             }
-            self.image_end = batch.next_offset();
-            let Ok(records) = batch.records(MAX_RECORDS_BYTES) else { continue };
-            for record in records.iter().map_while(Result::ok) {
-                if batch.is_control() {
-                    // Errors cannot occur: the controller has applied the same record.
-                    let _ = image.apply_control(&record);
-                } else if let Ok(record) = MetadataRecord::decode(record.value.unwrap_or_default()) {
-                    for record in self.metadata_transaction.add(record) {
-                        changes.add(image, &record);
-                        image.apply(&record);
-                    }
-                }
-            }
-        }
+        })?;
+        self.image_end = end.unwrap_or(self.image_end);
+        self.apply_changes(changes);
+        Ok(())
+    }
+
+    fn apply_changes(&mut self, changes: Changes) {
         for (topic, name, partitions) in changes.removed {
             self.remove_topic(topic, &name, partitions);
         }

@@ -70,6 +70,8 @@ pub(crate) struct Broker {
     pub observed: bool,
     replication: replication::ReplicationConfig,
     lifecycle: Lifecycle,
+    /// Since when the controller refuses the registration, because another process has this broker's id.
+    duplicate_since: Option<Instant>,
     /// The result of applying the metadata records before `image_end`.
     pub image: Arc<MetadataImage>,
     image_end: i64,
@@ -247,6 +249,8 @@ pub(crate) enum BrokerOutput {
     Retry(Outgoing<Purpose>),
     Event(Event),
     Log(String),
+    /// The broker cannot be part of the cluster, for this reason.
+    Fail(String),
     Ready,
     /// The broker can stop. After a clean shutdown, `clean_epoch` is the epoch of its registration.
     ShutDown {
@@ -277,6 +281,7 @@ impl Broker {
             observed: false,
             replication: replication::ReplicationConfig::new(&settings),
             lifecycle: Lifecycle::Starting,
+            duplicate_since: None,
             image: Arc::new(base.image),
             image_end: base.next_offset,
             metadata_transaction: metadata::MetadataTransaction::default(),

@@ -258,7 +258,7 @@ pub(crate) const BROKER_CONFIGS: &[BrokerConfig] = &[
         "The number of standby replicas of each task in a streams group."),
     fixed("group.streams.session.timeout.ms", Int, Some("45000"), Ignored, AtLeast(1),
         "How long the coordinator waits for a heartbeat before it removes a member of a streams group."),
-    fixed("initial.broker.registration.timeout.ms", Int, Some("60000"), Ignored, Any,
+    fixed("initial.broker.registration.timeout.ms", Int, Some("60000"), Used, Any,
         "How long a starting broker tries to register before it gives up."),
     fixed("inter.broker.listener.name", Text, None, Ignored, Any,
         "The listener for inter-broker traffic."),

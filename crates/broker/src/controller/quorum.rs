@@ -63,7 +63,7 @@ impl Controller {
             batch.append(self.wall.as_millis(), Some(&kind.key()), Some(value.as_slice()), []);
         }
         let batch = batch.finish();
-        apply_batches(&mut self.image, &batch).expect("our own records");
+        apply_batches(&mut self.image, &batch, |image, record| image.apply(&record)).expect("our own records");
         self.propose_batch(batch, 2);
     }
 

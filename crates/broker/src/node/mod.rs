@@ -97,8 +97,8 @@ pub enum Output {
     Log(String),
     /// The broker is registered and unfenced, and serves clients. A node without a broker is ready once it has booted.
     Ready,
-    /// The node cannot use its files: they belong to another node, cluster or release, or they are damaged. The node
-    /// has stopped.
+    /// The node has stopped, because its files or its cluster's metadata belong to another node, cluster or release or
+    /// are damaged, or because the controller refuses its registration.
     BootFailed {
         reason: String,
     },
@@ -382,7 +382,10 @@ impl Node {
                 while let Some(records) = quorum.committed_from(broker.image_end()) {
                     made_progress = true;
                     let before = broker.image_end();
-                    broker.apply_metadata(&records);
+                    if let Err(reason) = broker.apply_metadata(&records) {
+                        self.fail(reason);
+                        return false;
+                    }
                     assert!(
                         broker.image_end() > before,
                         "the metadata log has other records than those that were committed before offset {before}"
@@ -469,6 +472,7 @@ impl Node {
             }
             BrokerOutput::Event(event) => self.outputs.push_back(Output::Event(event)),
             BrokerOutput::Log(line) => self.outputs.push_back(Output::Log(line)),
+            BrokerOutput::Fail(reason) => self.fail(reason),
             BrokerOutput::Ready => self.become_ready(),
             BrokerOutput::ShutDown { clean_epoch } => self.close_logs(clean_epoch),
         }
@@ -526,11 +530,14 @@ impl Node {
                 self.report_store_failure(reason);
                 self.store.retry_at = Some(self.now + store::BACKOFF);
             }
-            BootError::Refused(reason) => {
-                self.phase = Phase::Stopped;
-                self.outputs.push_back(Output::BootFailed { reason });
-            }
+            BootError::Refused(reason) => self.fail(reason),
         }
+    }
+
+    /// Stops the node, because it cannot be part of its cluster.
+    fn fail(&mut self, reason: String) {
+        self.phase = Phase::Stopped;
+        self.outputs.push_back(Output::BootFailed { reason });
     }
 
     /// Starts the quorum, the controller and the broker.

@@ -67,8 +67,7 @@ impl Node {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() else { return };
         if let Purpose::Quorum(tag) = completion.request.purpose {
             if let Err(reason) = quorum.handle_completion(tag, completion) {
-                self.phase = Phase::Stopped;
-                self.outputs.push_back(Output::BootFailed { reason });
+                self.fail(reason);
             }
         } else if let Some(broker) = broker {
             broker.handle_completion(completion);

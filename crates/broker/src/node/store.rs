@@ -199,7 +199,7 @@ impl Node {
         };
         let mut recovery = match loaded {
             Ok(Ok(recovery)) => recovery,
-            Ok(Err(reason)) => return self.fail_boot(reason),
+            Ok(Err(reason)) => return self.fail(reason),
             Err(error) => {
                 // The truncation is retried after the backoff.
                 self.report_store_failure(error);
@@ -218,13 +218,8 @@ impl Node {
                 self.store.truncation = Some(Truncation { token, recovery: Some(recovery) });
                 self.outputs.push_back(Output::Store(StoreCall::Load { token, reads }));
             }
-            Err(reason) => self.fail_boot(reason),
+            Err(reason) => self.fail(reason),
         }
-    }
-
-    fn fail_boot(&mut self, reason: String) {
-        self.phase = Phase::Stopped;
-        self.outputs.push_back(Output::BootFailed { reason });
     }
 
     /// Reports a failing store once for each reason.

@@ -23,6 +23,42 @@ pub(crate) struct Election {
     pub voted: Option<i32>,
 }
 
+/// A stored epoch above this one was forged, unless the log confirms it. Older releases accepted any epoch.
+const ABSURD_EPOCH: i32 = 3 << 29;
+/// Replaces a forged epoch. No election can have used it, so no voter votes twice in one epoch.
+const RECOVERY_EPOCH: i32 = 1 << 30;
+
+impl Election {
+    /// The state to start with, given the stored one and the epoch of the log's last record.
+    pub fn recover(self, log_epoch: i32) -> Result<Self, String> {
+        let election = if self.epoch > ABSURD_EPOCH && log_epoch < RECOVERY_EPOCH {
+            Self { epoch: RECOVERY_EPOCH, ..Self::default() }
+        } else if log_epoch > self.epoch {
+            Self { epoch: log_epoch, ..Self::default() }
+        } else {
+            self
+        };
+        if election.epoch == i32::MAX {
+            return Err("the metadata log has used up all epochs, so no controller can be elected; copy the topics \
+                        to a new cluster"
+                .to_owned());
+        }
+        Ok(election)
+    }
+}
+
+/// Anybody can send a request in the name of a voter, so requests may raise the epoch only this much per second. At
+/// that rate the epochs last for years. A voter that is further behind learns the epoch from the responses to its own
+/// requests.
+const MAX_EPOCHS_PER_SECOND: i32 = 10;
+
+/// The highest epoch that a request may have until a time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct EpochLimit {
+    epoch: i32,
+    until: Instant,
+}
+
 /// A node's role in the current epoch. An observer (a non-voter) is unattached or a follower, and has no timeout.
 #[derive(Clone, Debug)]
 pub(super) enum State {
@@ -130,7 +166,8 @@ impl Quorum {
     }
 
     fn become_candidate(&mut self) {
-        let election = Election { epoch: self.election.epoch + 1, leader: None, voted: Some(self.id()) };
+        let Some(epoch) = self.election.epoch.checked_add(1) else { return };
+        let election = Election { epoch, leader: None, voted: Some(self.id()) };
         let votes = self.initial_votes();
         self.enter(election, State::Candidate(votes));
         self.count_votes();
@@ -197,7 +234,7 @@ impl Quorum {
             State::Candidate(votes) if votes.until <= now => self.become_prospective(),
             State::Prospective(votes) if votes.until <= now => self.abandon_election(),
             // In the same epoch, other nodes would still consider this node the leader.
-            State::Resigned { until } if *until <= now => self.become_unattached(self.election.epoch + 1),
+            State::Resigned { until } if *until <= now => self.become_unattached(self.epoch().saturating_add(1)),
             State::Leader(leader) if leader.check_quorum_at <= now && self.voters.len() > 1 => self.resign(),
             _ => {}
         }
@@ -226,9 +263,10 @@ impl Quorum {
             }
             return false;
         }
+        // An epoch has one leader, but the known one can come from a forged request.
         if epoch == current.epoch
-            && current.leader.is_none()
-            && let Some(leader) = leader
+            && current.leader != Some(self.id())
+            && let Some(leader) = leader.filter(|&leader| current.leader != Some(leader))
         {
             self.become_follower(epoch, leader);
         }
@@ -315,12 +353,20 @@ impl Quorum {
         Ok(is_granted)
     }
 
-    /// Checks the sender of a request that only voters get.
-    pub(super) fn check_sender(&self, sender: i32, epoch: i32) -> Result<(), ErrorCode> {
-        if epoch < self.election.epoch {
+    /// Checks the sender and the epoch of a request that only voters send.
+    pub(super) fn check_sender(&mut self, sender: i32, epoch: i32) -> Result<(), ErrorCode> {
+        if self.epoch_limit.until <= self.now {
+            let epoch = self.epoch().saturating_add(MAX_EPOCHS_PER_SECOND);
+            self.epoch_limit = EpochLimit { epoch, until: self.now + Duration::from_secs(1) };
+        }
+        if epoch < self.epoch() {
             Err(ErrorCode::FencedLeaderEpoch)
         } else if sender < 0 {
             Err(ErrorCode::InvalidRequest)
+        } else if !self.other_voters().any(|voter| voter == sender) {
+            Err(ErrorCode::InconsistentVoterSet)
+        } else if epoch > self.epoch_limit.epoch.max(self.epoch()) {
+            Err(ErrorCode::UnknownLeaderEpoch)
         } else {
             Ok(())
         }

@@ -39,6 +39,8 @@ pub(crate) struct Replica {
 
 /// Observers that have not fetched for this long are no longer listed.
 const OBSERVER_TIMEOUT_MS: i64 = 300_000;
+/// Anybody can fetch with any id, so the leader tracks only this many nodes.
+const MAX_REPLICAS: usize = 1_000;
 
 impl Leader {
     pub fn new(start: i64, check_quorum_at: Instant) -> Self {
@@ -64,6 +66,12 @@ impl Quorum {
                 leader.check_quorum_at = check_quorum_at;
             }
         }
+        if self.replicas.len() >= MAX_REPLICAS && !self.replicas.contains_key(&replica) {
+            let observers = self.replicas.iter().filter(|(id, _)| !self.voters.contains(id));
+            if let Some((&oldest, _)) = observers.min_by_key(|(_, observer)| observer.fetched_at) {
+                self.replicas.remove(&oldest);
+            }
+        }
         let before = self.replicas.get(&replica).and_then(|progress| progress.caught_up_at);
         let caught_up_at = if end_offset >= self.log.end_offset() { Some(self.wall) } else { before };
         self.replicas.insert(replica, Replica { directory_id, end_offset, fetched_at: self.wall, caught_up_at });
@@ -79,7 +87,8 @@ impl Quorum {
         };
         let mut ends: Vec<i64> = self.voters.iter().map(stored).collect();
         ends.sort_unstable_by(|one, other| other.cmp(one));
-        let end = ends[ends.len() / 2];
+        // Followers get only stored records, so a later offset is forged.
+        let end = ends[ends.len() / 2].min(self.log.durable_end());
         if end > leader.start && end > self.log.high_watermark() {
             self.log.set_high_watermark(end);
         }

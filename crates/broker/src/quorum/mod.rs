@@ -33,7 +33,7 @@ use crate::reply::{Received, ReplyTo};
 use crate::topic_name::METADATA_TOPIC;
 
 pub(crate) use election::Election;
-use election::State;
+use election::{EpochLimit, State};
 use fetch::ParkedFetch;
 use follow::Fetcher;
 pub(crate) use leader::Replica;
@@ -65,6 +65,7 @@ pub(crate) struct Quorum {
     /// The stored contents of `quorum-state`.
     stored_election: Option<Election>,
     state: State,
+    epoch_limit: EpochLimit,
     /// The voters that have not yet responded to the current state's Vote, BeginQuorumEpoch or EndQuorumEpoch request.
     voter_requests: BTreeMap<i32, RequestState>,
     next_request: u32,
@@ -139,6 +140,7 @@ impl Quorum {
             election,
             stored_election: None,
             state,
+            epoch_limit: EpochLimit::default(),
             voter_requests: BTreeMap::new(),
             next_request: 0,
             fetcher: Fetcher::new(now),

@@ -177,7 +177,7 @@ impl MetadataReplay {
     /// Starts with a snapshot that contains all records before `end`.
     fn from_snapshot(bytes: &[u8], end: i64) -> Result<Self, String> {
         let mut image = MetadataImage::default();
-        apply_batches(&mut image, bytes)?;
+        apply_batches(&mut image, bytes, |image, record| image.apply(&record))?;
         Ok(Self { image, next_offset: end })
     }
 
@@ -197,7 +197,7 @@ impl MetadataReplay {
             match log.read(self.next_offset, log.end_offset(), REPLAY_BYTES, true) {
                 Ok(Read::Load(ranges)) => return Ok(Some(ranges)),
                 Ok(Read::Ready { slices, next_offset, .. }) if next_offset > self.next_offset => {
-                    apply_batches(&mut self.image, &slices.concat())?;
+                    apply_batches(&mut self.image, &slices.concat(), |image, record| image.apply(&record))?;
                     self.next_offset = next_offset;
                 }
                 Ok(Read::Ready { .. }) => return Err("the metadata log has a hole".to_owned()),
@@ -208,8 +208,13 @@ impl MetadataReplay {
     }
 }
 
-/// Applies batches of records and returns the offset after them.
-pub(crate) fn apply_batches(image: &mut MetadataImage, bytes: &[u8]) -> Result<Option<i64>, String> {
+/// Applies batches of records, and returns the offset after them. `apply` applies a metadata record.
+/// Fails at a record that this release cannot read: without it, the image would be wrong.
+pub(crate) fn apply_batches(
+    image: &mut MetadataImage,
+    bytes: &[u8],
+    mut apply: impl FnMut(&mut MetadataImage, MetadataRecord),
+) -> Result<Option<i64>, String> {
     const MAX_RECORDS_BYTES: usize = 64 << 20;
     let mut next_offset = None;
     for batch in batches(bytes) {
@@ -220,13 +225,17 @@ pub(crate) fn apply_batches(image: &mut MetadataImage, bytes: &[u8]) -> Result<O
         for record in &records {
             let record = record.map_err(|error| format!("a record of the metadata log: {error}"))?;
             if batch.is_control() {
-                image.apply_control(&record)?;
+                image.apply_control(&record);
                 continue;
             }
-            match MetadataRecord::decode(record.value.unwrap_or_default()) {
-                Ok(record) => image.apply(&record),
-                Err(error) => return Err(format!("the metadata record at offset {}: {error}", record.offset)),
-            }
+            let decoded = MetadataRecord::decode(record.value.unwrap_or_default()).map_err(|error| {
+                format!(
+                    "cannot apply the metadata record at offset {} ({error}); use a cluster of Apache Kafka 4.3 or \
+                     older without ACLs, SCRAM credentials and delegation tokens",
+                    record.offset
+                )
+            })?;
+            apply(image, decoded);
         }
     }
     Ok(next_offset)

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, Instant, NodeId};
-use shore_broker::{Input, Role};
+use shore_broker::{Input, Node, Role};
 use shore_wire::frame;
 use shore_wire::messages::fetch_response::PartitionData;
 use shore_wire::messages::{
@@ -17,8 +17,10 @@ use shore_wire::messages::{
 use crate::harness::config;
 use crate::recording::{Exchange, Recording, ReplayNode, decode_request};
 
-/// The timeouts of the three controllers, for elections and for fetches.
-const TIMEOUTS: [&str; 3] = ["1000", "2500", "4000"];
+/// The timeouts of the three controllers in milliseconds, for elections and for fetches.
+const TIMEOUTS: [u64; 3] = [1000, 2500, 4000];
+/// How much later than its timeout a busy JVM may act.
+const JVM_DELAY_MS: u64 = 500;
 
 #[test]
 fn our_quorum_elects_like_apache_kafka() {
@@ -57,20 +59,22 @@ impl Recording {
     fn replay(&self, id: i32) -> usize {
         let of_node = self.exchanges.iter().filter(|exchange| (exchange.from == id) != (exchange.to == id));
         let of_node = of_node.filter(|exchange| exchange.to == id || !self.is_refetched(exchange));
-        let requests = of_node.clone().map(|exchange| (exchange.requested_at, false, exchange));
-        let responses =
-            of_node.filter(|exchange| exchange.from == id).map(|exchange| (exchange.responded_at, true, exchange));
-        let mut events: Vec<(Instant, bool, &Exchange)> = requests.chain(responses).collect();
-        events.sort_by_key(|(at, is_response, _)| (*at, !is_response));
+        let mut events = Vec::new();
+        for (number, exchange) in of_node.enumerate() {
+            events.push((exchange.requested_at, false, number, exchange));
+            events.extend((exchange.from == id).then_some((exchange.responded_at, true, number, exchange)));
+        }
+        // The sort is stable, so a response stays behind its request if both have the same time.
+        events.sort_by_key(|(at, ..)| *at);
 
         let mut controller = ReplayNode::start_controller(id, self, events[0].0);
-        // The connections on which our quorum waits for responses, by the time of the recorded request.
+        // The connections on which our quorum waits for responses, by the number of the exchange.
         let mut waiting = BTreeMap::new();
         let mut compared = 0;
-        for (at, is_response, exchange) in events {
+        for (at, is_response, number, exchange) in events {
             controller.advance(at);
             if is_response {
-                if let Some((conn, request)) = waiting.remove(&exchange.requested_at) {
+                if let Some((conn, request)) = waiting.remove(&number) {
                     controller.respond(conn, &request, &exchange.response);
                 }
                 continue;
@@ -86,6 +90,12 @@ impl Recording {
                 }
                 continue;
             }
+            // While their leader is down, the controllers fetch from each other at random. Waiting for each of these
+            // fetches would move our clock ahead of the recording.
+            let known = controller.node.view().controller;
+            if exchange.is_refused_fetch() && exchange.fetched_leader() == Some((known.leader, known.epoch)) {
+                continue;
+            }
             let sent = controller.next_request(exchange, self.port(exchange.to));
             let (actual, expected) =
                 (sent.as_ref().map(|(_, sent)| exchange.request_text(sent)), exchange.request_text(&exchange.request));
@@ -96,7 +106,7 @@ impl Recording {
                 continue;
             }
             assert_eq!(actual, Some(expected), "controller {id} at {:?}", exchange.requested_at);
-            waiting.extend(sent.map(|sent| (exchange.requested_at, sent)));
+            waiting.extend(sent.map(|sent| (number, sent)));
             compared += 1;
             if exchange.api == "BeginQuorumEpoch" {
                 break;
@@ -115,6 +125,11 @@ impl Exchange {
 
     fn is_refused_fetch(&self) -> bool {
         self.fetched().is_some_and(|fetched| fetched.error_code != 0)
+    }
+
+    fn fetched_leader(&self) -> Option<(Option<i32>, i32)> {
+        let leader = self.fetched()?.current_leader;
+        Some((Some(leader.leader_id).filter(|&id| id >= 0), leader.leader_epoch))
     }
 
     fn has_records(&self) -> bool {
@@ -158,12 +173,14 @@ impl ReplayNode {
     fn start_controller(id: i32, recording: &Recording, now: Instant) -> Self {
         let (mut config, at) = (config(), id as usize - 1);
         config.node_id = NodeId(id);
+        // Our timers must not expire before the recorded ones, or a vote that arrives in between gets another response.
+        // The election timeout is random, up to twice its config.
         for (name, value) in [
-            ("process.roles", "controller"),
-            ("controller.quorum.election.timeout.ms", TIMEOUTS[at]),
-            ("controller.quorum.fetch.timeout.ms", TIMEOUTS[at]),
+            ("process.roles", "controller".to_owned()),
+            ("controller.quorum.election.timeout.ms", (2 * TIMEOUTS[at] + JVM_DELAY_MS).to_string()),
+            ("controller.quorum.fetch.timeout.ms", (TIMEOUTS[at] + JVM_DELAY_MS).to_string()),
         ] {
-            config.static_configs.insert(name.to_owned(), value.to_owned());
+            config.static_configs.insert(name.to_owned(), value);
         }
         let mut controller = Self::start(config, recording.voters, recording.directories[at], now);
         for peer in 1..=3 {
@@ -176,7 +193,17 @@ impl ReplayNode {
     /// Delivers a recorded request, and returns the response.
     fn call(&mut self, exchange: &Exchange) -> Option<Bytes> {
         let conn = ConnId(exchange.from as u64);
+        let election = |node: &Node| (node.view().controller.epoch, node.view().controller.leader);
+        let (before, earlier_requests) = (election(&self.node), self.sent.clone());
         self.input(Input::Request { conn, frame: exchange.request.clone() });
+        // After a new epoch or leader, both quorums ignore the responses to their earlier requests. Such a request
+        // must not take the place of a later one that has the same contents.
+        if election(&self.node) != before {
+            for (conn, _) in earlier_requests {
+                self.sent.retain(|(other, _)| *other != conn);
+                self.input(Input::ChannelClosed { conn });
+            }
+        }
         let at = self.responses.iter().position(|(to, _)| *to == conn)?;
         Some(self.responses.remove(at).1)
     }
@@ -185,7 +212,7 @@ impl ReplayNode {
     fn next_request(&mut self, exchange: &Exchange, port: u16) -> Option<(ConnId, Bytes)> {
         let is_same_api = |frame: &Bytes| frame[..2] == exchange.request[..2];
         // Elections begin at random times, fetches at once.
-        let max_wait = Duration::from_millis(if exchange.api == "Fetch" { 100 } else { 5_000 });
+        let max_wait = Duration::from_millis(if exchange.api == "Fetch" { 300 } else { 20_000 });
         let end = self.now + max_wait;
         while self.now <= end {
             let ports = &self.ports;

@@ -173,6 +173,7 @@ const CLIENT_QUOTA: u32 = 14;
 const PRODUCER_IDS: u32 = 15;
 const BROKER_REGISTRATION_CHANGE: u32 = 17;
 const NO_OP: u32 = 20;
+const ZK_MIGRATION_STATE: u32 = 21;
 const BEGIN_TRANSACTION: u32 = 23;
 const END_TRANSACTION: u32 = 24;
 const ABORT_TRANSACTION: u32 = 25;
@@ -470,6 +471,8 @@ fn read(key: u32, version: u32, reader: &mut Reader<'_>) -> Result<MetadataRecor
             next_producer_id: reader.i64()?,
         },
         NO_OP => MetadataRecord::NoOp,
+        // Clusters that Apache Kafka 3 has created have this record. Version 4 ignores it too.
+        ZK_MIGRATION_STATE => reader.i8().map(|_| MetadataRecord::NoOp)?,
         END_TRANSACTION => MetadataRecord::EndTransaction,
         CLEAR_ELR => MetadataRecord::ClearElr { topic: reader.compact_string()?.to_owned() },
         REGISTER_CONTROLLER => {
