@@ -112,6 +112,7 @@ struct ServeArgs {
 
     /// Read actions from standard input, one per line, such as `kill-node node=2`
     /// or `cut-link from=outside to=2`, and print `ok` or `error: REASON` for each
+    /// when it is done, or after 60 s. Then the next action begins
     #[arg(long, value_name = "-", value_parser = ["-"], hide_possible_values = true, verbatim_doc_comment)]
     actions: Option<String>,
 

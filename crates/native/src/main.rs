@@ -8,6 +8,7 @@ use clap::CommandFactory;
 
 use crate::args::{Cli, Command};
 
+mod actions;
 mod args;
 mod buffers;
 mod clock;

@@ -6,8 +6,6 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, channel};
-use std::thread;
 use std::time::Duration;
 
 use mio::Poll;
@@ -18,6 +16,7 @@ use shore_broker::{
 use shore_sim::layout::{FIRST_BROKER, choose_controllers, fixed_node_configs};
 use shore_sim::{Disk, World};
 
+use crate::actions::Actions;
 use crate::args::Serve;
 use crate::buffers::Buffers;
 use crate::directory::Directory;
@@ -121,7 +120,7 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     let poll = Poll::new().map_err(crash)?;
     let waker = Resources::waker(&poll).map_err(crash)?;
     let stop = stop_on_signal(waker.clone()).map_err(Failure::Crash)?;
-    let actions = serve.reads_actions.then(|| read_actions(waker.clone())).transpose().map_err(crash)?;
+    let actions = serve.reads_actions.then(|| Actions::from_stdin(waker.clone())).transpose().map_err(crash)?;
     let buffers = Buffers::default();
     let store = match &owner {
         Some(owner) => {
@@ -260,8 +259,9 @@ pub fn run_nodes(
     ready: impl Fn() + Clone + 'static,
 ) -> Result<(), String> {
     let mut attempt = 0;
-    supervisor::supervise(trace_directory, || {
+    let result = supervisor::supervise(trace_directory, || {
         attempt += 1;
+        resources.actions.iter_mut().for_each(Actions::abandon);
         resources.store.abandon_calls();
         let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
         world.set_wall(clock::wall());
@@ -273,7 +273,9 @@ pub fn run_nodes(
         }
         let first = nodes.iter().find(|node| node.has_role(Role::Broker)).expect("a cluster has a broker");
         Host::new(resources, world, first.node_id, TopicCreator::new(topics.to_vec()), ready.clone()).run()
-    })
+    });
+    resources.actions.iter_mut().for_each(Actions::abandon);
+    result
 }
 
 /// The node id in the configs.
@@ -311,19 +313,6 @@ fn stop_on_signal(waker: Arc<mio::Waker>) -> Result<Arc<AtomicBool>, String> {
     })
     .map_err(|error| format!("cannot handle signals: {error}"))?;
     Ok(stop)
-}
-
-/// Reads lines of standard input on a separate thread.
-fn read_actions(waker: Arc<mio::Waker>) -> std::io::Result<Receiver<String>> {
-    let (lines, actions) = channel();
-    thread::Builder::new().name("actions".to_owned()).spawn(move || {
-        for line in std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
-            if lines.send(line).is_err() || waker.wake().is_err() {
-                return;
-            }
-        }
-    })?;
-    Ok(actions)
 }
 
 /// Returns a random seed without a dependency: the standard library seeds `RandomState` from the operating system.

@@ -121,6 +121,10 @@ impl ExternalDisk {
         })
     }
 
+    pub fn has_pending_replies(&self) -> bool {
+        self.pending_replies > 0
+    }
+
     /// Drops the calls of a killed node, and marks its outstanding replies as stale.
     pub fn kill(&mut self) {
         self.delayed.clear();

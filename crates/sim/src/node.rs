@@ -131,6 +131,11 @@ impl NodeSlot {
         matches!(self.lifecycle, Lifecycle::Down)
     }
 
+    /// Whether the host has not replied to some store calls yet.
+    pub fn has_calls_at_host(&self) -> bool {
+        matches!(&self.disk, NodeDisk::External(disk) if disk.has_pending_replies())
+    }
+
     /// Kills the node. The disk may lose some recent writes.
     pub fn kill(&mut self, random: &mut Random, is_power_loss: bool) {
         self.lifecycle = Lifecycle::Down;

@@ -18,6 +18,7 @@ use shore_base::{ConnId, Instant, Uuid, WallTime};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
+use shore_wire::records::metadata::PartitionRecord;
 
 use crate::boot::{Boot, BootError, BootStep, Booted, clean_shutdown_file};
 use crate::broker::{Broker, BrokerOutput, LoadFor, Purpose};
@@ -243,10 +244,10 @@ impl Node {
         Some(&broker.replicas.get(PartitionId { topic, partition })?.log)
     }
 
-    /// Whether this broker knows of a partition, wherever its replicas are.
-    pub fn knows_partition(&self, topic: &str, partition: i32) -> bool {
-        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
-        broker.and_then(|broker| broker.image.partition(broker.image.topic_id(topic)?, partition)).is_some()
+    /// This broker's metadata of a partition, wherever its replicas are.
+    pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionRecord> {
+        let image = &self.phase.machines()?.broker.as_ref()?.image;
+        image.partition(image.topic_id(topic)?, partition)
     }
 
     /// The configs of a topic. With `None`, those that a new topic would have.

@@ -315,6 +315,11 @@ impl Consumer {
         self.needs_pump = true;
     }
 
+    /// Whether a commit has not finished yet.
+    pub fn is_committing(&self) -> bool {
+        self.commits.needed || self.commits.in_flight
+    }
+
     /// Commits these offsets, which must not be empty. Each call results in one event, in call order. An owner that
     /// uses this method must not commit in any other way.
     pub fn commit_offsets(&mut self, now: Instant, commits: Vec<Commit>) {

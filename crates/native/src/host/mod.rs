@@ -2,11 +2,10 @@
 //! executes their store calls, and sends responses.
 
 use std::collections::{BTreeMap, HashMap};
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
 use mio::net::TcpListener;
@@ -17,6 +16,7 @@ use shore_log::storage::StoreReply;
 use shore_sim::{Action, LinkAction, World, WorldOutput};
 use shore_wire::frame::Frame;
 
+use crate::actions::Actions;
 use crate::buffers::Buffers;
 use crate::clock::{self, Clock};
 use crate::connection::{Connection, FIRST_REQUEST_TIMEOUT, RequestBytes};
@@ -65,8 +65,7 @@ pub struct Resources {
     pub buffers: Buffers,
     /// Set by a signal.
     pub stop: Arc<AtomicBool>,
-    /// Actions in text form.
-    pub actions: Option<Receiver<String>>,
+    pub actions: Option<Actions>,
     pub limits: Limits,
 }
 
@@ -185,11 +184,23 @@ impl<'a> Host<'a> {
         }
         self.resume_accepting(now);
         self.receive(now);
-        self.apply_actions();
         self.stop_on_signal(now);
         self.run_until_idle()?;
+        self.run_actions()?;
         self.send(now);
         self.close_connections(now);
+        Ok(())
+    }
+
+    /// Continues with the actions of `--actions`, from the ready line until a signal.
+    fn run_actions(&mut self) -> Result<(), String> {
+        let is_serving = self.on_ready.is_none() && self.stopping_since.is_none();
+        let Some(actions) = self.resources.actions.as_mut().filter(|_| is_serving) else { return Ok(()) };
+        actions.start_next(&mut self.world);
+        if actions.is_running() {
+            self.run_until_idle()?;
+            self.resources.actions.iter_mut().for_each(|actions| actions.report(&mut self.world));
+        }
         Ok(())
     }
 
@@ -198,7 +209,9 @@ impl<'a> Host<'a> {
         if !self.to_receive.is_empty() && !self.is_request_queue_full() {
             return Duration::ZERO;
         }
-        let mut sleep = if self.connections.is_empty() && self.peers.is_empty() { MAX_IDLE_SLEEP } else { MAX_SLEEP };
+        let is_acting = self.resources.actions.as_ref().is_some_and(Actions::is_running);
+        let is_idle = self.connections.is_empty() && self.peers.is_empty() && !is_acting;
+        let mut sleep = if is_idle { MAX_IDLE_SLEEP } else { MAX_SLEEP };
         if let Some((due, _)) = self.world.next_due() {
             sleep = sleep.min(due.since(self.world.now()));
         }
@@ -310,19 +323,6 @@ impl<'a> Host<'a> {
                 }
             };
             self.to_close.push((conn, reason));
-        }
-    }
-
-    /// Applies the actions of `--actions`, and prints whether they succeeded.
-    fn apply_actions(&mut self) {
-        let Some(actions) = &self.resources.actions else { return };
-        for line in actions.try_iter() {
-            let action = line.parse::<Action>().map_err(|error| error.to_string());
-            let outcome = match action.and_then(|action| self.world.act(action)) {
-                Ok(_) => "ok\n".to_owned(),
-                Err(error) => format!("error: {error}\n"),
-            };
-            let _ = std::io::stdout().write_all(outcome.as_bytes());
         }
     }
 

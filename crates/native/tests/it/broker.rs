@@ -41,8 +41,8 @@ impl Broker {
 
     /// Applies an action and returns the line that reports its outcome. The process must have been started with
     /// `--actions -`.
-    pub fn act(&mut self, action: &str) -> String {
-        writeln!(self.process.stdin.as_mut().unwrap(), "{action}").unwrap();
+    pub fn act(&mut self, action: impl AsRef<[u8]>) -> String {
+        self.process.stdin.as_mut().unwrap().write_all(&[action.as_ref(), b"\n"].concat()).unwrap();
         let mut outcome = String::new();
         self.stdout.read_line(&mut outcome).unwrap();
         outcome.trim_end().to_owned()

@@ -55,7 +55,7 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
     let (leader, mut client) = connect_to_leader(&addresses, "orders", None);
     assert_eq!(client.produce("orders", 0, b"before"), 0);
     assert_eq!(cluster.act("kill-node node=9"), "error: there is no node 9");
-    assert_eq!(cluster.act(&format!("kill-node node={leader}")), "ok");
+    assert_eq!(cluster.act(format!("kill-node node={leader}")), "ok");
     let (_, mut client) = connect_to_leader(&addresses, "orders", Some(leader));
     assert_eq!(client.produce("orders", 0, b"after"), 1);
     assert_eq!(cluster.stop().0, Some(0));

@@ -1,5 +1,6 @@
 //! Tests `shore serve` as a process: its options, bad clients, crashes, and directories of Apache Kafka.
 
+mod actions;
 mod broker;
 mod client;
 mod cluster;

@@ -138,7 +138,7 @@ impl World {
     }
 
     /// The partitions that have to move to balance the running brokers.
-    fn spread_partitions(&self) -> Placement {
+    pub(super) fn spread_partitions(&self) -> Placement {
         let Some(view) = self.newest_view() else { return Vec::new() };
         let running: Vec<i32> =
             view.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect();

@@ -43,8 +43,9 @@ impl World {
     }
 
     pub(crate) fn add_client(&mut self, client: ClientSpec) -> Result<(), String> {
+        check_spec(&client)?;
         let name = client.name().to_owned();
-        if self.find_actor(&name).is_ok() || [ADMIN, CONSOLE].contains(&&*name) {
+        if self.find_actor(&name).is_ok() {
             return Err(format!("there is a client called {name} already"));
         }
         let config = self.client_config(&name);
@@ -54,9 +55,6 @@ impl World {
                 Role::Producer(Box::new(ProducerActor::new(config, spec, first_record, self.now)))
             }
             ClientSpec::Consumer(spec) => Role::Consumer(Box::new(ConsumerActor::new(config, spec, self.now))),
-            ClientSpec::Processor(spec) if spec.from == spec.to => {
-                return Err(format!("a processor cannot write to {}, the topic that it reads", spec.to));
-            }
             ClientSpec::Processor(spec) => Role::Processor(Box::new(ProcessorActor::new(config, spec, self.now))),
         };
         self.add_actor(name, role);
@@ -65,6 +63,7 @@ impl World {
 
     pub(super) fn restart_client(&mut self, client: ClientSpec) -> Result<(), String> {
         let id = self.find_actor(client.name())?;
+        check_spec(&client)?;
         if let Some(actor) = self.actors.get_mut(&id) {
             actor.successor = Some(client);
         }
@@ -107,6 +106,9 @@ impl World {
                 }
             }
             ClientAction::Commit => self.with_consumer(&name, |consumer| consumer.consumer.commit(now))?,
+            ClientAction::Stop if name == ADMIN => {
+                return Err(format!("{ADMIN} sends the requests of actions, so it cannot be stopped"));
+            }
             ClientAction::Stop => {
                 let id = self.find_actor(&name)?;
                 self.stop_actor(id);
@@ -136,5 +138,18 @@ impl World {
             actions.extend(is_paused.then(|| Action::Client(actor.name.clone(), ClientAction::Pause)));
         }
         actions
+    }
+}
+
+/// Checks a client before it is added, or before its predecessor is stopped.
+fn check_spec(client: &ClientSpec) -> Result<(), String> {
+    match client {
+        _ if [ADMIN, CONSOLE].contains(&client.name()) => {
+            Err(format!("there is a client called {} already", client.name()))
+        }
+        ClientSpec::Processor(spec) if spec.from == spec.to => {
+            Err(format!("a processor cannot write to {}, the topic that it reads", spec.to))
+        }
+        _ => Ok(()),
     }
 }

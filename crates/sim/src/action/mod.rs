@@ -11,6 +11,7 @@ mod node;
 mod record;
 mod spec;
 mod syntax;
+mod tracking;
 pub(crate) mod values;
 mod verbs;
 
@@ -28,6 +29,7 @@ pub use spec::{ClientSpec, CommitTime, ConsumerSpec, OnError, ProcessorSpec, Pro
 pub use syntax::ParseActionError;
 pub(crate) use syntax::column_of;
 use syntax::{Fields, Line};
+pub(crate) use tracking::TrackedAction;
 use verbs::Verbs;
 
 use crate::event::EventKind;

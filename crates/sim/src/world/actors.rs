@@ -106,6 +106,7 @@ impl World {
                 Output::Send { conn, frame } => self.send_request(Endpoint::Actor(id), conn, frame.body()),
                 Output::Disconnect { conn } => self.disconnect_client(Endpoint::Actor(id), conn),
                 Output::Event(event) => {
+                    self.track_actor_event(id, &event);
                     self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
                 }
             }

@@ -16,7 +16,7 @@ use shore_log::storage::StoreCall;
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
 
-use crate::action::{Action, ActionId, Speed};
+use crate::action::{Action, ActionId, Speed, TrackedAction};
 use crate::actor::{Actor, ActorId, ProgramEvent};
 use crate::disk::Disk;
 use crate::event::{Event, EventKind, EventRecorder};
@@ -53,7 +53,8 @@ pub enum WorldOutput {
     Log { node: NodeId, line: String },
     /// The node is registered and serves clients.
     Ready { node: NodeId },
-    /// The node's config is invalid, or the node must not use its files. The node is down.
+    /// The node's config is invalid, or the node must not use its files. The node is down. If
+    /// [`World::act_and_track`] has started the node, this is the action's result instead.
     BootFailed { node: NodeId, reason: String },
     /// The node has stopped cleanly.
     Stopped { node: NodeId },
@@ -90,6 +91,7 @@ pub struct World {
     /// that records stay unique.
     pub(crate) generated_records: BTreeMap<String, u64>,
     next_action: u64,
+    pub(crate) tracked: Option<TrackedAction>,
     /// The newest API versions that clients may use, by the clients' names.
     pub(crate) version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
     pub(crate) queue: Queue,
@@ -125,6 +127,7 @@ impl World {
             next_actor: 1,
             generated_records: BTreeMap::new(),
             next_action: 1,
+            tracked: None,
             version_limits: BTreeMap::new(),
             queue: Queue::default(),
             steps: 0,
@@ -222,6 +225,11 @@ impl World {
     pub(crate) fn next_action_id(&mut self) -> ActionId {
         self.next_action += 1;
         ActionId(self.next_action)
+    }
+
+    /// The id that [`World::next_action_id`] will return.
+    pub(crate) fn peek_action_id(&self) -> ActionId {
+        ActionId(self.next_action + 1)
     }
 
     /// Schedules an action.

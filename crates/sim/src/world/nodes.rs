@@ -77,7 +77,9 @@ impl World {
             slot.kill(&mut self.crashes, false);
         }
         self.recorder.add(self.now, || EventKind::NodeBootFailed { node, reason: reason.clone() });
-        self.outputs.push_back(WorldOutput::BootFailed { node, reason });
+        if !self.track_boot_failure(node, &reason) {
+            self.outputs.push_back(WorldOutput::BootFailed { node, reason });
+        }
         self.disconnect_node(node, "boot failed");
         self.continue_shut_down();
     }

@@ -1,0 +1,172 @@
+//! Follows one action until its effect is complete, for hosts that report the result of each action.
+//!
+//! [`World::act`] only begins most actions: a node takes time to stop, and a partition takes time to move.
+
+use core::time::Duration;
+use shore_base::{Instant, NodeId};
+use shore_client::TopicPartition;
+
+use super::{Action, ActionId, AdminAction, ClientAction, NodeAction};
+use crate::actor::{ActorId, Role};
+use crate::event::ActorEvent;
+use crate::node::{Lifecycle, NodeSlot};
+use crate::world::World;
+
+/// After this time an action counts as failed, so that the next one can remove the cause.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Clone)]
+pub(crate) struct TrackedAction {
+    /// The action is done when all of these have held, from the last to the first.
+    conditions: Vec<Condition>,
+    error: Option<String>,
+    deadline: Instant,
+}
+
+#[derive(Clone, PartialEq)]
+enum Condition {
+    /// A client reports the outcome in [`ActorEvent::Done`].
+    Reported(ActionId),
+    /// The partition has exactly these replicas.
+    Moved(TopicPartition, Vec<i32>),
+    NodeReady(NodeId),
+    /// The node is down, and its files no longer change.
+    NodeDown(NodeId),
+    ClientGone(ActorId),
+    Committed(ActorId),
+}
+
+impl World {
+    /// Begins an action whose result [`World::take_action_result`] returns. Only the last such action is tracked.
+    pub fn act_and_track(&mut self, action: Action) {
+        let conditions = self.conditions_of(&action);
+        self.tracked = Some(TrackedAction { conditions, error: None, deadline: self.now + TIMEOUT });
+        if let Err(error) = self.check_partition(&action).and_then(|()| self.act(action)) {
+            self.fail_tracked_action(error);
+        }
+    }
+
+    /// The result of the tracked action, once it is done or has failed.
+    pub fn take_action_result(&mut self) -> Option<Result<(), String>> {
+        let mut tracked = self.tracked.take()?;
+        if let Some(error) = tracked.error {
+            return Some(Err(error));
+        }
+        while let Some(condition) = tracked.conditions.last() {
+            match self.missing_part(condition) {
+                None => tracked.conditions.pop(),
+                Some(missing) if self.now >= tracked.deadline => {
+                    return Some(Err(format!("{missing} after {} s; the action continues", TIMEOUT.as_secs())));
+                }
+                Some(_) => {
+                    self.tracked = Some(tracked);
+                    return None;
+                }
+            };
+        }
+        Some(Ok(()))
+    }
+
+    fn conditions_of(&self, action: &Action) -> Vec<Condition> {
+        let reported = Condition::Reported(self.peek_action_id());
+        let on_client = |name: &str, condition: fn(ActorId) -> Condition| {
+            self.find_actor(name).into_iter().map(condition).collect()
+        };
+        match action {
+            Action::Admin(AdminAction::Reassign { topic, partition, replicas }) => {
+                vec![Condition::Moved(TopicPartition::new(topic, *partition), replicas.clone()), reported]
+            }
+            Action::Admin(AdminAction::SpreadPartitions) => {
+                let moves = self.spread_partitions().into_iter().map(|(at, replicas)| Condition::Moved(at, replicas));
+                moves.chain([reported]).collect()
+            }
+            Action::Admin(_) | Action::Send(_) => vec![reported],
+            Action::Node(node, NodeAction::Start) => vec![Condition::NodeReady(*node)],
+            Action::Node(node, NodeAction::Stop | NodeAction::Kill | NodeAction::LosePower) => {
+                vec![Condition::NodeDown(*node)]
+            }
+            Action::Restart(client) => on_client(client.name(), Condition::ClientGone),
+            Action::Client(name, ClientAction::Stop) => on_client(name, Condition::ClientGone),
+            Action::Client(name, ClientAction::Commit) => on_client(name, Condition::Committed),
+            Action::Node(..) | Action::Link(_) | Action::Add(_) | Action::Client(..) | Action::Clock(_) => Vec::new(),
+        }
+    }
+
+    /// A client would wait until its timeout for a partition that does not exist.
+    fn check_partition(&self, action: &Action) -> Result<(), String> {
+        let knows = |topic: &str, partition| {
+            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.partition(topic, partition).is_some())
+        };
+        let (topic, partition) = match action {
+            Action::Admin(AdminAction::DeleteRecords { topic, partition, .. }) => (topic, *partition),
+            // A record can create its topic.
+            Action::Send(record) if knows(&record.topic, 0) => (&record.topic, record.partition.unwrap_or(0)),
+            _ => return Ok(()),
+        };
+        if knows(topic, partition) { Ok(()) } else { Err(format!("no running broker knows {topic}-{partition}")) }
+    }
+
+    /// Says why a condition does not hold yet.
+    fn missing_part(&self, condition: &Condition) -> Option<String> {
+        match condition {
+            Condition::Reported(_) => Some("the cluster has not responded".to_owned()),
+            Condition::Moved(at, replicas) => {
+                let nodes = self.nodes.values().filter_map(NodeSlot::node);
+                let records = nodes.filter_map(|node| node.partition(&at.topic, at.partition));
+                let newest = records.max_by_key(|record| record.partition_epoch);
+                let has_moved =
+                    newest.is_some_and(|record| record.replicas == *replicas && record.adding_replicas.is_empty());
+                (!has_moved).then(|| format!("{at} is still moving"))
+            }
+            Condition::NodeReady(node) => {
+                let is_ready = matches!(self.nodes[node].lifecycle, Lifecycle::Up { ready: true, .. });
+                (!is_ready).then(|| format!("node {node} is not ready"))
+            }
+            Condition::NodeDown(node) => {
+                let slot = &self.nodes[node];
+                (!slot.is_down() || slot.has_calls_at_host()).then(|| format!("node {node} has not stopped"))
+            }
+            Condition::ClientGone(actor) => Some(format!("{} has not stopped", self.actors.get(actor)?.name)),
+            Condition::Committed(actor) => {
+                let actor = self.actors.get(actor)?;
+                let is_committing = matches!(&actor.role, Role::Consumer(role) if role.consumer.is_committing());
+                is_committing.then(|| format!("{} has not committed", actor.name))
+            }
+        }
+    }
+
+    pub(crate) fn track_actor_event(&mut self, actor: ActorId, event: &ActorEvent) {
+        let Some(tracked) = &mut self.tracked else { return };
+        match event {
+            ActorEvent::Done { action, result } if tracked.is_waiting_for(&Condition::Reported(*action)) => {
+                tracked.conditions.pop();
+                tracked.error = result.clone().err();
+            }
+            ActorEvent::CommitFailed { error } if tracked.is_waiting_for(&Condition::Committed(actor)) => {
+                tracked.error = Some(error.clone());
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns whether the failed boot is the result of the tracked action.
+    pub(crate) fn track_boot_failure(&mut self, node: NodeId, reason: &str) -> bool {
+        let is_tracked = self.tracked.as_ref().is_some_and(|action| action.is_waiting_for(&Condition::NodeReady(node)));
+        if is_tracked {
+            self.fail_tracked_action(format!("node {node} cannot start: {reason}"));
+        }
+        is_tracked
+    }
+
+    fn fail_tracked_action(&mut self, error: String) {
+        if let Some(tracked) = &mut self.tracked {
+            tracked.error = Some(error);
+        }
+    }
+}
+
+impl TrackedAction {
+    fn is_waiting_for(&self, condition: &Condition) -> bool {
+        self.conditions.last() == Some(condition)
+    }
+}
