@@ -1,5 +1,6 @@
 //! Fuzz targets. `cargo xtask fuzz` runs them under libFuzzer, and `cargo xtask test --long fuzz` replays their corpus.
 
+mod request_generator;
 mod server;
 mod targets;
 

@@ -57,7 +57,7 @@ struct Recorded {
 
 /// Tells `request_head_and_bodies` that a request follows.
 const REQUEST: u8 = 0xff;
-/// The size of the pieces in which `frames` and `requests_to_a_live_broker` read their stream: at least 100 bytes.
+/// The size of the pieces in which `frames` and `requests_to_a_live_*` read their stream: at least 100 bytes.
 const PIECE_SIZE: u8 = 99;
 /// Tells `recovery` that the log starts at 0, and that the batches of the segment with offset 0 follow.
 const RECOVERED_LOG: [u8; 2] = [0, 1];
@@ -134,7 +134,9 @@ fn add_messages() -> Outcome {
                     let frame = [&header, tags, bytes].concat();
                     add_input("request_head_and_bodies", &name, &[&[REQUEST], &frame[..]].concat())?;
                     let prefix = (frame.len() as u32).to_be_bytes();
-                    add_input("requests_to_a_live_broker", &name, &[&[PIECE_SIZE], &prefix[..], &frame].concat())?;
+                    for target in ["requests_to_a_live_broker", "requests_to_a_live_controller"] {
+                        add_input(target, &name, &[&[PIECE_SIZE], &prefix[..], &frame].concat())?;
+                    }
                 } else {
                     let head = [*version as u8, api_key as u8, 0, 0, 0, 1];
                     add_input("request_head_and_bodies", &name, &[&head, tags, bytes].concat())?;

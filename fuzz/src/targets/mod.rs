@@ -3,10 +3,12 @@
 mod batches;
 mod decompress;
 mod frames;
+mod large_requests;
 mod records_of_internal_logs;
 mod recovery;
 mod request_head_and_bodies;
 mod requests_to_a_live_broker;
+mod requests_to_a_live_controller;
 mod responses_to_clients;
 
 use shore_wire::compress::Codec;
@@ -21,9 +23,11 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("decompress_snappy", |bytes| decompress::run(Codec::Snappy, bytes)),
     ("decompress_zstd", |bytes| decompress::run(Codec::Zstd, bytes)),
     ("frames", frames::run),
+    ("large_requests", large_requests::run),
     ("records_of_internal_logs", records_of_internal_logs::run),
     ("recovery", recovery::run),
     ("request_head_and_bodies", request_head_and_bodies::run),
     ("requests_to_a_live_broker", requests_to_a_live_broker::run),
+    ("requests_to_a_live_controller", requests_to_a_live_controller::run),
     ("responses_to_clients", responses_to_clients::run),
 ];

@@ -10,6 +10,7 @@ mod elections;
 mod fetch;
 mod groups;
 mod harness;
+mod hostile;
 mod joining;
 mod large_writes;
 mod memory;
