@@ -1,5 +1,7 @@
 //! Rules for topic names.
 
+use crate::api::limits::quoted_topic;
+
 pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(crate) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -20,6 +22,7 @@ pub(crate) fn check(name: &str) -> Result<(), String> {
         ".." => "'..' is not allowed".to_owned(),
         // Kafka counts UTF-16 units. Valid names are ASCII.
         _ if name.encode_utf16().count() > MAX_NAME_LEN => {
+            let name = quoted_topic(name);
             format!("the length of '{name}' is longer than the max allowed length {MAX_NAME_LEN}")
         }
         _ if !name.chars().all(is_legal) => {
@@ -28,6 +31,11 @@ pub(crate) fn check(name: &str) -> Result<(), String> {
         _ => return Ok(()),
     };
     Err(format!("Topic name is invalid: {message}"))
+}
+
+/// Whether a name can collide with another one.
+pub(crate) fn can_collide(name: &str) -> bool {
+    name.contains(['.', '_'])
 }
 
 /// Whether two names differ only in `.` and `_`. Kafka replaces `.` by `_` in the names of metrics, where such topics

@@ -16,6 +16,7 @@ use shore_wire::messages::offset_fetch_response::{
 };
 use shore_wire::messages::{self, OffsetFetchRequest, OffsetFetchResponse, StrBytes};
 
+use super::limits::check_repeats;
 use super::{GroupRequest, RequestContext, Served, call_group_coordinator};
 use crate::broker::Broker;
 use crate::group::{Caller, GroupCoordinator, Topics};
@@ -33,6 +34,18 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
 }
 
 impl GroupRequest for OffsetFetchRequest {
+    fn check_limits(&self) -> Result<(), DecodeError> {
+        check_repeats(self.groups.iter().map(|group| &group.group_id))?;
+        for topics in self.groups.iter().filter_map(|group| group.topics.as_ref()) {
+            check_repeats(topics.iter().flat_map(|topic| {
+                let name = (topic.name.as_str(), topic.topic_id.to_bytes());
+                topic.partition_indexes.iter().map(move |index| (index, name))
+            }))?;
+        }
+        let topics = self.topics.iter().flatten();
+        check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))
+    }
+
     fn handle(
         mut self,
         groups: &mut GroupCoordinator,

@@ -4,10 +4,12 @@
 //! earlier versions the state Dead.
 
 use shore_base::{Instant, WallTime};
+use shore_wire::codec::DecodeError;
 use shore_wire::messages::describe_groups_response::DescribedGroup;
 use shore_wire::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 
 use super::GroupRequest;
+use super::limits::check_repeats;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 pub(crate) const NOT_FOUND_VERSION: i16 = 6;
@@ -17,6 +19,10 @@ const OPERATIONS_VERSION: i16 = 3;
 const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 impl GroupRequest for DescribeGroupsRequest {
+    fn check_limits(&self) -> Result<(), DecodeError> {
+        check_repeats(self.groups.iter())
+    }
+
     fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
         groups.describe_groups(now, wall, caller, &self);
     }

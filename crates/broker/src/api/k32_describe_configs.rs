@@ -13,6 +13,7 @@ use shore_wire::messages::describe_configs_response::{
 };
 use shore_wire::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 
+use super::limits::check_repeats;
 use super::{RequestContext, Served, text};
 use crate::broker::Broker;
 use crate::config::alter::{BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, TOPIC};
@@ -23,8 +24,17 @@ use crate::config::{
 use crate::image::MetadataImage;
 use crate::topic_name;
 
+/// The limit for resources other than topics. Any name is a group with configs, so their number has no other bound.
+const MAX_OTHER_RESOURCES: usize = 10_000;
+
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeConfigsRequest = ctx.decode(body)?;
+    check_repeats(request.resources.iter().map(|resource| (resource.resource_type, &resource.resource_name)))?;
+    let is_other = |resource: &&DescribeConfigsResource| resource.resource_type != TOPIC;
+    let count = request.resources.iter().filter(is_other).count();
+    if count > MAX_OTHER_RESOURCES {
+        return Err(DecodeError::Invalid { what: "number of resources", value: count as i64 });
+    }
     let cluster = Cluster { image: &broker.image, settings: &broker.settings, node_id: broker.id() };
     Ok(Served::Response(ctx.encode_response(&describe(&cluster, &request))))
 }

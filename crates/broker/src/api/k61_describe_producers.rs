@@ -6,6 +6,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use shore_wire::messages::{DescribeProducersRequest, DescribeProducersResponse};
 
+use super::limits::check_repeats;
 use super::{RequestContext, Served, text};
 use crate::broker::Broker;
 use crate::replica::{Partition, PartitionId};
@@ -13,6 +14,8 @@ use crate::topic_name;
 
 pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeProducersRequest = ctx.decode(body)?;
+    let topics = request.topics.iter();
+    check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))?;
     let mut response = DescribeProducersResponse::default();
     for requested in &request.topics {
         let mut topic = TopicResponse::default();

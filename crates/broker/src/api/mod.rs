@@ -46,6 +46,7 @@ mod k65_describe_transactions;
 mod k66_list_transactions;
 mod k74_list_config_resources;
 mod k75_describe_topic_partitions;
+pub(crate) mod limits;
 mod produce_verification;
 mod security;
 
@@ -221,6 +222,11 @@ fn forward<M: KafkaRequest>(broker: &mut Broker, ctx: RequestContext, body: Byte
 
 /// A request that the group coordinator handles.
 pub(crate) trait GroupRequest: KafkaRequest {
+    /// An error closes the connection.
+    fn check_limits(&self) -> Result<(), DecodeError> {
+        Ok(())
+    }
+
     fn handle(
         self,
         groups: &mut GroupCoordinator,
@@ -238,6 +244,7 @@ fn call_group_coordinator<M: GroupRequest>(
     body: Bytes,
 ) -> Result<Served, DecodeError> {
     let request: M = ctx.decode_detached(&body)?;
+    request.check_limits()?;
     let (now, wall) = (broker.now, broker.wall);
     broker.call_group_coordinator(ctx, |groups, caller, topics| request.handle(groups, now, wall, caller, topics));
     Ok(Served::Parked)
@@ -348,7 +355,8 @@ pub(crate) fn merge_by_key<T, K: Ord>(items: Vec<T>, key: impl Fn(&T) -> K, merg
     merged
 }
 
-/// Converts a string to the string type of the generated messages.
+/// Converts a string to the string type of the generated messages. Truncates it to the protocol's limit, which an error
+/// message can exceed if it quotes the request.
 pub(crate) fn text(string: &str) -> StrBytes {
-    StrBytes::from(string)
+    StrBytes::from(limits::truncate(string, frame::MAX_STRING_BYTES))
 }

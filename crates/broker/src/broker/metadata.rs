@@ -357,7 +357,7 @@ impl MetadataTransaction {
 #[derive(Default)]
 struct Changes {
     /// The names of new topics.
-    created: Vec<String>,
+    created: BTreeSet<String>,
     /// Topics with new partitions, leaders or configs.
     topics: BTreeSet<Uuid>,
     /// Deleted topics with their names and numbers of partitions.
@@ -370,7 +370,9 @@ impl Changes {
     /// Adds the changes of a record. `image` is the image before the record.
     fn add(&mut self, image: &MetadataImage, record: &MetadataRecord) {
         match record {
-            MetadataRecord::Topic { name, .. } => self.created.push(name.clone()),
+            MetadataRecord::Topic { name, .. } => {
+                self.created.insert(name.clone());
+            }
             MetadataRecord::Partition(partition) => {
                 self.topics.insert(partition.topic_id);
             }

@@ -70,7 +70,11 @@ impl Broker {
                     self.log_line(format!("cannot create the topic {}: {reason}", topic.name));
                 }
             }
-            None => self.creating.retain(|name| !names.contains(name)),
+            None => {
+                for name in names {
+                    self.creating.remove(name);
+                }
+            }
         }
         self.resume_after_creation();
     }

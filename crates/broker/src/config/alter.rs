@@ -1,5 +1,7 @@
 //! Config changes, as AlterConfigs and IncrementalAlterConfigs request them.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shore_wire::messages::{alter_configs_request, incremental_alter_configs_request};
 
 use super::{ConfigMap, Kind, broker_config, topic_config};
@@ -106,7 +108,8 @@ impl Alteration {
             outcome.push((change.name.clone(), new_value));
         }
         if self.replaces {
-            let removed = current.keys().filter(|name| !self.changes.iter().any(|change| change.name == **name));
+            let named: BTreeSet<&String> = self.changes.iter().map(|change| &change.name).collect();
+            let removed = current.keys().filter(|name| !named.contains(name));
             outcome.extend(removed.map(|name| (name.clone(), None)));
         }
         Ok(outcome)
@@ -138,14 +141,13 @@ impl Alteration {
 /// Appends items that the list lacks, or removes each given item once.
 fn alter_list(current: &str, operation: Operation, operand: &str) -> String {
     let mut items: Vec<&str> = current.split(',').filter(|item| !item.is_empty()).collect();
-    for item in operand.split(',') {
-        match (operation, items.iter().position(|existing| *existing == item)) {
-            (Operation::Append, None) => items.push(item),
-            (Operation::Subtract, Some(index)) => {
-                items.remove(index);
-            }
-            _ => {}
-        }
+    if operation == Operation::Append {
+        let mut known: BTreeSet<&str> = items.iter().copied().collect();
+        items.extend(operand.split(',').filter(|item| known.insert(item)));
+    } else {
+        let mut removals: BTreeMap<&str, usize> = BTreeMap::new();
+        operand.split(',').for_each(|item| *removals.entry(item).or_default() += 1);
+        items.retain(|item| removals.get_mut(item).filter(|left| **left > 0).map(|left| *left -= 1).is_none());
     }
     items.join(",")
 }

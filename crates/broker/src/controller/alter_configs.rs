@@ -1,6 +1,9 @@
 //! AlterConfigs and IncrementalAlterConfigs for topics, brokers, groups and client metrics subscriptions.
 
+use std::collections::BTreeMap;
+
 use shore_wire::error::ErrorCode;
+use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::messages::{
     AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
     alter_configs_response, incremental_alter_configs_response,
@@ -15,8 +18,7 @@ use crate::features::ELIGIBLE_LEADER_REPLICAS;
 use crate::reply::ReplyTo;
 use crate::topic_name;
 
-/// In UTF-16 code units.
-const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
+const MAX_BROKER_NAME_BYTES: usize = 20;
 
 /// The result for one resource.
 pub(crate) struct Altered<'a> {
@@ -70,7 +72,7 @@ impl Controller {
         }
         let mut configs = self.image.configs(resource_type, resource_name).cloned().unwrap_or_default();
         let outcome = alteration.outcome(&configs).map_err(invalid)?;
-        let mut records = Vec::new();
+        let mut changed = BTreeMap::new();
         for (name, value) in outcome {
             if resource_type == BROKER && self.image.feature(ELIGIBLE_LEADER_REPLICAS) > 0 {
                 check_min_insync_replicas(resource_name, &name, value.as_deref()).map_err(invalid)?;
@@ -82,8 +84,7 @@ impl Controller {
             };
             // Brokers reload their configs even if the value stays the same.
             if old_value != value || resource_type == BROKER {
-                let resource_name = resource_name.to_owned();
-                records.push(MetadataRecord::Config(ConfigRecord { resource_type, resource_name, name, value }));
+                changed.insert(name, value);
             }
         }
         match resource_type {
@@ -110,23 +111,27 @@ impl Controller {
             }
             other => return Err((ErrorCode::InvalidRequest, format!("Unknown resource type {other}"))),
         }
-        Ok(records)
+        let record = |(name, value)| {
+            MetadataRecord::Config(ConfigRecord { resource_type, resource_name: resource_name.to_owned(), name, value })
+        };
+        Ok(changed.into_iter().map(record).collect())
     }
 
     fn check_broker_name(&self, name: &str) -> Result<(), ApiError> {
         if name.is_empty() {
             return Ok(());
         }
-        match name.parse::<i32>() {
-            Err(_) => {
+        // Each record repeats the name, so it must not be padded with thousands of zeros.
+        match name.parse::<i32>().ok().filter(|_| name.len() <= MAX_BROKER_NAME_BYTES) {
+            None => {
                 let message = "Unable to parse broker name as a base 10 number.";
                 Err((ErrorCode::InvalidRequest, message.to_owned()))
             }
-            Ok(id) if id < 0 => Err((ErrorCode::InvalidRequest, "Invalid negative broker ID.".to_owned())),
-            Ok(id) if !self.image.brokers.contains_key(&id) => {
+            Some(id) if id < 0 => Err((ErrorCode::InvalidRequest, "Invalid negative broker ID.".to_owned())),
+            Some(id) if !self.image.brokers.contains_key(&id) => {
                 Err((ErrorCode::BrokerIdNotRegistered, format!("No node with id {id} found.")))
             }
-            Ok(_) => Ok(()),
+            Some(_) => Ok(()),
         }
     }
 }
@@ -143,9 +148,9 @@ fn check_min_insync_replicas(broker: &str, name: &str, value: Option<&str>) -> R
 }
 
 fn check_length(value: Option<&str>) -> Result<(), String> {
-    if value.is_some_and(|value| value.encode_utf16().count() > MAX_VALUE_LENGTH) {
+    if value.is_some_and(|value| value.len() > MAX_STRING_BYTES) {
         return Err(format!(
-            "The configuration value cannot be added because it exceeds the maximum value size of {MAX_VALUE_LENGTH} bytes."
+            "The configuration value cannot be added because it exceeds the maximum value size of {MAX_STRING_BYTES} bytes."
         ));
     }
     Ok(())

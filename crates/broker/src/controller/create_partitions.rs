@@ -31,13 +31,8 @@ impl Controller {
         }
         let mut records = Vec::new();
         for topic in request.topics.iter().filter(|topic| !duplicates.contains(topic.name.as_str())) {
-            let added = self.added_partitions(topic).and_then(|mut added| {
-                if records.len() + added.len() > MAX_RECORDS_PER_BATCH {
-                    return Err(too_many_partitions());
-                }
-                records.append(&mut added);
-                Ok(())
-            });
+            let added = self.added_partitions(topic, MAX_RECORDS_PER_BATCH - records.len());
+            let added = added.map(|mut added| records.append(&mut added));
             response.results.push(result(&topic.name, &added));
             let storage_error = added.and(Err((STORAGE_ERROR, STORAGE_ERROR.message().to_owned())));
             failed.results.push(result(&topic.name, &storage_error));
@@ -49,7 +44,8 @@ impl Controller {
         self.respond_when_committed(to, &response, &failed);
     }
 
-    fn added_partitions(&self, topic: &CreatePartitionsTopic) -> Result<Vec<MetadataRecord>, ApiError> {
+    /// Returns the records of the new partitions. `room` is the number of records that the batch can still take.
+    fn added_partitions(&self, topic: &CreatePartitionsTopic, room: usize) -> Result<Vec<MetadataRecord>, ApiError> {
         let name = topic.name.as_str();
         let Some((topic_id, existing)) = self.image.topic(name) else {
             return Err((ErrorCode::UnknownTopicOrPartition, String::new()));
@@ -68,9 +64,6 @@ impl Controller {
         }
         let (added, factor) = (target - current, existing.partitions[0].replicas.len());
         let placement = match &topic.assignments {
-            // `place` also rejects too many partitions, but with a different error.
-            None if added > MAX_RECORDS_PER_BATCH => return Err(too_many_partitions()),
-            None => self.place(added, factor)?,
             Some(assignments) if assignments.len() != added => {
                 let message = format!(
                     "Attempted to add {added} additional partition(s), but only {} assignment(s) were specified.",
@@ -78,6 +71,9 @@ impl Controller {
                 );
                 return Err((ErrorCode::InvalidReplicaAssignment, message));
             }
+            // `place` also rejects too many partitions, but with a different error.
+            _ if added > room => return Err(too_many_partitions()),
+            None => self.place(added, factor)?,
             Some(assignments) => {
                 for (index, assignment) in assignments.iter().enumerate() {
                     self.check_assignment((current + index) as i32, &assignment.broker_ids, Some(factor))?;

@@ -102,8 +102,9 @@ impl Controller {
         if self.image.topic_id(name).is_some() {
             return Err((ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
         }
-        if let Some(other) =
-            self.image.named_topics().map(|(other, ..)| other).find(|other| topic_name::collides(name, other))
+        if topic_name::can_collide(name)
+            && let Some(other) =
+                self.image.named_topics().map(|(other, ..)| other).find(|other| topic_name::collides(name, other))
         {
             let message = format!("Topic '{name}' collides with existing topic: {other}");
             return Err((ErrorCode::InvalidTopicException, message));

@@ -8,6 +8,7 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, NO_LEADER};
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
+use crate::api::limits::quoted_topic;
 use crate::api::text;
 use crate::reply::ReplyTo;
 
@@ -68,7 +69,8 @@ impl Controller {
     /// Returns the record that makes the preferred replica the leader. An unclean election takes any live replica.
     fn elect(&self, topic: &str, partition: i32, election: i8) -> Result<MetadataRecord, ApiError> {
         let unknown = |message: String| (ErrorCode::UnknownTopicOrPartition, message);
-        let (_, topic_image) = self.image.topic(topic).ok_or_else(|| unknown(format!("No such topic as {topic}")))?;
+        let (_, topic_image) =
+            self.image.topic(topic).ok_or_else(|| unknown(format!("No such topic as {}", quoted_topic(topic))))?;
         let index = usize::try_from(partition).ok();
         let old = index
             .and_then(|index| topic_image.partitions.get(index))

@@ -42,14 +42,16 @@ impl Controller {
         let invalid = |message: String| (ErrorCode::InvalidRequest, message);
         let specs = check_entity(entity).map_err(invalid)?;
         let mut records = Vec::new();
+        // The entity can be large, so it is copied only for the records.
+        let mut key = (entity.clone(), String::new());
         for op in &requested.ops {
             let value = (!op.remove).then_some(op.value);
             if let Some(value) = value {
                 check_quota(specs, &op.key, value).map_err(invalid)?;
             }
-            let key = (entity.clone(), op.key.to_string());
+            key.1 = op.key.to_string();
             if self.image.quotas.get(&key).map(|current| current.to_bits()) != value.map(f64::to_bits) {
-                let (entity, key) = key;
+                let (entity, key) = key.clone();
                 records.push(MetadataRecord::ClientQuota(ClientQuotaRecord { entity, key, value }));
             }
         }

@@ -19,6 +19,7 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, without};
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
+use crate::api::limits::quoted_topic;
 use crate::api::text;
 use crate::image::Topic;
 use crate::reply::ReplyTo;
@@ -81,8 +82,10 @@ impl Controller {
     ) -> Result<Option<MetadataRecord>, ApiError> {
         let unknown = |message: String| (ErrorCode::UnknownTopicOrPartition, message);
         let index = requested.partition_index;
-        let (_, topic) =
-            self.image.topic(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
+        let (_, topic) = self
+            .image
+            .topic(name)
+            .ok_or_else(|| unknown(format!("Unable to find a topic named {}.", quoted_topic(name))))?;
         let old = usize::try_from(index)
             .ok()
             .and_then(|index| topic.partitions.get(index))

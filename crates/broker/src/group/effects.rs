@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use shore_base::{Instant, Random, WallTime};
+use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::messages::{JoinGroupResponse, SyncGroupResponse};
 
 use super::config::GroupConfig;
@@ -12,6 +13,7 @@ use super::gather::GatheredResponse;
 use super::member::Waiting;
 use super::output::{GroupOutput, GroupResponse, WriteId};
 use super::timer::Timers;
+use crate::api::limits::truncate;
 use crate::api::{RequestId, k11_join_group, k14_sync_group};
 
 /// What all shards share: config, time, timers, and the queue of outputs.
@@ -80,6 +82,8 @@ impl Effects {
         bytes[8] = (bytes[8] & 0x3f) | 0x80;
         let uuid = format!("{:032x}", u128::from_be_bytes(bytes));
         let (first, second, third) = (&uuid[..8], &uuid[8..12], &uuid[12..16]);
+        // The id must fit into a string of the protocol, with the UUID and its five dashes.
+        let prefix = truncate(prefix, MAX_STRING_BYTES - uuid.len() - 5);
         Arc::from(format!("{prefix}-{first}-{second}-{third}-{}-{}", &uuid[16..20], &uuid[20..]))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_wire::error::ErrorCode;
-use shore_wire::records::group::{GroupRecord, OffsetCommitValue, TooLong};
+use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 
 use super::classic::{Creation, Group};
 use super::copy_string;
@@ -108,7 +108,7 @@ impl Shard {
         if proposal.records.is_empty() {
             return self.after_writes(fx, proposal.follow_up);
         }
-        let Ok(records) = proposal.records.iter().map(GroupRecord::encode).collect::<Result<Records, TooLong>>() else {
+        let Some(records) = encode(&proposal.records) else {
             return self.run_follow_up(fx, proposal.follow_up, Err(ErrorCode::UnknownServerError));
         };
         let id = self.begin_write(fx, proposal.follow_up);
@@ -318,6 +318,19 @@ impl Shard {
             }
         }
     }
+}
+
+/// Encodes the records of a batch, unless a string is too long or they exceed any sensible `max.message.bytes`. Each key
+/// repeats the group id, so the records can be a thousand times as large as their request.
+fn encode(records: &[GroupRecord]) -> Option<Records> {
+    const MAX_KEY_BYTES: usize = 16 << 20;
+    let mut key_bytes = 0;
+    let encode = |record: &GroupRecord| {
+        let (key, value) = record.encode().ok()?;
+        key_bytes += key.len();
+        (key_bytes <= MAX_KEY_BYTES).then_some((key, value))
+    };
+    records.iter().map(encode).collect()
 }
 
 /// The error that clients get for a failed append.

@@ -244,7 +244,12 @@ impl Node {
         Some(&broker.replicas.get(PartitionId { topic, partition })?.log)
     }
 
-    /// This broker's metadata of a partition, wherever its replicas are.
+    /// Whether this broker knows of a partition, wherever its replicas are.
+    pub fn knows_partition(&self, topic: &str, partition: i32) -> bool {
+        self.partition(topic, partition).is_some()
+    }
+
+    /// This broker's metadata of a partition.
     pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionRecord> {
         let image = &self.phase.machines()?.broker.as_ref()?.image;
         image.partition(image.topic_id(topic)?, partition)

@@ -263,15 +263,18 @@ impl Quorum {
         match api {
             ApiKey::Fetch => self.fetch(to, frame::decode_request(body, version)?),
             ApiKey::Vote => {
-                let response = self.handle_vote_request(&frame::decode_request(body, version)?);
+                let mut response = self.handle_vote_request(&frame::decode_request(body, version)?);
+                response.node_endpoints.retain(|_| version >= ENDPOINTS_VERSION);
                 self.respond(to, &response);
             }
             ApiKey::BeginQuorumEpoch => {
-                let response = self.handle_begin_quorum_epoch_request(&frame::decode_request(body, version)?);
+                let mut response = self.handle_begin_quorum_epoch_request(&frame::decode_request(body, version)?);
+                response.node_endpoints.retain(|_| version >= ENDPOINTS_VERSION);
                 self.respond(to, &response);
             }
             ApiKey::EndQuorumEpoch => {
-                let response = self.handle_end_quorum_epoch_request(&frame::decode_request(body, version)?);
+                let mut response = self.handle_end_quorum_epoch_request(&frame::decode_request(body, version)?);
+                response.node_endpoints.retain(|_| version >= ENDPOINTS_VERSION);
                 self.respond(to, &response);
             }
             _ => return Err(DecodeError::UnknownApiKey(api.key())),
@@ -401,6 +404,8 @@ impl Quorum {
 
 const VOTE_VERSION: i16 = 2;
 const EPOCH_VERSION: i16 = 1;
+/// From this version on, the responses to all three requests have the leader's address.
+const ENDPOINTS_VERSION: i16 = 1;
 
 fn is_metadata(topic: &StrBytes) -> bool {
     topic.as_bytes() == METADATA_TOPIC.as_bytes()

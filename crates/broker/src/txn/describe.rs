@@ -61,12 +61,13 @@ impl TxnCoordinator {
             },
         };
         let mut states = BTreeSet::new();
+        let mut unknown = BTreeSet::new();
         for name in &request.state_filters {
             match TransactionState::from_name(name) {
                 Some(state) => {
                     states.insert(state);
                 }
-                None if response.unknown_state_filters.contains(name) => {}
+                None if !unknown.insert(name) => {}
                 None => response.unknown_state_filters.push(name.clone()),
             }
         }

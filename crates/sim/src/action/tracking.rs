@@ -95,7 +95,7 @@ impl World {
     /// A client would wait until its timeout for a partition that does not exist.
     fn check_partition(&self, action: &Action) -> Result<(), String> {
         let knows = |topic: &str, partition| {
-            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.partition(topic, partition).is_some())
+            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
         };
         let (topic, partition) = match action {
             Action::Admin(AdminAction::DeleteRecords { topic, partition, .. }) => (topic, *partition),

@@ -82,7 +82,7 @@ impl World {
     /// them.
     fn without_unknown_partitions(&self, mut report: Report) -> Option<Report> {
         let exists = |topic: &str, partition| {
-            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.partition(topic, partition).is_some())
+            self.nodes.values().filter_map(NodeSlot::node).any(|node| node.knows_partition(topic, partition))
         };
         match &mut report {
             Report::Opened { status: Status::Consumer { partitions, .. }, .. }

@@ -19,6 +19,10 @@ use crate::removed_api_versions;
 
 /// The size of the length prefix in bytes.
 pub const LENGTH_PREFIX: usize = 4;
+/// Apache Kafka's limit for a string. It also applies to flexible versions, which could encode longer ones.
+pub const MAX_STRING_BYTES: usize = i16::MAX as usize;
+/// A decoded element can take a hundred times as much memory as its bytes.
+const MAX_REQUEST_ARRAY_ELEMENTS: usize = 1_000_000;
 /// The size in bytes of a response header without tagged fields, which consists of the correlation id.
 const CORRELATION_ID_SIZE: usize = 4;
 
@@ -112,7 +116,11 @@ pub fn decode_request_head(frame: &Bytes) -> Result<(RequestHead, Bytes), Decode
 /// it writes an array length of four bytes instead of one.
 pub fn decode_request<M: KafkaRequest>(body: Bytes, version: i16) -> Result<M, DecodeError> {
     let api = M::API_KEY.value();
-    let mut decoder = decoder(removed_api_versions::upgrade_request(api, version, body)?)?;
+    let body = removed_api_versions::upgrade_request(api, version, body)?;
+    let mut limits = limits_of(&body);
+    limits.max_string_bytes = MAX_STRING_BYTES;
+    limits.max_array_elements = limits.max_array_elements.min(MAX_REQUEST_ARRAY_ELEMENTS);
+    let mut decoder = Decoder::new(body, limits)?;
     Ok(M::decode(&mut decoder, ApiVersion::new(removed_api_versions::codec_version(api, version)))?)
 }
 
@@ -230,20 +238,21 @@ pub fn decode_response_head(api: ApiKey, version: i16, frame: &Bytes) -> Result<
 }
 
 fn decode_message<M: KafkaDecode>(body: Bytes, version: i16) -> Result<M, DecodeError> {
-    let mut decoder = decoder(body)?;
+    let limits = limits_of(&body);
+    let mut decoder = Decoder::new(body, limits)?;
     let message = M::decode(&mut decoder, ApiVersion::new(version))?;
     decoder.finish()?;
     Ok(message)
 }
 
-fn decoder(body: Bytes) -> Result<Decoder, DecodeError> {
+fn limits_of(body: &[u8]) -> DecodeLimits {
     // No field is longer than the body, and array elements take at least one byte each.
     let mut limits = DecodeLimits::default();
     limits.max_frame_bytes = body.len();
     limits.max_string_bytes = body.len();
     limits.max_bytes_bytes = body.len();
     limits.max_array_elements = body.len();
-    Ok(Decoder::new(body, limits)?)
+    limits
 }
 
 /// Appends a message to a started frame and sets the length prefix.
