@@ -7,7 +7,7 @@ const { Kafka, logLevel } = createRequire(new URL('../tests/clients/kafkajs/pack
 
 const [bootstrap, topic, warmup, count] = process.argv.slice(2);
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
-const producer = new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR }).producer();
+const producer = new Kafka({ brokers: bootstrap.split(','), logLevel: logLevel.ERROR }).producer();
 await producer.connect();
 const messages = [{ value: Buffer.alloc(100, 'x') }];
 const times = [];

@@ -105,7 +105,7 @@ impl Broker {
         Self::serve(&options, scratch)
     }
 
-    fn shore_cluster() -> Result<Self, String> {
+    pub fn shore_cluster() -> Result<Self, String> {
         let brokers = (1..=3).flat_map(|id| ["--broker".to_owned(), format!("{id}:{}", free_port())]);
         let actions = ["--actions".to_owned(), "-".to_owned()];
         Self::serve(&brokers.chain(actions).collect::<Vec<_>>(), Some(scratch("shore")))
@@ -155,7 +155,7 @@ impl Broker {
     }
 
     /// Starts Apache Kafka with its default configs. Each node is a broker and a controller.
-    fn kafka(nodes: usize) -> Result<Self, String> {
+    pub fn kafka(nodes: usize) -> Result<Self, String> {
         let jars = kafka_jars()?;
         let class_path = format!("{}/*", jars.display());
         let java = || {
@@ -203,6 +203,34 @@ impl Broker {
             let actions = process.stdin.as_mut().expect("it is piped");
             writeln!(actions, "kill-node node=1").expect("the process reads actions");
         }
+    }
+
+    /// Shuts `shore serve` down cleanly, and waits until its process has ended.
+    pub fn stop(&mut self) -> Result<(), String> {
+        let process = &mut self.processes[0];
+        // SAFETY: the process has not been waited for, so the id is still its own.
+        unsafe { libc::kill(process.id() as i32, libc::SIGTERM) };
+        let status = process.wait().map_err(|error| error.to_string())?;
+        if status.success() { Ok(()) } else { Err(format!("shore serve has ended with {status}")) }
+    }
+
+    /// Starts `shore serve` with the directory of the stopped process, and waits until it is ready.
+    pub fn start_again(&mut self) -> Result<(), String> {
+        *self = Self::serve(&["--port".to_owned(), "0".to_owned()], self.scratch.pop())?;
+        Ok(())
+    }
+
+    /// The CPU time that all processes have used.
+    pub fn cpu_time(&self) -> Result<Duration, String> {
+        let of_process = |process: &Child| {
+            let stat = fs::read_to_string(format!("/proc/{}/stat", process.id())).ok()?;
+            // `utime` and `stime`, in hundredths of a second.
+            let fields = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2);
+            fields
+                .map(|field| field.parse().ok().map(|ticks: u64| Duration::from_millis(ticks * 10)))
+                .sum::<Option<Duration>>()
+        };
+        self.processes.iter().map(of_process).sum::<Option<_>>().ok_or("cannot read /proc; this needs Linux".to_owned())
     }
 
     /// Waits until all brokers accept connections.

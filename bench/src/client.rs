@@ -169,12 +169,15 @@ pub fn consume(bootstrap: &str, topic: &str, count: usize) -> (Duration, usize) 
 pub fn kafkajs_send(bootstrap: &str, topic: &str) -> Result<f64, String> {
     const WARMUP: &str = "500";
     const COUNT: &str = "2000";
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/send.mjs");
-    let mut node = Command::new("node");
-    let ended =
-        node.args([script, bootstrap, topic, WARMUP, COUNT]).output().map_err(|error| format!("node: {error}"))?;
+    node("send.mjs", &[bootstrap, topic, WARMUP, COUNT])
+}
+
+/// Runs a script of this directory, and returns the number that it prints.
+pub fn node(script: &str, arguments: &[&str]) -> Result<f64, String> {
+    let path = format!("{}/{script}", env!("CARGO_MANIFEST_DIR"));
+    let ended = Command::new("node").arg(path).args(arguments).output().map_err(|error| format!("node: {error}"))?;
     let text = String::from_utf8_lossy(&ended.stdout);
-    text.trim().parse().map_err(|_| format!("kafkajs at {bootstrap}: {}", String::from_utf8_lossy(&ended.stderr)))
+    text.trim().parse().map_err(|_| format!("{script} {arguments:?}: {}", String::from_utf8_lossy(&ended.stderr)))
 }
 
 pub fn create_topic(bootstrap: &str, topic: &str, (partitions, replicas): (i32, i32), configs: &[(&str, &str)]) {

@@ -1,6 +1,6 @@
 //! Compares `shore serve` with reference brokers: librdkafka's mock broker, tansu and Apache Kafka.
 //!
-//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|cluster]...` prints rows for the table of
+//! `bench [--rounds N] [--megabytes N] [start|produce|consume|send|java|cluster|scale]...` prints rows for the table of
 //! `cargo xtask bench`. Each round measures all brokers, so that other load on the machine affects all of them. A
 //! figure is the median of all rounds but the first, which warms up the JVM.
 
@@ -8,6 +8,7 @@ mod brokers;
 mod client;
 mod java;
 mod report;
+mod scale;
 
 use std::time::Instant;
 
@@ -47,8 +48,9 @@ fn main() {
             "send" => send(&options),
             "java" => java::bench(&options).unwrap_or_else(|error| exit(&error)),
             "cluster" => cluster(&options),
+            "scale" => scale::bench().unwrap_or_else(|error| exit(&error)),
             unknown => exit(&format!(
-                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java and cluster"
+                "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, cluster and scale"
             )),
         }
     }

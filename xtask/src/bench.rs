@@ -48,6 +48,11 @@ const BENCHES: &[Bench] = &[
         run: |options| brokers("cluster", options),
     },
     Bench {
+        name: "scale",
+        about: "Three brokers with up to 10,000 partitions: creating them, latency, idle CPU, stopping and starting",
+        run: |options| setup::npm_packages("tests/clients/kafkajs").and_then(|()| brokers("scale", options)),
+    },
+    Bench {
         name: "wasm",
         about: "A node appends batches: WebAssembly in Node, compared with native code",
         run: |options| wasm("wasm", options),
@@ -194,7 +199,7 @@ mod tests {
         for (line, expected) in [
             (
                 "tabs",
-                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, wasm, growth, tab, page, wire",
+                "there is no benchmark `tabs`; there are start, produce, consume, send, clients, java, cluster, scale, wasm, growth, tab, page, wire",
             ),
             ("--rounds", "--rounds takes a number above 0"),
             ("--rounds 0 tab", "--rounds takes a number above 0"),

@@ -11,7 +11,7 @@ use shore_log::{CLEANER_OFFSET_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, OffsetChec
 use crate::broker::DiskState;
 use crate::controller::bootstrap_checkpoint;
 use crate::features::FEATURES;
-use crate::image::MetadataImage;
+use crate::image::{MetadataImage, assigned_directory, is_reserved_directory};
 use crate::node::{NodeConfig, Role};
 use crate::quorum::{Election, MetadataRecovery, RecoveredMetadata, RecoveryStep};
 
@@ -181,7 +181,8 @@ impl Boot {
         let election = self.state_files.election.recover(metadata.log.latest_epoch().unwrap_or(0))?;
         let disk = DiskState {
             directory_id,
-            clean_epoch: self.state_files.clean_epoch.unwrap_or(-1),
+            // Without `meta.properties`, the directory was deleted while the node ran.
+            clean_epoch: self.state_files.directory_id.and(self.state_files.clean_epoch).unwrap_or(-1),
             partition_files: self.partition_files(),
             start_offsets: self.state_files.start_offsets.clone(),
             high_watermarks: self.state_files.high_watermarks.clone(),
@@ -198,11 +199,14 @@ impl Boot {
     /// Apache Kafka supports several log directories, this node has one. A partition whose files are in another
     /// directory must not start empty here.
     fn check_directories(&self, image: &MetadataImage, directory_id: Uuid) -> Result<(), String> {
+        // Any other node may have fetched its metadata log to a new disk, and can fetch its partitions too.
+        if !self.node.has_role(Role::Controller) || self.node.voters().len() > 1 {
+            return Ok(());
+        }
         for (name, _, topic) in image.named_topics() {
             for partition in &topic.partitions {
-                let index = partition.replicas.iter().position(|&replica| replica == self.node.node_id.0);
-                let found = index.and_then(|index| partition.directories.get(index)).copied();
-                if let Some(other) = found.filter(|&id| id != directory_id && id.0[..15] != [0; 15]) {
+                let is_other = |id: &Uuid| *id != directory_id && !is_reserved_directory(*id);
+                if let Some(other) = assigned_directory(partition, self.node.node_id.0).filter(is_other) {
                     let number = partition.partition;
                     return Err(format!(
                         "{name}-{number} is in the log directory {other}, but this directory is {directory_id}"

@@ -36,7 +36,7 @@ pub(crate) enum Lane {
     Metadata,
     /// Vote, BeginQuorumEpoch and EndQuorumEpoch requests.
     Elections,
-    /// AlterPartition requests, which change the ISR.
+    /// AlterPartition and AssignReplicasToDirs requests, which change the ISR.
     InSyncReplicas,
     /// A follower's fetches.
     Replication,

@@ -253,6 +253,13 @@ impl MetadataImage {
         self.brokers.get(&broker).and_then(|broker| broker.log_dirs.first().copied()).unwrap_or(Uuid::ZERO)
     }
 
+    /// Whether a broker has registered with this log directory. Every broker has the special ones, except the lost one.
+    pub fn has_directory(&self, broker: i32, directory: Uuid) -> bool {
+        let is_registered = |broker: &BrokerRegistration| broker.log_dirs.contains(&directory);
+        directory != LOST_DIRECTORY
+            && (is_reserved_directory(directory) || self.brokers.get(&broker).is_some_and(is_registered))
+    }
+
     /// The replicas of a partition whose brokers are not live.
     pub fn offline_replicas(&self, partition: &PartitionRecord) -> Vec<i32> {
         let is_offline = |id: &i32| self.brokers.get(id).is_none_or(|broker| broker.fenced);
@@ -281,6 +288,19 @@ impl From<&RegisterBrokerRecord> for BrokerRegistration {
             log_dirs: record.log_dirs.clone(),
         }
     }
+}
+
+/// Kafka's directory id for a replica whose records are lost.
+pub(crate) const LOST_DIRECTORY: Uuid = Uuid(2_u128.to_be_bytes());
+
+/// Kafka reserves the first directory ids for special values such as "lost" and "unassigned".
+pub(crate) fn is_reserved_directory(id: Uuid) -> bool {
+    u128::from_be_bytes(id.0) < 100
+}
+
+/// The log directory of a replica. `None` if the broker has no replica, or the cluster has no directory ids.
+pub(crate) fn assigned_directory(partition: &PartitionRecord, broker: i32) -> Option<Uuid> {
+    partition.directories.get(partition.replicas.iter().position(|&replica| replica == broker)?).copied()
 }
 
 /// Applies a change to a flag: 1 sets it, -1 clears it, 0 keeps it.

@@ -8,8 +8,8 @@ use shore_wire::codec::{DecodeError, Writer};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{
-    AllocateProducerIdsResponse, AlterPartitionResponse, BrokerHeartbeatResponse, BrokerRegistrationResponse,
-    EnvelopeRequest, EnvelopeResponse, KafkaResponse,
+    AllocateProducerIdsResponse, AlterPartitionResponse, AssignReplicasToDirsResponse, BrokerHeartbeatResponse,
+    BrokerRegistrationResponse, EnvelopeRequest, EnvelopeResponse, KafkaResponse,
 };
 
 use crate::api::RequestId;
@@ -124,6 +124,7 @@ impl ReplyTo {
             ApiKey::BrokerHeartbeat => self.frame(&refusal!(BrokerHeartbeatResponse)),
             ApiKey::AlterPartition => self.frame(&refusal!(AlterPartitionResponse)),
             ApiKey::AllocateProducerIds => self.frame(&refusal!(AllocateProducerIdsResponse)),
+            ApiKey::AssignReplicasToDirs => self.frame(&refusal!(AssignReplicasToDirsResponse)),
             _ => return End::Close("this node does not lead the quorum".to_owned()),
         })
     }

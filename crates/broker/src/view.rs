@@ -200,14 +200,13 @@ pub(crate) fn topics(broker: &Broker, internal_partitions: bool) -> Vec<TopicVie
                 .filter(|_| internal_partitions || !topic_name::is_internal(name))
                 .map(|record| {
                     let replica = broker.replicas.get(PartitionId { topic: id, partition: record.partition });
-                    let leadership = replica.and_then(Partition::leadership);
                     PartitionView {
                         partition: record.partition,
                         leader: record.leader,
                         leader_epoch: record.leader_epoch,
                         replicas: record.replicas.clone(),
                         isr: record.isr.clone(),
-                        followers: leadership.map(|leadership| leadership.followers().collect()).unwrap_or_default(),
+                        followers: replica.map(|replica| followers(broker, replica)).unwrap_or_default(),
                         log: replica.map(|replica| log(broker, replica)),
                     }
                 })
@@ -235,6 +234,14 @@ pub(crate) fn topic_configs(broker: &Broker, topic: Option<&str>) -> Vec<TopicCo
         }
     };
     TOPIC_CONFIGS.iter().map(view).collect()
+}
+
+fn followers(broker: &Broker, partition: &Partition) -> Vec<FollowerView> {
+    let with_idle_fetch = |FollowerView { id, caught_up_at }| FollowerView {
+        id,
+        caught_up_at: caught_up_at.max(broker.sessions.idle_fetch(partition.id, id)),
+    };
+    partition.leadership().iter().flat_map(|leadership| leadership.followers()).map(with_idle_fetch).collect()
 }
 
 fn log(broker: &Broker, partition: &Partition) -> LogView {

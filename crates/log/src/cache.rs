@@ -142,6 +142,12 @@ impl Cache {
         (cursor < to).then_some(cursor)
     }
 
+    /// Whether any of the bytes `from..to` were loaded from the store.
+    pub fn has_loaded(&self, from: u64, to: u64) -> bool {
+        let chunks = self.chunks.range(self.first_ending_after(from)..);
+        chunks.take_while(|chunk| chunk.position < to).any(|chunk| chunk.is_loaded)
+    }
+
     /// The position of the next cached byte after a gap at `position`.
     pub fn gap_end(&self, position: u64) -> Option<u64> {
         self.chunks.get(self.first_ending_after(position)).map(|chunk| chunk.position)

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use shore_base::{Uuid, WallTime};
 
 use crate::config::LogConfig;
+use crate::damage::Damage;
 use crate::epochs::EpochCache;
 use crate::producers::{ProducerStates, ProducerUndo};
 use crate::segment::{FileKind, Segment, SegmentMark};
@@ -32,6 +33,7 @@ pub struct Log {
     pub(crate) high_watermark: i64,
     pub(crate) epochs: EpochCache,
     pub(crate) producers: ProducerStates,
+    pub(crate) damage: Damage,
     /// Ops that the caller has not taken yet.
     pub(crate) ops: Vec<StoreOp>,
     /// Ops that the caller has taken and not yet reported as stored.
@@ -109,6 +111,7 @@ impl Log {
             high_watermark: 0,
             epochs: EpochCache::default(),
             producers: ProducerStates::default(),
+            damage: Damage::default(),
             ops: Vec::new(),
             in_flight_ops: Vec::new(),
             undo: VecDeque::new(),
@@ -248,8 +251,12 @@ impl Log {
         for (range, bytes) in ranges.iter().zip(bytes) {
             let Some((segment, kind)) = self.segment_of(range) else { continue };
             if kind == FileKind::Log {
-                let valid = segment.size.saturating_sub(range.position).min(bytes.len() as u64);
-                segment.cache.insert(range.position, &bytes.slice(..valid as usize));
+                let len = segment.size.saturating_sub(range.position).min(range.len) as usize;
+                segment.cache.insert(range.position, &bytes.slice(..len.min(bytes.len())));
+                if bytes.len() < len {
+                    // Somebody has truncated the file. Without these zeros, the read would ask for the range for ever.
+                    segment.cache.insert(range.position + bytes.len() as u64, &vec![0; len - bytes.len()].into());
+                }
             } else {
                 segment.set_index(kind, bytes);
             }

@@ -108,7 +108,7 @@ impl Log {
             }
             return self
                 .find_read_end(segment, position, end, position.saturating_add(limit))
-                .and_then(|(stop, next_offset)| Ok((segment.slices(position, stop)?, next_offset)))
+                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset))
                 .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
         Ok(empty)

@@ -184,7 +184,7 @@ impl Log {
 
     /// Begins an empty segment at the end of the log. Its file name preserves the end offset. Leaves no undo
     /// entry, because the roll must stay if the previous segments are deleted.
-    fn roll_empty(&mut self, now: WallTime) {
+    pub(crate) fn roll_empty(&mut self, now: WallTime) {
         self.roll(self.end_offset, now);
         self.undo.pop_back();
         let file = self.active().log.clone();

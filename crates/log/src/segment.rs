@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::WallTime;
-use shore_wire::batch::BATCH_HEADER;
+use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 
 use crate::cache::Cache;
 use crate::header::BatchHeader;
@@ -306,6 +306,31 @@ impl Segment {
     /// Returns the bytes `from..to` of the `.log` file.
     pub fn slices(&self, from: u64, to: u64) -> Result<Vec<Bytes>, Blocked> {
         self.cache.slices(from, to).map_err(|missing| self.load(missing, to))
+    }
+
+    /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
+    /// store are checked, and the result ends before the first one with a wrong checksum.
+    pub fn checked_slices(&self, from: u64, to: u64, next_offset: i64) -> Result<(Vec<Bytes>, i64), Blocked> {
+        let slices = self.slices(from, to)?;
+        if !self.cache.has_loaded(from, to) {
+            return Ok((slices, next_offset));
+        }
+        let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };
+        let (mut valid, mut next) = (0, self.base_offset);
+        for batch in batches(&bytes).map_while(Result::ok).take_while(BatchView::crc_matches) {
+            // The checksum does not cover the base offset. If two offsets are out of order, either can be the wrong one.
+            if batch.base_offset() < next || batch.last_offset() >= self.end_offset {
+                valid = 0;
+                break;
+            }
+            valid += batch.size();
+            next = batch.next_offset();
+        }
+        match valid {
+            0 => Err(Blocked::Corrupt { file: self.log.clone(), position: from }),
+            _ if valid == bytes.len() => Ok((vec![bytes], next_offset)),
+            _ => Ok((vec![bytes.slice(..valid)], next)),
+        }
     }
 
     /// Extends a load so that a single load is enough to read `len` bytes from `position` on, and to find the end of

@@ -280,7 +280,7 @@ impl ModelDisk {
         Err(StoreError::Full(format!("the disk is full: {used} bytes are in use")))
     }
 
-    fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
+    pub fn apply(&mut self, op: StoreOp) -> Result<(), StoreError> {
         if let StoreOp::Sync { directory } = &op {
             self.synced.copy_directory(&self.visible, directory);
             self.dirty.retain(|op| !op.affects(directory));

@@ -80,15 +80,19 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         return Ok(Served::Response(refuse_all(&ctx, &request, ErrorCode::UnknownServerError)));
     }
     let max_bytes = broker.settings.int("fetch.max.bytes");
+    let replica = match ctx.api_version {
+        15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
+        _ => (request.replica_id, -1),
+    };
+    if replica.0 >= 0 {
+        broker.apply_partition_changes();
+    }
     let name_of = |id| broker.image.topics.get(&id).map(|topic| topic.name.clone());
     let session = broker.sessions.begin(broker.now, &request, ctx.api_version, &name_of);
     let parked = ParkedFetch {
         session,
         read_committed: request.isolation_level == 1,
-        replica: match ctx.api_version {
-            15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
-            _ => (request.replica_id, -1),
-        },
+        replica,
         min_bytes: request.min_bytes.clamp(0, max_bytes) as u64,
         max_bytes: request.max_bytes.min(max_bytes),
         deadline: ctx.received_at + Duration::from_millis(request.max_wait_ms.max(0) as u64),
@@ -137,14 +141,15 @@ impl Broker {
                 self.parked.insert(request, Parked::Fetch(parked));
                 self.load(LoadFor::Request { request, ranges }, reads);
             }
-            ReadOutcome::Done { ids, results, bytes, is_urgent } => {
+            ReadOutcome::Done { ids, mut results, bytes, is_urgent } => {
+                self.report_corrupt_reads(&parked, &ids, &mut results);
                 if parked.replica.0 >= 0 && !std::mem::replace(&mut parked.has_recorded_progress, true) {
                     self.record_follower_progress(&parked, &ids, &results);
                 }
                 let is_done = parked.is_due
                     || is_urgent
                     || bytes >= parked.min_bytes
-                    || results.iter().all(|result| unknown_topic_rank(result) > 0);
+                    || (!parked.session.has_idle() && results.iter().all(|result| unknown_topic_rank(result) > 0));
                 if is_done {
                     self.cancel_timer(parked.deadline, Timer::Request(request));
                     self.send_fetch_response(&parked, results);
@@ -163,6 +168,22 @@ impl Broker {
                     self.set_timer(parked.deadline, Timer::Request(request));
                     self.parked.insert(request, Parked::Fetch(parked));
                 }
+            }
+        }
+    }
+
+    fn report_corrupt_reads(
+        &mut self,
+        parked: &ParkedFetch,
+        ids: &[Option<PartitionId>],
+        results: &mut [FetchedPartition],
+    ) {
+        for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
+            let Some(id) = id.filter(|_| result.error == ErrorCode::CorruptMessage) else { continue };
+            self.report_damage(id, requested.fetch_offset);
+            // Consumers retry after this error, and another replica may lead by then.
+            if self.replicas.get(id).is_some_and(|partition| partition.is_replicated) {
+                result.error = ErrorCode::KafkaStorageError;
             }
         }
     }
@@ -188,9 +209,14 @@ impl Broker {
     pub(crate) fn retry_fetch(&mut self, request: RequestId) {
         if let Some(Parked::Fetch(parked)) = self.parked.get(&request)
             && !parked.is_loading
-            && let Some(Parked::Fetch(parked)) = self.parked.remove(&request)
+            && let Some(Parked::Fetch(mut parked)) = self.parked.remove(&request)
         {
             self.unregister_fetch(&parked);
+            if parked.session.has_idle() {
+                self.apply_partition_changes();
+                let name_of = |id| self.image.topics.get(&id).map(|topic| topic.name.clone());
+                self.sessions.refresh(&mut parked.session, &name_of);
+            }
             self.try_fetch(parked);
         }
     }
@@ -253,7 +279,8 @@ impl Broker {
 
     /// Returns the followers' fetches that wait for a partition.
     pub(crate) fn follower_fetches_of(&self, id: PartitionId) -> Vec<RequestId> {
-        let is_waiting = |parked: &Parked| matches!(parked, Parked::Fetch(fetch) if fetch.waits_for.contains(&id));
+        let waits = |fetch: &ParkedFetch| self.sessions.contains(&fetch.session, id) || fetch.waits_for.contains(&id);
+        let is_waiting = |parked: &Parked| matches!(parked, Parked::Fetch(fetch) if waits(fetch));
         let requests = self.follower_fetches.iter().copied();
         requests.filter(|request| self.parked.get(request).is_some_and(is_waiting)).collect()
     }
@@ -487,6 +514,10 @@ fn read_partition(
             result.aborted_transactions = None;
             return Ok((result, 0));
         }
+    }
+    // A consumer must not skip records that another replica may have.
+    if !is_follower && partition.is_replicated && log.gaps().iter().any(|gap| gap.contains(&requested.fetch_offset)) {
+        return refuse(ErrorCode::KafkaStorageError);
     }
     let limit = remaining_bytes.min(requested.max_bytes);
     if limit < 0 && (log.start_offset()..end).contains(&requested.fetch_offset) {

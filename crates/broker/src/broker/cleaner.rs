@@ -146,6 +146,9 @@ impl Broker {
             Ok(CleanStep::Done(cleaned)) => self.finish_cleaning(round.id, cleaned),
             Err(error) => {
                 self.cleaner.uncleanable.insert(round.id);
+                if error.is_file_damaged {
+                    self.report_damage(round.id, error.segment);
+                }
                 let reason = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
                 self.abandon_cleaning(round, &reason);
             }
@@ -237,6 +240,11 @@ impl Broker {
             self.write_cleaner_checkpoint();
         }
         self.release_deferred_loads();
+    }
+
+    /// The offset up to which the log in this directory has been compacted.
+    pub(super) fn cleaned_to(&self, name: &str) -> i64 {
+        self.cleaner.checkpoint.get(name).unwrap_or(0)
     }
 
     fn write_cleaner_checkpoint(&mut self) {

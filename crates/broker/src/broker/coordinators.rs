@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::ReadRange;
-use shore_log::{AppendError, Appended, Read, VerificationGuard};
+use shore_log::{AppendError, Appended, Read, ReadError, VerificationGuard};
 use shore_wire::batch::{BatchBuilder, BatchOptions, BatchView, ControlKind, batches};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
@@ -131,6 +131,13 @@ impl Broker {
                 Ok(Read::Ready { .. }) => break,
                 Err(error) => {
                     self.log_line(format!("cannot load {}-{partition}: {error:?}", coordinator.topic()));
+                    if matches!(error, ReadError::Corrupt { .. }) {
+                        self.report_damage(load.id, load.next_offset);
+                    }
+                    // Clients retry until the next leader has loaded the complete state.
+                    if self.has_unreported_damage(load.id) {
+                        return;
+                    }
                     break;
                 }
             }

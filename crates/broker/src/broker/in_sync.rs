@@ -12,7 +12,8 @@ use super::{Broker, Purpose, Timer};
 use crate::api::{from_wire, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::image::MetadataImage;
-use crate::replica::leader::IsrContext;
+use crate::replica::leader::{IsrContext, Leadership};
+use crate::replica::session::Followed;
 use crate::replica::{Partition, PartitionId};
 
 const ALTER_PARTITION_VERSION: i16 = 3;
@@ -56,19 +57,36 @@ impl Broker {
         }
     }
 
+    /// Decides for each follower whether its fetches have to read a partition that may have changed.
+    pub(super) fn update_idle_followers(&mut self, id: PartitionId) {
+        let replicas = &mut self.replicas;
+        self.sessions.update_idle(id, |followed| {
+            if replicas.get(id).is_some_and(|partition| is_idle(partition, &followed)) {
+                return true;
+            }
+            if let Some(at) = followed.idle_fetch
+                && let Some(leadership) = replicas.get_mut_in_memory(id).and_then(Partition::leadership_mut)
+            {
+                leadership.record_idle_fetch(followed.follower, followed.requested.fetch_offset, at);
+            }
+            false
+        });
+    }
+
     /// Removes lagging followers from the ISRs. Runs periodically.
     pub(super) fn shrink_isrs(&mut self) {
+        self.apply_partition_changes();
         let conditions = self.conditions(&self.image);
-        let mut has_followers = false;
+        let has_followers = self.replicas.iter().filter_map(Partition::leadership).any(Leadership::has_followers);
+        let is_lagging = |partition: &&Partition| {
+            let end = partition.log.durable_end();
+            partition.leadership().is_some_and(|leadership| leadership.has_lagging_replica(end, &conditions))
+        };
         let mut has_changed = false;
-        for id in self.replicas.ids_after(None).collect::<Vec<_>>() {
+        for id in self.replicas.iter().filter(is_lagging).map(|partition| partition.id).collect::<Vec<_>>() {
             let Some(partition) = self.replicas.get_mut_in_memory(id) else { continue };
             let end = partition.log.durable_end();
-            let Some(leadership) = partition.leadership_mut().filter(|leadership| leadership.has_followers()) else {
-                continue;
-            };
-            has_followers = true;
-            has_changed |= leadership.maybe_shrink_isr(end, &conditions);
+            has_changed |= partition.leadership_mut().is_some_and(|leader| leader.maybe_shrink_isr(end, &conditions));
         }
         if has_changed {
             self.send_alter_partition();
@@ -159,4 +177,13 @@ impl Broker {
         }
         self.send_alter_partition();
     }
+}
+
+/// Whether a follower's fetch of a partition would tell neither side anything new.
+fn is_idle(partition: &Partition, Followed { follower, requested, sent, .. }: &Followed<'_>) -> bool {
+    let (log, offset) = (&partition.log, requested.fetch_offset);
+    requested.current_leader_epoch == partition.leader_epoch
+        && (log.durable_end(), log.high_watermark()) == (offset, offset)
+        && *sent == (offset, log.start_offset())
+        && partition.leadership().is_some_and(|leader| leader.is_settled(*follower, offset, requested.log_start_offset))
 }

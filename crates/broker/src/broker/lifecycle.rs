@@ -93,7 +93,7 @@ impl Broker {
             Some(ErrorCode::None) => {
                 self.duplicate_since = None;
                 self.lifecycle = Lifecycle::CatchingUp { epoch: response.broker_epoch };
-                return self.heartbeat();
+                return self.continue_catching_up();
             }
             Some(ErrorCode::InconsistentClusterId) => {
                 "the controller belongs to another cluster; start the broker with an empty directory".to_owned()
@@ -122,6 +122,17 @@ impl Broker {
         self.now >= *self.duplicate_since.get_or_insert(self.now) + timeout
     }
 
+    /// Opens the partitions once the image contains the registration, and reports the progress to the controller.
+    pub(super) fn continue_catching_up(&mut self) {
+        let Lifecycle::CatchingUp { epoch } = self.lifecycle else { return };
+        if self.image_end > epoch && !std::mem::replace(&mut self.has_caught_up, true) {
+            self.apply_image();
+        }
+        // The registration may have interrupted a repair.
+        self.repair_replicas();
+        self.heartbeat();
+    }
+
     pub(super) fn heartbeat(&mut self) {
         let Some(epoch) = self.lifecycle.epoch() else { return };
         let mut request = BrokerHeartbeatRequest::default();
@@ -129,7 +140,8 @@ impl Broker {
         request.broker_epoch = epoch;
         request.current_metadata_offset = self.image_end - 1;
         let is_catching_up = matches!(self.lifecycle, Lifecycle::CatchingUp { .. });
-        let is_behind = is_catching_up && (!self.opening.is_empty() || self.image_end <= epoch);
+        let is_behind =
+            is_catching_up && (!self.opening.is_empty() || self.image_end <= epoch || self.has_any_unreported_damage());
         // The only live broker stays unfenced while its store fails, so that clients can still read.
         let can_be_replaced = self.image.live_brokers().any(|(id, _)| id != self.id());
         request.want_fence = is_behind || (self.is_store_failing && can_be_replaced);
@@ -183,6 +195,11 @@ impl Broker {
             }
             clean_epoch => self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch }),
         }
+    }
+
+    /// Whether some logs may still be as a crash has left them.
+    pub fn has_unrecovered_logs(&self) -> bool {
+        self.clean_epoch < 0 && !(self.has_caught_up && self.opening.is_empty())
     }
 
     /// Writes the state that recovery would otherwise compute from the records.

@@ -6,18 +6,21 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::{FileName, StoreOp};
-use shore_log::{LogConfig, Recovery};
+use shore_log::{Expected, LogConfig, Recovery};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
 
-use super::{Broker, BrokerOutput, Lifecycle, LoadFor, Parked, Timer};
+use super::{Broker, BrokerOutput, LoadFor, Parked, Timer};
 use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{log_config, topic_config, topic_value};
 use crate::event::Event;
 use crate::image::MetadataImage;
 use crate::quorum::apply_batches;
 use crate::replica::{Partition, PartitionId, Waiter, directory_name};
+
+/// How many logs are recovered at a time. Each of them loads up to a megabyte.
+const MAX_RECOVERIES: usize = 64;
 
 impl Broker {
     /// Applies the next batches of the metadata log to the image, then updates the broker's partitions and configs.
@@ -48,9 +51,7 @@ impl Broker {
             self.resume_after_creation();
         }
         self.finish_deletions();
-        if matches!(self.lifecycle, Lifecycle::CatchingUp { .. }) {
-            self.heartbeat();
-        }
+        self.continue_catching_up();
     }
 
     /// Applies the broker's dynamic configs, and opens and configures all partitions.
@@ -65,7 +66,7 @@ impl Broker {
     /// Opens, configures and leads the broker's partitions of a topic according to the metadata image.
     fn reconcile(&mut self, topic_id: Uuid) {
         let image = self.image.clone();
-        let Some(topic) = image.topics.get(&topic_id) else { return };
+        let Some(topic) = image.topics.get(&topic_id).filter(|_| self.has_caught_up) else { return };
         let config = self.log_config(&topic.name);
         let is_new = self.replicas.of_topic(topic_id).next().is_none();
         let broker_id = self.id();
@@ -133,6 +134,7 @@ impl Broker {
         if is_replicated {
             self.schedule_high_watermarks();
         }
+        self.check_replica(id);
     }
 
     /// Completes the waiting fetches of followers, so that their next ones include a new partition.
@@ -149,7 +151,14 @@ impl Broker {
     fn open(&mut self, id: PartitionId, topic: &Arc<str>, config: LogConfig) -> bool {
         let name = directory_name(topic, id.partition);
         let dir = self.directory_of(topic, id.partition);
-        match self.unopened.remove(&name) {
+        let expected = Expected {
+            was_closed: self.clean_epoch >= 0 && !self.is_running(),
+            high_watermark: self.replicas.recorded_high_watermark(&name),
+            cleaned_to: self.cleaned_to(&name),
+        };
+        // A directory that had records at the shutdown and is gone is as damaged as one without its segments.
+        let has_vanished = expected.was_closed && expected.high_watermark > 0;
+        match self.unopened.remove(&name).or(has_vanished.then(Vec::new)) {
             None => {
                 self.reset_cleaning(id, &dir);
                 self.replicas.insert(Partition::create(topic.clone(), id, dir, config, self.wall));
@@ -157,7 +166,8 @@ impl Broker {
             }
             Some(files) => {
                 let start_offset = self.replicas.recorded_start_offset(&name);
-                self.opening.insert(id, Recovery::start(dir, config, start_offset, &files, self.wall));
+                self.opening
+                    .insert(id, Recovery::start(dir, config, start_offset, &files, self.wall).expecting(expected));
                 self.recover();
                 false
             }
@@ -166,31 +176,23 @@ impl Broker {
 
     /// Loads what the recoveries need next, and finishes those that are done.
     pub(super) fn recover(&mut self) {
-        // The number of reads of each partition, in the order of `reads`.
-        let mut counts = Vec::new();
-        let mut reads = Vec::new();
-        let done: Vec<PartitionId> = self
-            .opening
-            .iter()
-            .filter_map(|(&id, recovery)| {
-                let mut next_reads = recovery.next_reads();
+        while !self.is_recovering && !self.opening.is_empty() {
+            // The number of reads of each partition, in the order of `reads`.
+            let mut counts = Vec::new();
+            let mut reads = Vec::new();
+            for id in self.opening.keys().copied().take(MAX_RECOVERIES).collect::<Vec<_>>() {
+                let mut next_reads = self.opening[&id].next_reads();
                 if next_reads.is_empty() {
-                    return Some(id);
+                    self.finish_recovery(id);
+                } else {
+                    counts.push((id, next_reads.len()));
+                    reads.append(&mut next_reads);
                 }
-                counts.push((id, next_reads.len()));
-                reads.append(&mut next_reads);
-                None
-            })
-            .collect();
-        for id in done {
-            self.finish_recovery(id);
-        }
-        if !reads.is_empty() && !self.is_recovering {
-            self.is_recovering = true;
-            self.load(LoadFor::Recovery(counts), reads);
-        }
-        if self.opening.is_empty() && matches!(self.lifecycle, Lifecycle::CatchingUp { .. }) {
-            self.heartbeat();
+            }
+            if !reads.is_empty() {
+                self.is_recovering = true;
+                self.load(LoadFor::Recovery(counts), reads);
+            }
         }
     }
 
@@ -204,6 +206,9 @@ impl Broker {
             }
         }
         self.recover();
+        if self.opening.is_empty() {
+            self.continue_catching_up();
+        }
     }
 
     /// Schedules another attempt after the files could not be read.
@@ -217,24 +222,27 @@ impl Broker {
         let Some(recovery) = self.opening.remove(&id) else { return };
         let Some(topic) = self.image.topics.get(&id.topic) else { return };
         let name = topic.name.clone();
+        let is_truncation = recovery.is_truncation();
         let (log, report) = recovery.finish();
-        if report.truncated_bytes > 0 {
-            self.log_line(format!(
-                "{}: removed {} bytes of an incomplete write",
-                log.directory(),
-                report.truncated_bytes
-            ));
+        if report.truncated_bytes > 0 && !is_truncation {
+            let (directory, bytes) = (log.directory(), report.truncated_bytes);
+            self.log_line(format!("{directory}: removed {bytes} bytes of an incomplete or damaged write"));
         }
         if log.topic_id().is_some_and(|found| found != id.topic) {
             // The files belong to a deleted topic of the same name.
             let dir = log.directory().clone();
             self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory: dir.clone() }));
             let config = log.config().clone();
+            self.replicas.record_high_watermark(dir.base_name(), None);
             self.reset_cleaning(id, &dir);
             self.replicas.insert(Partition::create(name.clone(), id, dir, config, self.wall));
         } else {
             let high_watermark = self.replicas.recorded_high_watermark(log.directory().base_name());
+            let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
+            let batch = report.damaged_batch.map(|offset| format!("the batch at offset {offset} has a wrong checksum"));
+            let problems: Vec<String> = gaps.chain(batch).collect();
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
+            problems.iter().for_each(|problem| self.log_damage(id, problem));
         }
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {
             self.wake_cleaner();
@@ -263,6 +271,7 @@ impl Broker {
         }
         let directory = self.directory_of(topic, id.partition);
         let partition = self.replicas.remove(id);
+        self.replicas.record_high_watermark(directory.base_name(), None);
         self.reset_cleaning(id, &directory);
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         if let Some(mut partition) = partition.map(Arc::unwrap_or_clone) {
@@ -317,6 +326,7 @@ impl Broker {
                 continue;
             }
             self.log_line(format!("deleting the directory {name}: it belongs to no topic"));
+            self.replicas.record_high_watermark(&name, None);
             let directory = self.node.directory.join(&name);
             self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         }

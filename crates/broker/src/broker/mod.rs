@@ -3,6 +3,7 @@
 //! - `lifecycle`, `metadata`: registration, heartbeats, and the partitions and configs that the metadata log describes
 //! - `outgoing`: requests to the controller and to brokers
 //! - `replication`, `in_sync`: the two sides of a partition with several replicas, follower and leader
+//! - `repair`: replicas that are damaged, or on a new disk
 //! - `serving`: the store replies that parked requests wait for
 //! - `coordinators`, `groups`, `transactions`, `verification`: what the two coordinators need from the broker
 //! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
@@ -16,6 +17,7 @@ mod lifecycle;
 mod loads;
 mod metadata;
 mod outgoing;
+mod repair;
 mod replication;
 mod retention;
 mod serving;
@@ -77,6 +79,10 @@ pub(crate) struct Broker {
     image_end: i64,
     metadata_transaction: metadata::MetadataTransaction,
     pub replicas: Replicas,
+    /// Whether the broker has applied the metadata log up to its registration. Until then it opens no partition: an
+    /// old image could make it delete the files of a newer topic with the same name, or lead in an old epoch.
+    has_caught_up: bool,
+    repairs: repair::Repairs,
     /// The files of partition directories that existed at the start, until their partitions are opened.
     unopened: BTreeMap<String, Vec<FileEntry>>,
     /// Partitions whose logs are being recovered.
@@ -177,6 +183,8 @@ pub(crate) enum Timer {
     Cleaner,
     /// Open partitions again after a failed load.
     Recovery,
+    /// Take the next steps for damaged replicas.
+    Repair,
     /// Continue fetches from leaders.
     Replication,
     /// Look for followers that have fallen behind.
@@ -286,6 +294,8 @@ impl Broker {
             image_end: base.next_offset,
             metadata_transaction: metadata::MetadataTransaction::default(),
             replicas: Replicas::new(node.directory.clone(), start_offsets, high_watermarks),
+            has_caught_up: false,
+            repairs: repair::Repairs::default(),
             unopened: partition_files,
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),
@@ -440,6 +450,7 @@ impl Broker {
             Timer::Deletion(_) => "deletion of old segments",
             Timer::Cleaner => "log cleaner",
             Timer::Recovery => "retry of opening partitions",
+            Timer::Repair => "repair of damaged replicas",
             Timer::Replication => "fetch from a leader",
             Timer::InSyncReplicas => "check of followers",
             Timer::AlterPartition => "retry of a change of in-sync replicas",
@@ -462,6 +473,7 @@ impl Broker {
                     self.retry_reopening();
                     self.recover();
                 }
+                Timer::Repair => self.repair_replicas(),
                 Timer::Replication => self.continue_fetches(),
                 Timer::InSyncReplicas => self.shrink_isrs(),
                 Timer::AlterPartition => self.send_alter_partition(),

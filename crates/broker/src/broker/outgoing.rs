@@ -52,6 +52,8 @@ pub(crate) enum Purpose {
     InSyncReplicas {
         changed: BTreeMap<PartitionId, (i32, i32)>,
     },
+    /// An AssignReplicasToDirs request.
+    DirectoryAssignment,
     /// Partitions that the transaction coordinator verifies.
     Verification {
         coordinator: i32,
@@ -145,6 +147,7 @@ impl Broker {
             Purpose::Quorum(_) => {}
             Purpose::Registration => self.handle_registration(decode(version, response)),
             Purpose::Heartbeat => self.handle_heartbeat_response(decode(version, response)),
+            Purpose::DirectoryAssignment => self.handle_assignment_response(),
             Purpose::ProducerIds => self.handle_producer_ids(decode(version, response)),
             Purpose::AutoCreation { topics } => self.handle_created_topics(decode(version, response), &topics),
             Purpose::Markers { leader, markers } => {

@@ -3,7 +3,7 @@
 //! One fetch to each leader is in flight. The next one follows when the fetched records are stored, because the leader
 //! treats everything before the fetch offsets as stored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use shore_base::{Duration, Instant};
@@ -53,8 +53,18 @@ impl ReplicationConfig {
 pub(super) struct Fetcher {
     /// The partitions to fetch, each with the earliest time of its next fetch.
     partitions: BTreeMap<PartitionId, Instant>,
+    /// The partitions that the next fetch has to look at: those that may differ from the session, and paused ones.
+    changed: BTreeSet<PartitionId>,
     session: Session,
     is_in_flight: bool,
+}
+
+impl Fetcher {
+    /// Makes the next fetch a full one, which replaces the session.
+    fn reset_session(&mut self) {
+        self.session = Session { id: self.session.id, ..Session::default() };
+        self.changed = self.partitions.keys().copied().collect();
+    }
 }
 
 /// The fetch session at the leader. Requests contain only what has changed since the last one.
@@ -62,16 +72,10 @@ pub(super) struct Fetcher {
 struct Session {
     /// 0 if there is no session.
     id: i32,
+    /// 0 if the next fetch is a full one.
     epoch: i32,
-    /// What the leader knows of each partition, sorted by id.
-    partitions: Vec<(PartitionId, Position)>,
-}
-
-impl Session {
-    fn position(&self, id: PartitionId) -> Option<Position> {
-        let found = self.partitions.binary_search_by_key(&id, |(id, _)| *id);
-        found.ok().map(|index| self.partitions[index].1)
-    }
+    /// What the leader knows of each partition.
+    partitions: BTreeMap<PartitionId, Position>,
 }
 
 /// A follower's fetch position.
@@ -110,13 +114,25 @@ impl Broker {
         else {
             return;
         };
-        self.fetchers.entry(leader).or_default().partitions.insert(id, self.now);
+        let fetcher = self.fetchers.entry(leader).or_default();
+        fetcher.partitions.insert(id, self.now);
+        fetcher.changed.insert(id);
         self.fetch_from(leader);
     }
 
     pub(super) fn stop_following(&mut self, id: PartitionId) {
         for fetcher in self.fetchers.values_mut() {
-            fetcher.partitions.remove(&id);
+            fetcher.changed.extend(fetcher.partitions.remove(&id).map(|_| id));
+        }
+    }
+
+    /// Tells both sides of replication about the partitions that may have changed.
+    pub(crate) fn apply_partition_changes(&mut self) {
+        for id in self.replicas.take_changed() {
+            self.update_idle_followers(id);
+            for fetcher in self.fetchers.values_mut().filter(|fetcher| fetcher.partitions.contains_key(&id)) {
+                fetcher.changed.insert(id);
+            }
         }
     }
 
@@ -129,24 +145,24 @@ impl Broker {
 
     /// Sends the next fetch to a leader, unless one is in flight or there are records to store.
     fn fetch_from(&mut self, leader: i32) {
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
-        if fetcher.is_in_flight {
+        if self.fetchers.get(&leader).is_none_or(|fetcher| fetcher.is_in_flight) {
             return;
         }
-        let now = self.now;
-        let mut positions: Vec<(PartitionId, Position)> = Vec::with_capacity(fetcher.partitions.len());
-        for (&id, &from) in &fetcher.partitions {
-            let Some(partition) = self.replicas.get(id) else { continue };
-            // The leader treats everything before the fetch offset as stored, so wait until it is. This includes
-            // records from an earlier leader.
-            if partition.log.durable_end() != partition.log.end_offset() {
-                return;
-            }
-            if from <= now {
-                positions.push((id, Position::of(partition)));
-            }
+        self.apply_partition_changes();
+        let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
+        // The leader treats everything before the fetch offset as stored, so wait until it is. This includes records
+        // from an earlier leader.
+        let is_storing = |partition: &Partition| partition.log.durable_end() != partition.log.end_offset();
+        let mut followed = fetcher.changed.iter().filter(|id| fetcher.partitions.contains_key(id));
+        if followed.any(|&id| self.replicas.get(id).is_some_and(is_storing)) {
+            return;
         }
-        if positions.is_empty() {
+        let (now, config) = (self.now, self.replication);
+        let is_paused = |id: PartitionId, from: Instant| from > now || self.replicas.get(id).is_none();
+        let followed = fetcher.changed.iter().filter_map(|id| fetcher.partitions.get_key_value(id));
+        let paused: BTreeSet<PartitionId> =
+            followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect();
+        if paused.len() == fetcher.partitions.len() {
             if let Some(&next) = fetcher.partitions.values().filter(|from| **from > now).min() {
                 self.set_timer(next, Timer::Replication);
             } else if fetcher.partitions.is_empty() {
@@ -154,27 +170,20 @@ impl Broker {
             }
             return;
         }
-        fetcher.is_in_flight = true;
-        if fetcher.session.id == 0 {
-            fetcher.session.partitions.clear();
-        }
-        let config = self.replication;
         let mut request = FetchRequest::default();
         request.session_id = fetcher.session.id;
         request.session_epoch = fetcher.session.epoch;
-        let mut add_forgotten = |(id, _): &(PartitionId, Position)| {
-            let mut topic = ForgottenTopic::default();
-            topic.topic_id = to_wire(id.topic);
-            topic.partitions = vec![id.partition];
-            request.forgotten_topics_data.push(topic);
-        };
-        // Both lists are sorted by id.
-        let mut previous = fetcher.session.partitions.iter().peekable();
-        for &(id, position) in &positions {
-            while let Some(removed) = previous.next_if(|(other, _)| *other < id) {
-                add_forgotten(removed);
-            }
-            if previous.next_if(|(other, _)| *other == id).is_some_and(|(_, last)| *last == position) {
+        for id in std::mem::replace(&mut fetcher.changed, paused) {
+            let is_fetched = fetcher.partitions.contains_key(&id) && !fetcher.changed.contains(&id);
+            let Some(position) = self.replicas.get(id).filter(|_| is_fetched).map(Position::of) else {
+                if fetcher.session.partitions.remove(&id).is_some() {
+                    let topic = request.forgotten_topics_data.push_mut(ForgottenTopic::default());
+                    topic.topic_id = to_wire(id.topic);
+                    topic.partitions = vec![id.partition];
+                }
+                continue;
+            };
+            if fetcher.session.partitions.insert(id, position) == Some(position) {
                 continue;
             }
             let mut partition = FetchPartition::default();
@@ -194,8 +203,7 @@ impl Broker {
                 }
             }
         }
-        previous.for_each(add_forgotten);
-        fetcher.session.partitions = positions;
+        fetcher.is_in_flight = true;
         let mut replica = ReplicaState::default();
         replica.replica_id = self.id();
         replica.replica_epoch = self.epoch().unwrap_or(-1);
@@ -215,7 +223,7 @@ impl Broker {
             let has_lost_session = [ErrorCode::FetchSessionIdNotFound, ErrorCode::InvalidFetchSessionEpoch]
                 .into_iter()
                 .any(|lost| error == Some(lost.code()));
-            fetcher.session = Session::default();
+            fetcher.reset_session();
             if !has_lost_session {
                 let from = self.now + self.replication.backoff;
                 fetcher.partitions.values_mut().for_each(|at| *at = from);
@@ -226,13 +234,13 @@ impl Broker {
         session.id = response.session_id;
         session.epoch = if session.id == 0 { 0 } else { session.epoch.checked_add(1).unwrap_or(1) };
         // The results refer to the positions that were sent. Handling them sends no fetch.
-        let sent = std::mem::take(&mut fetcher.session);
-        let mut keeps_session = true;
+        let sent = std::mem::take(&mut session.partitions);
+        let mut keeps_session = session.id != 0;
         for topic in response.responses {
             for partition in topic.partitions {
                 let id = PartitionId { topic: from_wire(topic.topic_id), partition: partition.partition_index };
                 let is_current = |partition: &Partition| {
-                    let position = sent.position(id).map(|position| (position.leader_epoch, position.offset));
+                    let position = sent.get(&id).map(|position| (position.leader_epoch, position.offset));
                     partition.leader_id == leader
                         && position == Some((partition.leader_epoch, partition.log.end_offset()))
                 };
@@ -245,10 +253,10 @@ impl Broker {
         }
         // Within a session, the leader does not repeat a high watermark. So start a new session after a stale result or
         // a diverging epoch.
-        if let Some(fetcher) = self.fetchers.get_mut(&leader)
-            && keeps_session
-        {
-            fetcher.session = sent;
+        match self.fetchers.get_mut(&leader) {
+            Some(fetcher) if keeps_session => fetcher.session.partitions = sent,
+            Some(fetcher) => fetcher.reset_session(),
+            None => {}
         }
         self.fetch_from(leader);
     }
@@ -274,8 +282,11 @@ impl Broker {
 
     fn delay_fetch(&mut self, leader: i32, id: PartitionId, backoff: Duration) {
         let from = self.now + backoff;
-        if let Some(at) = self.fetchers.get_mut(&leader).and_then(|fetcher| fetcher.partitions.get_mut(&id)) {
+        if let Some(fetcher) = self.fetchers.get_mut(&leader)
+            && let Some(at) = fetcher.partitions.get_mut(&id)
+        {
             *at = from;
+            fetcher.changed.insert(id);
         }
     }
 
@@ -370,7 +381,7 @@ impl Broker {
     }
 
     /// Closes a log, and opens it again without the records outside `offsets`.
-    fn reopen(&mut self, id: PartitionId, offsets: Range<i64>) {
+    pub(super) fn reopen(&mut self, id: PartitionId, offsets: Range<i64>) {
         let Some(partition) = self.replicas.remove(id) else { return };
         let directory = partition.log.directory().clone();
         self.log_line(format!(
@@ -378,7 +389,8 @@ impl Broker {
             partition.log.end_offset(),
             offsets.end.max(offsets.start)
         ));
-        self.replicas.record_high_watermark(directory.base_name(), partition.log.high_watermark());
+        self.replicas
+            .record_high_watermark(directory.base_name(), Some(partition.log.high_watermark().min(offsets.end)));
         self.reset_cleaning(id, &directory);
         self.reopening.insert(id, offsets);
         self.outputs.push_back(BrokerOutput::List { id, directory });

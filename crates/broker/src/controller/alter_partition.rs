@@ -9,6 +9,7 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 use super::partition_change::Election;
 use super::{Controller, STORAGE_ERROR};
 use crate::api::from_wire;
+use crate::image::{LOST_DIRECTORY, assigned_directory};
 use crate::reply::ReplyTo;
 
 const RECOVERED: i8 = 0;
@@ -106,13 +107,16 @@ impl Controller {
             _ if is_recovering && (isr.len() > 1 || old.leader_recovery_state == RECOVERED) => {
                 Err(ErrorCode::InvalidRequest)
             }
-            _ if !isr.iter().all(|state| self.is_eligible(state)) => Err(ErrorCode::IneligibleReplica),
+            _ if !isr.iter().all(|state| self.is_eligible(old, state)) => Err(ErrorCode::IneligibleReplica),
             _ => Ok(()),
         }
     }
 
     /// Whether a broker can be an in-sync replica. An epoch of -1 is not checked.
-    fn is_eligible(&self, state: &BrokerState) -> bool {
+    fn is_eligible(&self, partition: &PartitionRecord, state: &BrokerState) -> bool {
+        if assigned_directory(partition, state.broker_id) == Some(LOST_DIRECTORY) {
+            return false;
+        }
         let broker = self.image.brokers.get(&state.broker_id).filter(|_| self.image.is_active(state.broker_id));
         broker.is_some_and(|broker| state.broker_epoch == -1 || state.broker_epoch == broker.epoch)
     }

@@ -18,10 +18,8 @@ use super::partition_change::{Election, PartitionChange};
 use super::{Controller, STORAGE_ERROR};
 use crate::api::{from_wire, text};
 use crate::features::METADATA_VERSION;
+use crate::image::{LOST_DIRECTORY, assigned_directory, is_reserved_directory};
 use crate::reply::ReplyTo;
-
-/// Kafka reserves the directory ids below this one for special values such as "lost" and "unassigned".
-const RESERVED_DIRECTORY_IDS: u128 = 100;
 
 /// What the controller knows from the heartbeats of a broker. It is not replicated, so a new active controller starts
 /// without it.
@@ -125,7 +123,7 @@ impl Controller {
     fn has_valid_directories(&self, request: &BrokerRegistrationRequest) -> bool {
         let others = self.image.brokers.iter().filter(|(id, _)| **id != request.broker_id);
         let mut used_ids: BTreeSet<Uuid> = others.flat_map(|(_, other)| other.log_dirs.iter().copied()).collect();
-        let is_free = |id: Uuid| u128::from_be_bytes(id.0) >= RESERVED_DIRECTORY_IDS && used_ids.insert(id);
+        let is_free = |id: Uuid| !is_reserved_directory(id) && used_ids.insert(id);
         !request.log_dirs.is_empty() && request.log_dirs.iter().copied().map(from_wire).all(is_free)
     }
 
@@ -312,10 +310,20 @@ impl Controller {
     /// Returns the record for a change, if anything changes.
     pub(super) fn change_record(
         &self,
-        change: PartitionChange<'_>,
+        mut change: PartitionChange<'_>,
         is_live: &dyn Fn(i32) -> bool,
     ) -> Option<MetadataRecord> {
-        change.record(is_live, &|id| self.image.directory_of(id)).map(MetadataRecord::PartitionChange)
+        let (old, new_directory) = (change.old, change.new_directory);
+        let directory = |id: i32| match new_directory {
+            Some((replica, directory)) if replica == id => Some(directory),
+            _ => assigned_directory(old, id),
+        };
+        let is_lost = |id: i32| directory(id) == Some(LOST_DIRECTORY);
+        let is_replaced = |id: i32| !is_lost(id) && directory(id).is_some_and(|old| !self.image.has_directory(id, old));
+        change.replaced_replicas = old.replicas.iter().copied().filter(|&id| is_replaced(id)).collect();
+        change
+            .record(&|id| is_live(id) && !is_lost(id), &|id| self.image.directory_of(id))
+            .map(MetadataRecord::PartitionChange)
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {

@@ -12,6 +12,7 @@ mod brokers;
 mod create_partitions;
 mod create_topics;
 mod delete_topics;
+mod directories;
 mod elections;
 mod partition_change;
 mod placement;
@@ -250,6 +251,7 @@ impl Controller {
             ApiKey::BrokerRegistration => self.register_broker(to, frame::decode_request(body, version)?),
             ApiKey::BrokerHeartbeat => self.broker_heartbeat(to, frame::decode_request(body, version)?),
             ApiKey::AllocateProducerIds => self.allocate_producer_ids(to, frame::decode_request(body, version)?),
+            ApiKey::AssignReplicasToDirs => self.assign_replicas_to_dirs(to, frame::decode_request(body, version)?),
             _ => return Err(DecodeError::UnknownApiKey(api.key())),
         }
         Ok(())

@@ -4,6 +4,8 @@
 use shore_base::Uuid;
 use shore_wire::records::metadata::{PartitionChangeRecord, PartitionRecord};
 
+use crate::image::assigned_directory;
+
 /// How a change elects a leader if the partition needs one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Election {
@@ -21,7 +23,7 @@ pub(super) const NO_LEADER: i32 = -1;
 
 /// The target state of a partition, initialized to its current state.
 pub(super) struct PartitionChange<'a> {
-    old: &'a PartitionRecord,
+    pub old: &'a PartitionRecord,
     pub isr: Vec<i32>,
     pub replicas: Vec<i32>,
     pub adding: Vec<i32>,
@@ -30,6 +32,10 @@ pub(super) struct PartitionChange<'a> {
     pub election: Election,
     /// A broker that was not shut down cleanly, and may have lost records.
     pub unclean_replica: Option<i32>,
+    /// Replicas whose brokers have a new disk, so that they have no records at all.
+    pub replaced_replicas: Vec<i32>,
+    /// A replica and its new log directory.
+    pub new_directory: Option<(i32, Uuid)>,
     /// `min.insync.replicas`, but at most the replication factor.
     pub min_isr: usize,
     /// Whether eligible leader replicas are enabled (KIP-966).
@@ -47,6 +53,8 @@ impl<'a> PartitionChange<'a> {
             recovery_state: old.leader_recovery_state,
             election: Election::Clean,
             unclean_replica: None,
+            replaced_replicas: Vec::new(),
+            new_directory: None,
             min_isr,
             has_elr,
         }
@@ -93,8 +101,11 @@ impl<'a> PartitionChange<'a> {
             record.isr = Some(self.isr);
         }
         record.last_known_elr = self.has_elr.then(|| last_known_leader(old, record.leader)).flatten();
-        let directories: Vec<Uuid> =
-            self.replicas.iter().map(|&replica| old_directory(old, replica, directory_of)).collect();
+        let directory = |&replica: &i32| match self.new_directory {
+            Some((moved, directory)) if moved == replica => directory,
+            _ => assigned_directory(old, replica).unwrap_or_else(|| directory_of(replica)),
+        };
+        let directories: Vec<Uuid> = self.replicas.iter().map(directory).collect();
         record.directories = (directories != old.directories).then_some(directories);
         record.replicas = (self.replicas != old.replicas).then_some(self.replicas);
         record.removing_replicas = (self.removing != old.removing_replicas).then_some(self.removing);
@@ -153,9 +164,16 @@ impl<'a> PartitionChange<'a> {
             && self.isr.is_empty()
             && eligible.is_empty()
             && let Some(&[last]) = self.old.last_known_elr.as_deref()
-            && is_live(last)
         {
-            return (last, true);
+            // No replica is known to be complete. The last leader has the most records, unless its disk is new. Then
+            // every replica with an old disk is better, and the election waits for one. Apache Kafka would elect the
+            // empty replica, and the others would delete their records.
+            let with_old_disk = without(&self.replicas, &self.replaced_replicas);
+            let is_last_best = with_old_disk.is_empty() || !self.replaced_replicas.contains(&last);
+            let candidates = if is_last_best { vec![last] } else { with_old_disk };
+            if let Some(leader) = candidates.into_iter().find(|&replica| is_live(replica)) {
+                return (leader, true);
+            }
         }
         let any = self.replicas.iter().find(|&&replica| is_live(replica));
         match any.filter(|_| self.election == Election::Unclean) {
@@ -177,11 +195,6 @@ fn last_known_leader(old: &PartitionRecord, new_leader: Option<i32>) -> Option<V
         0.. if has_last_known => Some(Vec::new()),
         _ => None,
     }
-}
-
-fn old_directory(old: &PartitionRecord, replica: i32, directory_of: &dyn Fn(i32) -> Uuid) -> Uuid {
-    let index = old.replicas.iter().position(|&id| id == replica);
-    index.and_then(|index| old.directories.get(index).copied()).unwrap_or_else(|| directory_of(replica))
 }
 
 #[cfg(test)]

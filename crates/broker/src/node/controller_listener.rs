@@ -45,6 +45,7 @@ const APIS: &[(ApiKey, Versions)] = &[
     api(ApiKey::BrokerHeartbeat, 0, 2),
     api(ApiKey::UnregisterBroker, 0, 0),
     api(ApiKey::AllocateProducerIds, 0, 0),
+    api(ApiKey::AssignReplicasToDirs, 0, 0),
 ];
 
 /// Serves a request. Returns how it ends, unless the quorum or the controller responds later.

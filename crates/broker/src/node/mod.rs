@@ -512,6 +512,7 @@ impl Node {
             *is_fenced = true;
             // The file of a clean shutdown promises that no record is lost, so it must not reach the disk before them.
             let sync = StoreOp::Sync { directory: self.config.directory.clone() };
+            let clean_epoch = clean_epoch.filter(|_| !machines.broker.iter().any(Broker::has_unrecovered_logs));
             let file = clean_epoch.map(|epoch| clean_shutdown_file(&self.config.directory, epoch));
             self.store.final_ops = [sync.clone()].into_iter().chain(file).chain([sync]).collect();
             machines.broker.iter_mut().for_each(Broker::close_logs);

@@ -178,6 +178,27 @@ impl Leadership {
         true
     }
 
+    /// Records that a follower has fetched at `offset`, the end of the log, until `at` while the partition was idle.
+    pub fn record_idle_fetch(&mut self, replica: i32, offset: i64, at: Instant) {
+        if let Some(follower) = self.followers.get_mut(&replica).filter(|follower| follower.end_offset == offset) {
+            follower.fetched_at = follower.fetched_at.max(at);
+            follower.caught_up_at = follower.caught_up_at.max(Some(at));
+        }
+    }
+
+    /// Whether another fetch of a follower with these offsets would change nothing but the time of its last fetch.
+    pub fn is_settled(&self, replica: i32, offset: i64, log_start: i64) -> bool {
+        let has_recorded = |follower: &Follower| (follower.end_offset, follower.log_start) == (offset, log_start);
+        self.pending.is_none() && self.isr.contains(&replica) && self.followers.get(&replica).is_some_and(has_recorded)
+    }
+
+    /// Whether an in-sync replica is no longer caught up.
+    pub fn has_lagging_replica(&self, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
+        self.followers
+            .iter()
+            .any(|(id, follower)| self.isr.contains(id) && !follower.is_caught_up(leader_end, conditions))
+    }
+
     /// Records a follower's log start offset. Returns whether that has changed.
     pub fn record_log_start(&mut self, replica: i32, start: i64) -> bool {
         let follower = self.followers.get_mut(&replica).filter(|follower| follower.log_start != start);

@@ -22,8 +22,12 @@ pub(crate) struct Replicas {
     partitions: BTreeMap<Uuid, BTreeMap<i32, Arc<Partition>>>,
     /// Partitions with changes that are not yet part of a store call.
     dirty: BTreeSet<PartitionId>,
+    /// Partitions with several replicas that may have changed since [`Replicas::take_changed`].
+    changed: BTreeSet<PartitionId>,
     /// The high watermarks of partitions with several replicas, as stored in `replication-offset-checkpoint`.
     high_watermarks: OffsetCheckpoint,
+    /// Whether `high_watermarks` differs from the file.
+    has_unsaved_high_watermarks: bool,
     /// The start offsets of logs that start within a segment, for the file `log-start-offset-checkpoint`.
     start_offsets: OffsetCheckpoint,
     /// Whether `start_offsets` differs from the file.
@@ -33,7 +37,16 @@ pub(crate) struct Replicas {
 impl Replicas {
     pub fn new(directory: FileName, start_offsets: OffsetCheckpoint, high_watermarks: OffsetCheckpoint) -> Self {
         let (partitions, dirty) = (BTreeMap::new(), BTreeSet::new());
-        Self { directory, partitions, dirty, high_watermarks, start_offsets, has_unsaved_start_offsets: false }
+        Self {
+            directory,
+            partitions,
+            dirty,
+            changed: BTreeSet::new(),
+            high_watermarks,
+            has_unsaved_high_watermarks: false,
+            start_offsets,
+            has_unsaved_start_offsets: false,
+        }
     }
 
     /// Returns the last known high watermark of a partition.
@@ -41,13 +54,14 @@ impl Replicas {
         self.high_watermarks.get(name).unwrap_or(0)
     }
 
-    pub fn record_high_watermark(&mut self, name: &str, offset: i64) {
-        self.high_watermarks.set(name, Some(offset));
+    /// Sets or removes the high watermark of a partition that is not open.
+    pub fn record_high_watermark(&mut self, name: &str, offset: Option<i64>) {
+        self.has_unsaved_high_watermarks |= self.high_watermarks.set(name, offset);
     }
 
     /// Returns the op that writes the high watermark checkpoint, if it has changed.
     pub fn save_high_watermarks(&mut self) -> Option<StoreOp> {
-        let mut has_changed = false;
+        let mut has_changed = std::mem::take(&mut self.has_unsaved_high_watermarks);
         for partition in self.partitions.values().flat_map(BTreeMap::values).filter(|partition| partition.is_replicated)
         {
             let (name, offset) = (partition.log.directory().base_name(), partition.log.high_watermark());
@@ -73,14 +87,24 @@ impl Replicas {
 
     /// Returns a partition for changes of its log. The next store call includes them.
     pub fn get_mut(&mut self, id: PartitionId) -> Option<&mut Partition> {
-        let partition = self.partitions.get_mut(&id.topic)?.get_mut(&id.partition)?;
+        self.get(id)?;
         self.dirty.insert(id);
-        Some(Arc::make_mut(partition))
+        self.get_mut_in_memory(id)
     }
 
     /// Returns a partition for changes that need no store call, such as waiting requests and cached records.
     pub fn get_mut_in_memory(&mut self, id: PartitionId) -> Option<&mut Partition> {
-        self.partitions.get_mut(&id.topic)?.get_mut(&id.partition).map(Arc::make_mut)
+        let partition = self.partitions.get_mut(&id.topic)?.get_mut(&id.partition)?;
+        if partition.is_replicated {
+            self.changed.insert(id);
+        }
+        Some(Arc::make_mut(partition))
+    }
+
+    /// Returns the replicated partitions that may have changed since the last call. Replication looks only at these, so
+    /// that idle partitions cost nothing.
+    pub fn take_changed(&mut self) -> BTreeSet<PartitionId> {
+        std::mem::take(&mut self.changed)
     }
 
     pub fn insert(&mut self, partition: Partition) {
@@ -96,9 +120,11 @@ impl Replicas {
         if of_topic.is_empty() {
             self.partitions.remove(&id.topic);
         }
+        if removed.is_replicated {
+            self.changed.insert(id);
+        }
         let name = removed.log.directory().base_name();
         self.has_unsaved_start_offsets |= self.start_offsets.set(name, None);
-        self.high_watermarks.set(name, None);
         Some(removed)
     }
 

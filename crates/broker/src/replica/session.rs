@@ -1,5 +1,8 @@
 //! Incremental fetch sessions (KIP-227). The first request of a session lists all partitions. Later requests have only
 //! changes, and later responses leave out partitions without changes.
+//!
+//! A follower fetches thousands of partitions, few of which change. So its session marks partitions as idle, and a
+//! fetch reads only the others.
 
 use std::sync::Arc;
 
@@ -7,6 +10,8 @@ use shore_base::{Duration, Instant, Random, Uuid};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::FetchRequest;
 use std::collections::{BTreeMap, BTreeSet};
+
+use super::PartitionId;
 
 /// From this version on, requests identify topics by id.
 const FIRST_VERSION_WITH_TOPIC_IDS: i16 = 13;
@@ -71,13 +76,16 @@ pub(crate) enum FetchContext {
     Full {
         requested: Vec<RequestedPartition>,
         uses_topic_ids: bool,
-        from_follower: bool,
+        follower: Option<i32>,
     },
     /// `epoch` is the expected epoch of the session when the response is sent.
     Incremental {
         session: i32,
         epoch: i32,
+        /// The partitions that are not idle, and their positions in the session.
         requested: Vec<RequestedPartition>,
+        positions: Vec<u64>,
+        has_idle: bool,
     },
     Refused(ErrorCode),
 }
@@ -91,6 +99,21 @@ impl FetchContext {
             Self::Refused(_) => &[],
         }
     }
+
+    /// Whether the fetch also covers idle partitions, which it does not read.
+    pub fn has_idle(&self) -> bool {
+        matches!(self, Self::Incremental { has_idle: true, .. })
+    }
+}
+
+/// What a follower's session knows about a partition.
+pub(crate) struct Followed<'a> {
+    pub follower: i32,
+    pub requested: &'a RequestedPartition,
+    /// The high watermark and the log start offset of the last response.
+    pub sent: (i64, i64),
+    /// If the partition is idle, the time of the last fetch. That fetch has not read it.
+    pub idle_fetch: Option<Instant>,
 }
 
 /// The head of a fetch response. With an error, the response has no partitions.
@@ -112,6 +135,8 @@ pub(crate) struct FetchSessions {
     /// Sessions by priority, lowest first: consumers before followers, small before large. Invariant: one entry per
     /// session.
     by_priority: BTreeSet<Priority>,
+    /// The sessions of followers.
+    of_followers: BTreeSet<i32>,
 }
 
 /// Whether the session belongs to a follower, its number of partitions, and its id.
@@ -119,7 +144,8 @@ type Priority = (bool, usize, i32);
 
 #[derive(Clone, Debug)]
 struct Session {
-    from_follower: bool,
+    /// `None` for a consumer.
+    follower: Option<i32>,
     uses_topic_ids: bool,
     created: Instant,
     last_used: Instant,
@@ -130,6 +156,8 @@ struct Session {
     partitions: BTreeMap<u64, Cached>,
     /// Invariant: one entry per partition.
     positions: BTreeMap<Key, u64>,
+    /// The positions of the partitions that are not idle.
+    active: BTreeSet<u64>,
     next_position: u64,
 }
 
@@ -143,7 +171,14 @@ struct Cached {
 
 impl FetchSessions {
     pub fn new(slots: usize, random: Random) -> Self {
-        Self { slots, random, sessions: BTreeMap::new(), by_use: BTreeSet::new(), by_priority: BTreeSet::new() }
+        Self {
+            slots,
+            random,
+            sessions: BTreeMap::new(),
+            by_use: BTreeSet::new(),
+            by_priority: BTreeSet::new(),
+            of_followers: BTreeSet::new(),
+        }
     }
 
     #[cfg(test)]
@@ -167,7 +202,7 @@ impl FetchSessions {
                 FetchContext::Sessionless { requested }
             } else {
                 let replica = if version >= 15 { request.replica_state.replica_id } else { request.replica_id };
-                FetchContext::Full { requested, uses_topic_ids, from_follower: replica >= 0 }
+                FetchContext::Full { requested, uses_topic_ids, follower: (replica >= 0).then_some(replica) }
             };
         }
         let Some(session) = self.sessions.get_mut(&request.session_id) else {
@@ -193,15 +228,47 @@ impl FetchSessions {
             return FetchContext::Sessionless { requested };
         }
         session.epoch = next_epoch(session.epoch);
-        let epoch = session.epoch;
-        let requested = session.partitions.values_mut().map(|Cached { requested, .. }| {
-            // The topic may be so new that this broker did not have it at the first request.
-            requested.topic.name = requested.topic.name.take().or_else(|| name_of(requested.topic.id));
-            requested.clone()
-        });
-        let requested = requested.collect();
+        let context = session.context(request.session_id, name_of);
         self.touch(now, request.session_id);
-        FetchContext::Incremental { session: request.session_id, epoch, requested }
+        context
+    }
+
+    /// Updates the partitions of a waiting fetch, because some may no longer be idle.
+    pub fn refresh(&mut self, context: &mut FetchContext, name_of: &dyn Fn(Uuid) -> Option<Arc<str>>) {
+        if let FetchContext::Incremental { session: id, epoch, has_idle: true, .. } = *context
+            && let Some(session) = self.sessions.get_mut(&id).filter(|session| session.epoch == epoch)
+        {
+            *context = session.context(id, name_of);
+        }
+    }
+
+    /// Lets `is_idle` decide for each follower that fetches a partition whether its fetches can skip it.
+    pub fn update_idle(&mut self, id: PartitionId, mut is_idle: impl FnMut(Followed<'_>) -> bool) {
+        for session in &self.of_followers {
+            let session = self.sessions.get_mut(session).expect("the session exists");
+            let (Some(position), Some(follower)) = (session.position(id), session.follower) else { continue };
+            let Cached { requested, high_watermark, log_start_offset } = &session.partitions[&position];
+            let idle_fetch = (!session.active.contains(&position)).then_some(session.last_used);
+            if is_idle(Followed { follower, requested, sent: (*high_watermark, *log_start_offset), idle_fetch }) {
+                session.active.remove(&position);
+            } else {
+                session.active.insert(position);
+            }
+        }
+    }
+
+    /// The time of the last fetch of a follower that has skipped a partition as idle.
+    pub fn idle_fetch(&self, id: PartitionId, follower: i32) -> Option<Instant> {
+        let sessions = self.of_followers.iter().map(|session| &self.sessions[session]);
+        let is_idle = |session: &&Session| session.position(id).is_some_and(|at| !session.active.contains(&at));
+        let of_follower = sessions.filter(|session| session.follower == Some(follower));
+        of_follower.filter(is_idle).map(|session| session.last_used).max()
+    }
+
+    /// Whether the session of a fetch has a partition that was requested by topic id, idle or not.
+    pub fn contains(&self, context: &FetchContext, id: PartitionId) -> bool {
+        let FetchContext::Incremental { session, .. } = context else { return false };
+        self.sessions.get(session).is_some_and(|session| session.position(id).is_some())
     }
 
     /// Returns the head of the response. `results` has one item per partition of the context, in the same order;
@@ -219,12 +286,12 @@ impl FetchSessions {
                 results.clear();
                 ResponseHead { session_id: NO_SESSION, error: *error }
             }
-            FetchContext::Full { requested, uses_topic_ids, from_follower } => {
+            FetchContext::Full { requested, uses_topic_ids, follower } => {
                 let partitions = requested.iter().zip(results.iter().map(state_of));
-                let session_id = self.open(now, partitions, requested.len(), *uses_topic_ids, *from_follower);
+                let session_id = self.open(now, partitions, requested.len(), *uses_topic_ids, *follower);
                 ResponseHead { session_id, error: ErrorCode::None }
             }
-            FetchContext::Incremental { session: id, epoch, .. } => {
+            FetchContext::Incremental { session: id, epoch, positions, .. } => {
                 let Some(session) = self.sessions.get_mut(id) else {
                     // The session was closed or evicted during the fetch. The response still includes records and
                     // errors.
@@ -235,7 +302,7 @@ impl FetchSessions {
                     results.clear();
                     return ResponseHead { session_id: *id, error: ErrorCode::InvalidFetchSessionEpoch };
                 }
-                session.finish(results, state_of);
+                session.finish(positions, results, state_of);
                 ResponseHead { session_id: *id, error: ErrorCode::None }
             }
         }
@@ -247,8 +314,9 @@ impl FetchSessions {
         partitions: impl Iterator<Item = (&'a RequestedPartition, PartitionState)>,
         size: usize,
         uses_topic_ids: bool,
-        from_follower: bool,
+        follower: Option<i32>,
     ) -> i32 {
+        let from_follower = follower.is_some();
         if self.sessions.len() >= self.slots && !self.evict(now, (from_follower, size, 0)) {
             return NO_SESSION;
         }
@@ -259,7 +327,7 @@ impl FetchSessions {
             }
         };
         let mut session = Session {
-            from_follower,
+            follower,
             uses_topic_ids,
             created: now,
             last_used: now,
@@ -267,6 +335,7 @@ impl FetchSessions {
             epoch: next_epoch(INITIAL_EPOCH),
             partitions: BTreeMap::new(),
             positions: BTreeMap::new(),
+            active: BTreeSet::new(),
             next_position: 0,
         };
         for (requested, state) in partitions {
@@ -279,6 +348,7 @@ impl FetchSessions {
         session.ranked_size = session.partitions.len();
         self.by_use.insert((now, id));
         self.by_priority.insert((from_follower, session.ranked_size, id));
+        self.of_followers.extend(follower.map(|_| id));
         self.sessions.insert(id, session);
         id
     }
@@ -293,7 +363,7 @@ impl FetchSessions {
         }
         let is_evictable = |session: &Session| {
             let is_old = now.since(session.created) > STALE_AFTER;
-            is_old || (new.0 && !session.from_follower)
+            is_old || (new.0 && session.follower.is_none())
         };
         let victim = self.by_priority.iter().find(|(_, _, id)| self.sessions.get(id).is_some_and(is_evictable));
         match victim {
@@ -308,25 +378,28 @@ impl FetchSessions {
     fn touch(&mut self, now: Instant, id: i32) {
         let Some(session) = self.sessions.get_mut(&id) else { return };
         self.by_use.remove(&(session.last_used, id));
-        self.by_priority.remove(&(session.from_follower, session.ranked_size, id));
+        self.by_priority.remove(&(session.follower.is_some(), session.ranked_size, id));
         session.last_used = now;
         session.ranked_size = session.partitions.len();
         self.by_use.insert((now, id));
-        self.by_priority.insert((session.from_follower, session.ranked_size, id));
+        self.by_priority.insert((session.follower.is_some(), session.ranked_size, id));
     }
 
     fn remove(&mut self, id: i32) {
         if let Some(session) = self.sessions.remove(&id) {
+            self.of_followers.remove(&id);
             self.by_use.remove(&(session.last_used, id));
-            self.by_priority.remove(&(session.from_follower, session.ranked_size, id));
+            self.by_priority.remove(&(session.follower.is_some(), session.ranked_size, id));
         }
     }
 }
 
 impl Session {
     fn update_request(&mut self, requested: &RequestedPartition) {
-        match self.positions.get(&requested.key()).and_then(|position| self.partitions.get_mut(position)) {
-            Some(cached) => {
+        match self.positions.get(&requested.key()) {
+            Some(position) => {
+                self.active.insert(*position);
+                let cached = self.partitions.get_mut(position).expect("each position has a partition");
                 cached.requested = RequestedPartition { topic: cached.requested.topic.clone(), ..requested.clone() }
             }
             None => self.add(Cached { requested: requested.clone(), high_watermark: -1, log_start_offset: -1 }),
@@ -336,7 +409,9 @@ impl Session {
     fn add(&mut self, cached: Cached) {
         if let Some(old) = self.positions.insert(cached.requested.key(), self.next_position) {
             self.partitions.remove(&old);
+            self.active.remove(&old);
         }
+        self.active.insert(self.next_position);
         self.partitions.insert(self.next_position, cached);
         self.next_position += 1;
     }
@@ -344,16 +419,37 @@ impl Session {
     fn remove_partition(&mut self, key: &Key) {
         if let Some(position) = self.positions.remove(key) {
             self.partitions.remove(&position);
+            self.active.remove(&position);
         }
     }
 
-    /// Stores the new states of all partitions, and removes the results that the response does not need. The partitions
-    /// are those of the request, because a later request would have changed the epoch.
-    fn finish<A>(&mut self, results: &mut Vec<A>, state_of: impl Fn(&A) -> PartitionState) {
-        let mut partitions = self.partitions.iter_mut();
+    /// Returns the context of a fetch that reads the partitions that are not idle.
+    fn context(&mut self, id: i32, name_of: &dyn Fn(Uuid) -> Option<Arc<str>>) -> FetchContext {
+        let positions: Vec<u64> = self.active.iter().copied().collect();
+        let requested = positions.iter().map(|position| {
+            let requested = &mut self.partitions.get_mut(position).expect("each position has a partition").requested;
+            // The topic may be so new that this broker did not have it at the first request.
+            requested.topic.name = requested.topic.name.take().or_else(|| name_of(requested.topic.id));
+            requested.clone()
+        });
+        let requested = requested.collect();
+        let has_idle = positions.len() < self.partitions.len();
+        FetchContext::Incremental { session: id, epoch: self.epoch, requested, positions, has_idle }
+    }
+
+    /// The position of a partition that was requested by topic id.
+    fn position(&self, id: PartitionId) -> Option<u64> {
+        self.positions.get(&(id.topic, None, id.partition)).copied()
+    }
+
+    /// Stores the new states of the partitions at `positions`, and removes the results that the response does not need.
+    /// The positions are still valid, because a later request would have changed the epoch.
+    fn finish<A>(&mut self, positions: &[u64], results: &mut Vec<A>, state_of: impl Fn(&A) -> PartitionState) {
+        let mut positions = positions.iter();
         let mut with_records = Vec::new();
         results.retain(|result| {
-            let (position, cached) = partitions.next().expect("each partition has one result");
+            let position = positions.next().expect("each partition has one result");
+            let cached = self.partitions.get_mut(position).expect("each position has a partition");
             let state = state_of(result);
             if state.has_records {
                 with_records.push(*position);
@@ -499,6 +595,25 @@ mod tests {
         assert_eq!(partitions(&context), [(0, 0), (1, 7), (2, 0)]);
         let (head, returned) = finish_fetch(&mut sessions, &context, |partition| (i64::from(partition == 2), false));
         assert_eq!((head.session_id, returned), (id, vec![2]));
+    }
+
+    #[test]
+    fn a_followers_fetch_reads_only_partitions_that_are_not_idle() {
+        let (mut sessions, topic) = (sessions(10), Uuid([7; 16]));
+        let fetch = |sessions: &mut FetchSessions, id, epoch, changed: &[(i32, i64)]| {
+            let mut request = request(id, epoch, changed, &[]);
+            request.replica_id = 2;
+            request.topics.iter_mut().for_each(|requested| requested.topic_id = to_wire(topic));
+            let context = sessions.begin(Instant::ZERO, &request, FIRST_VERSION_WITH_TOPIC_IDS, &|_| None);
+            (finish_fetch(sessions, &context, |_| (0, false)).0.session_id, partitions(&context))
+        };
+        let (id, _) = fetch(&mut sessions, 0, 0, &[(0, 0), (1, 0), (2, 0)]);
+        for partition in 0..3 {
+            sessions.update_idle(PartitionId { topic, partition }, |_| true);
+        }
+        assert_eq!(fetch(&mut sessions, id, 1, &[]).1, []);
+        sessions.update_idle(PartitionId { topic, partition: 2 }, |_| false);
+        assert_eq!(fetch(&mut sessions, id, 2, &[(0, 5)]).1, [(0, 5), (2, 0)]);
     }
 
     #[test]

@@ -64,6 +64,8 @@ pub struct CleanError {
     pub segment: i64,
     pub position: u64,
     pub problem: String,
+    /// Whether the file has changed since it was written. Otherwise all replicas have the same problem.
+    pub is_file_damaged: bool,
 }
 
 /// A round of compaction of a log. The caller runs it in steps. The log does not change until a group of segments is
@@ -367,7 +369,7 @@ impl Cleaning {
                 return Ok(Ok(chunk.bytes));
             }
             let problem = "the file is shorter than expected".to_owned();
-            return Err(CleanError { segment: segment.base_offset, position, problem });
+            return Err(CleanError { segment: segment.base_offset, position, problem, is_file_damaged: true });
         }
         match segment.slices(position, end) {
             Ok(slices) if slices.len() == 1 => Ok(Ok(slices[0].clone())),
@@ -409,7 +411,9 @@ enum Progress {
 }
 
 fn corrupt(segment: &Segment, position: u64, error: &BatchError) -> CleanError {
-    CleanError { segment: segment.base_offset, position, problem: error.to_string() }
+    use BatchError::{BadLength, Crc, Magic, Torn};
+    let is_file_damaged = matches!(error, Torn { .. } | BadLength { .. } | Magic { .. } | Crc { .. });
+    CleanError { segment: segment.base_offset, position, problem: error.to_string(), is_file_damaged }
 }
 
 /// The sizes of the offset index and the time index in bytes.

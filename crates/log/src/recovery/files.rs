@@ -11,7 +11,7 @@ use shore_wire::batch::BATCH_HEADER;
 use super::{Recovery, SegmentFiles};
 use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
-use crate::index::{Entry, TimeEntry};
+use crate::index::{Entry, OffsetEntry, TimeEntry};
 use crate::log::{EPOCHS_FILE, METADATA_FILE};
 use crate::segment::{FileKind, Indexes, Segment};
 use crate::storage::{FileEntry, ReadRange, StoreOp};
@@ -24,6 +24,10 @@ pub(super) enum SmallRead {
     Metadata,
     /// The last entry of a closed segment's time index.
     LastTimeEntry {
+        segment: usize,
+    },
+    /// The last entry of a closed segment's offset index.
+    LastOffsetEntry {
         segment: usize,
     },
     /// The first header of a closed segment, whose timestamp compaction needs.
@@ -59,6 +63,7 @@ impl Recovery {
             }
         }
         self.snapshots.sort();
+        self.last_snapshot = self.snapshots.last().copied().unwrap_or(0);
         self.log.snapshots = BTreeSet::from_iter(self.snapshots.iter().copied());
         // Indexes without a `.log` file are leftovers of an interrupted deletion or roll.
         let orphans: Vec<i64> =
@@ -68,6 +73,21 @@ impl Recovery {
             for kind in [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
                 self.log.ops.push(StoreOp::Delete { file: kind.file(&self.log.dir, base) });
             }
+        }
+        // The newest segments go first, so that a crash leaves no gap.
+        while self.sizes.len() > 1
+            && let Some(last) = self.sizes.last_entry().filter(|last| *last.key() > self.limit)
+        {
+            let (base, files) = last.remove_entry();
+            self.delete_segment(base, files);
+        }
+    }
+
+    pub(super) fn delete_segment(&mut self, base: i64, files: SegmentFiles) {
+        self.report.truncated_segments += 1;
+        self.report.truncated_bytes += files.log.unwrap_or(0);
+        for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
+            self.log.ops.push(StoreOp::Delete { file: kind.file(&self.log.dir, base) });
         }
     }
 
@@ -124,7 +144,12 @@ impl Recovery {
                     ReadRange { file, position: 0, len: BATCH_HEADER as u64 },
                 ));
             }
-            if let Indexes::OnDisk { times_len, .. } = segment.indexes {
+            if let Indexes::OnDisk { offsets_len, times_len } = segment.indexes {
+                let len = OffsetEntry::LEN as u64;
+                if let Some(position) = offsets_len.checked_sub(len) {
+                    let file = FileKind::Index.file(dir, segment.base_offset);
+                    reads.push((SmallRead::LastOffsetEntry { segment: index }, ReadRange { file, position, len }));
+                }
                 let file = FileKind::TimeIndex.file(dir, segment.base_offset);
                 let len = TimeEntry::LEN as u64;
                 if let Some(position) = times_len.checked_sub(len) {
@@ -163,6 +188,11 @@ impl Recovery {
                         segment.max_timestamp_offset = segment.base_offset + i64::from(entry.relative_offset);
                     }
                     Err(_) => self.rescan_from = self.rescan_from.min(segment.base_offset),
+                }
+            }
+            SmallRead::LastOffsetEntry { segment } => {
+                if bytes.len() == OffsetEntry::LEN {
+                    self.last_index_entries.insert(segment, OffsetEntry::decode(&bytes));
                 }
             }
             SmallRead::FirstHeader { segment } => {

@@ -5,24 +5,31 @@
 //! shutdown, the snapshot is at the end of the log and there is almost nothing to scan.
 //!
 //! Indexes, snapshots and the epoch checkpoint may be outdated, missing or damaged. Then recovery scans more records.
+//!
+//! Damage that no crash explains stays in the log, with all records after it, and [`Log::damaged_from`] reports it.
 
 mod files;
+mod gaps;
 mod scan;
 mod swaps;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::WallTime;
 
 use crate::config::LogConfig;
+use crate::index::OffsetEntry;
 use crate::log::Log;
 use crate::producers::ProducerStates;
 use crate::segment::{FileKind, Segment};
 use crate::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use crate::txn_index::TxnIndex;
 use files::SmallRead;
+pub use gaps::Expected;
+use gaps::Tail;
 use swaps::{Swapped, Swaps};
 
 /// Opens a log. The caller loads what [`Recovery::next_reads`] returns and passes the bytes to
@@ -58,6 +65,15 @@ pub struct Recovery {
     scan_start: Option<(u64, i64)>,
     /// The sizes of the segment files by base offset.
     sizes: BTreeMap<i64, SegmentFiles>,
+    /// The last entry of the offset index of each closed segment, by segment index.
+    last_index_entries: BTreeMap<usize, OffsetEntry>,
+    /// Offsets for which no records were found.
+    gaps: Vec<Range<i64>>,
+    expected: Expected,
+    /// The offset of the latest snapshot file, or 0.
+    last_snapshot: i64,
+    /// Whether the scan has removed bytes that are invalid rather than incomplete.
+    has_invalid_tail: bool,
     report: RecoveryReport,
 }
 
@@ -68,6 +84,8 @@ pub struct RecoveryReport {
     /// The number of bytes that were removed because they were incomplete or damaged.
     pub truncated_bytes: u64,
     pub truncated_segments: usize,
+    /// The offset of the first batch that has a wrong checksum and was kept.
+    pub damaged_batch: Option<i64>,
 }
 
 /// The sizes of the files of a segment, or `None` if a file is missing.
@@ -85,6 +103,8 @@ enum Stage {
     Swaps(Box<Swaps>),
     /// Loading checkpoints, indexes and single headers.
     SmallReads(Vec<(SmallRead, ReadRange)>),
+    /// Searching for the ends of the closed segments.
+    Tails(Vec<Tail>),
     /// Loading a producer snapshot.
     Snapshot(ReadRange),
     /// Scanning the records.
@@ -105,13 +125,7 @@ impl Recovery {
 
     /// Like [`Recovery::start`], but also removes all batches that reach the end of `offsets`. If the log begins after
     /// that offset, it becomes empty and begins at the start of `offsets`.
-    pub fn truncate(
-        dir: FileName,
-        config: LogConfig,
-        offsets: std::ops::Range<i64>,
-        files: &[FileEntry],
-        now: WallTime,
-    ) -> Self {
+    pub fn truncate(dir: FileName, config: LogConfig, offsets: Range<i64>, files: &[FileEntry], now: WallTime) -> Self {
         let log_files: Vec<FileEntry> =
             files.iter().filter(|entry| entry.file == dir.join(entry.file.base_name())).cloned().collect();
         let mut recovery = Self {
@@ -132,10 +146,25 @@ impl Recovery {
             active_first_header: None,
             scan_start: None,
             sizes: BTreeMap::new(),
+            last_index_entries: BTreeMap::new(),
+            gaps: Vec::new(),
+            expected: Expected::default(),
+            last_snapshot: 0,
+            has_invalid_tail: false,
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();
         recovery
+    }
+
+    /// Lets the recovery notice records that are missing at the start or the end of the log.
+    pub fn expecting(self, expected: Expected) -> Self {
+        Self { expected, ..self }
+    }
+
+    /// Whether the recovery removes valid records.
+    pub fn is_truncation(&self) -> bool {
+        self.limit != i64::MAX
     }
 
     /// Continues with the remaining files once all swaps are complete.
@@ -152,7 +181,7 @@ impl Recovery {
         self.create_segments();
         self.stage = Stage::SmallReads(self.small_reads(&files));
         if self.next_reads().is_empty() {
-            self.next_snapshot();
+            self.search_tails(self.start_tails());
         }
     }
 
@@ -171,6 +200,7 @@ impl Recovery {
         match &self.stage {
             Stage::Swaps(swaps) => swaps.next_read().into_iter().collect(),
             Stage::SmallReads(reads) => reads.iter().map(|(_, range)| range.clone()).collect(),
+            Stage::Tails(tails) => tails.iter().map(|tail| self.tail_read(tail)).collect(),
             Stage::Snapshot(range) => vec![range.clone()],
             Stage::Scan { segment, position, len } => {
                 let file = self.log.segments[*segment].log.clone();
@@ -195,7 +225,12 @@ impl Recovery {
                 if !self.has_valid_epochs {
                     self.rescan_from = i64::MIN;
                 }
-                self.next_snapshot();
+                self.search_tails(self.start_tails());
+            }
+            Stage::Tails(tails) => {
+                let tails = tails.into_iter().zip(&bytes).filter_map(|(tail, bytes)| self.follow_tail(tail, bytes));
+                let unfinished = tails.collect();
+                self.search_tails(unfinished);
             }
             Stage::Snapshot(_) => match bytes.first().and_then(|bytes| ProducerStates::decode(bytes)) {
                 Some(producers) => {
@@ -220,9 +255,15 @@ impl Recovery {
         if self.start_offset > self.log.active().end_offset || self.limit < self.log.segments[0].base_offset {
             self.restart_empty();
         }
+        self.log.end_offset = self.log.active().end_offset;
+        self.log.start_offset = self.expected_start();
+        self.report_gaps();
+        self.report.damaged_batch.take_if(|offset| *offset >= self.log.end_offset);
+        if let Some(offset) = self.report.damaged_batch {
+            self.log.mark_damaged(offset);
+        }
+        self.restore_end();
         let log = &mut self.log;
-        log.end_offset = log.active().end_offset;
-        log.start_offset = log.segments[0].base_offset.max(self.start_offset);
         log.durable_end = log.end_offset;
         log.high_watermark = log.start_offset;
         let end_changed = log.epochs.truncate_from_end(log.end_offset);
@@ -234,7 +275,7 @@ impl Recovery {
         if log.start_offset == log.end_offset && log.producers.iter().next().is_some() {
             self.clear_producers();
         }
-        if self.limit != i64::MAX {
+        if self.is_truncation() {
             // Otherwise a power loss could bring the removed segments back, behind records that are appended later.
             self.log.ops.push(StoreOp::Sync { directory: self.log.dir.clone() });
         }

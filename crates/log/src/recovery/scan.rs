@@ -120,8 +120,7 @@ impl Recovery {
             let size = match rest.first_chunk().map(BatchHeader::parse) {
                 Some(Some(header)) if header.last_offset >= self.limit => return self.truncate_at(index, position),
                 Some(Some(header)) => header.size as usize,
-                // The header is damaged.
-                Some(None) => return self.truncate_at(index, position),
+                Some(None) => return self.truncate_at_invalid_batch(index, position),
                 None => BATCH_HEADER,
             };
             let Some((batch, after)) = rest.split_at_checked(size) else {
@@ -133,8 +132,9 @@ impl Recovery {
                 self.stage = Stage::Scan { segment: index, position, len: (size as u64).max(SCAN_BYTES) };
                 return;
             };
-            if !self.add_batch(index, batch) {
-                return self.truncate_at(index, position);
+            let is_last = index + 1 == self.log.segments.len() && position + size as u64 >= self.log_len(index);
+            if !self.add_batch(index, batch) && (is_last || !self.add_damaged_batch(index, batch)) {
+                return self.truncate_at_invalid_batch(index, position);
             }
             position += size as u64;
             rest = after;
@@ -165,17 +165,34 @@ impl Recovery {
         true
     }
 
+    /// Keeps a batch with a wrong checksum for the sake of the batches after it. Returns false if its header does not
+    /// continue the segment.
+    fn add_damaged_batch(&mut self, index: usize, bytes: &[u8]) -> bool {
+        let segment = Arc::make_mut(&mut self.log.segments[index]);
+        let header = bytes.first_chunk().and_then(BatchHeader::parse);
+        let Some(header) = header.filter(|header| header.base_offset >= segment.end_offset) else { return false };
+        if segment.relative(header.last_offset).is_none() {
+            return false;
+        }
+        // No field under the checksum is trusted, so the batch counts as one record without a timestamp.
+        let header = BatchHeader { last_offset: header.base_offset, max_timestamp: -1, ..header };
+        segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
+        self.report.damaged_batch.get_or_insert(header.base_offset);
+        true
+    }
+
+    fn truncate_at_invalid_batch(&mut self, index: usize, position: u64) {
+        self.has_invalid_tail = true;
+        self.truncate_at(index, position);
+    }
+
     /// Truncates the log at `position` of a segment, because the batch there is invalid or must be removed.
     fn truncate_at(&mut self, index: usize, position: u64) {
         let file = self.log.segments[index].log.clone();
         self.report.truncated_bytes += self.log_len(index) - position;
         self.log.ops.push(StoreOp::Truncate { file, len: position });
         for segment in self.log.segments.drain(index + 1..).collect::<Vec<_>>() {
-            self.report.truncated_segments += 1;
-            self.report.truncated_bytes += self.sizes[&segment.base_offset].log.unwrap_or(0);
-            for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
-                self.log.ops.push(StoreOp::Delete { file: kind.file(&self.log.dir, segment.base_offset) });
-            }
+            self.delete_segment(segment.base_offset, self.sizes[&segment.base_offset]);
         }
         // The index files belong to another segment or to a longer version of this one.
         self.active_offset_index = None;

@@ -238,7 +238,7 @@ fn lost_or_damaged_indexes_and_snapshots_are_rebuilt() {
 }
 
 #[test]
-fn a_log_ends_before_a_damaged_batch_in_its_active_segment() {
+fn a_damaged_batch_in_the_active_segment_is_reported_or_ends_the_log() {
     let mut disk = Disk::new(small_segments());
     for n in 0..20 {
         disk.append_in_epoch(0, &idempotent_batch(1, 0, n, 1));
@@ -262,8 +262,15 @@ fn a_log_ends_before_a_damaged_batch_in_its_active_segment() {
         // The checksum does not cover base offset and leader epoch.
         let is_unchecked = (0..8).contains(&(at % size)) || (12..16).contains(&(at % size));
         if !is_unchecked {
-            assert_eq!(reopened.log.end_offset(), batches[at / size].0, "byte {at}");
-            assert!(report.truncated_bytes > 0);
+            let offset = batches[at / size].0;
+            if report.damaged_batch.is_some() {
+                assert_eq!(report.damaged_batch, Some(offset), "byte {at}");
+                assert_eq!(reopened.log.damaged_from(), Some(active.base_offset));
+                assert!(reopened.clone().read(offset, 20, 1_000, true).0.is_err(), "byte {at}");
+            }
+            // Without its length or its format, the next batch cannot be found.
+            let keeps_the_rest = offset < 19 && at % size > 16;
+            assert!(if keeps_the_rest { reopened.log.end_offset() == 20 } else { report.truncated_bytes > 0 }, "{at}");
         }
     }
 }

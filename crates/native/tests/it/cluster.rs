@@ -102,3 +102,34 @@ fn a_cluster_can_have_many_brokers() {
     assert_eq!(brokers(&cluster), (1..=40).collect::<Vec<_>>());
     assert_eq!(cluster.stop().0, Some(0));
 }
+
+#[test]
+fn a_broker_whose_directory_is_replaced_stores_the_records_again() {
+    let directory = TempDir::new();
+    let args = ["--brokers", "3", "--data", directory.as_str(), "--topic", "orders", "--actions", "-"];
+    let mut cluster = Broker::start(&args);
+    let (leader, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
+    assert_eq!(client.produce("orders", 0, b"before"), 0);
+    let follower = leader % 3 + 1;
+    let segment = |node: i32| std::fs::read(directory.path().join(format!("n{node}/d0/orders-0/{:020}.log", 0))).ok();
+    assert_eq!(cluster.act(&format!("stop-node node={follower}")), "ok");
+    let node_directory = directory.path().join(format!("n{follower}"));
+    wait_until(|| node_directory.join("d0/.kafka_cleanshutdown").exists());
+    std::fs::remove_dir_all(&node_directory).unwrap();
+    wait_until(|| cluster.act(&format!("start-node node={follower}")) == "ok");
+    assert_eq!(client.produce("orders", 0, b"after"), 1);
+    wait_until(|| segment(follower) == segment(leader));
+    assert_eq!(cluster.stop().0, Some(0));
+
+    let cluster = Broker::start(&["--data", directory.as_str()]);
+    let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
+    assert_eq!(client.read_all("orders", 0), [(0, b"before".to_vec()), (1, b"after".to_vec())]);
+}
+
+fn wait_until(mut condition: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !condition() {
+        assert!(start.elapsed() < Duration::from_secs(60), "the condition is never met");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}

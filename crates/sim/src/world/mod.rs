@@ -12,7 +12,7 @@ use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
-use shore_log::storage::StoreCall;
+use shore_log::storage::{StoreCall, StoreOp};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
 
@@ -288,6 +288,12 @@ impl World {
             NodeDisk::Model(disk) => Some(disk.files()),
             NodeDisk::External(_) => None,
         }
+    }
+
+    /// Changes the files on a modelled disk, as another program would.
+    pub fn change_files(&mut self, node: NodeId, op: StoreOp) -> Result<(), String> {
+        let slot = self.nodes.get_mut(&node).ok_or_else(|| format!("there is no node {node}"))?;
+        slot.model_disk()?.apply(op).map_err(|error| error.to_string())
     }
 
     /// The size of all files on modelled disks.

@@ -1,5 +1,6 @@
 //! Tests of whole simulated clusters. They share one binary, because each binary costs link time.
 
+mod damage;
 mod replication;
 mod timeline;
 mod tracking;

@@ -10,10 +10,10 @@ use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
 
 /// Three brokers, 1 to 3, and controllers with the ids 101 and up.
-struct Cluster {
-    world: World,
+pub struct Cluster {
+    pub world: World,
     events: Vec<Event>,
-    log: Vec<String>,
+    pub log: Vec<String>,
 }
 
 const CONTROLLER: i32 = 101;
@@ -27,7 +27,7 @@ impl Cluster {
         Self::with_configs(count, &[])
     }
 
-    fn with_configs(controllers: usize, configs: &[(&str, &str)]) -> Self {
+    pub fn with_configs(controllers: usize, configs: &[(&str, &str)]) -> Self {
         let mut world = World::new(7);
         world.subscribe();
         for mut config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..controllers]) {
@@ -39,12 +39,12 @@ impl Cluster {
         cluster
     }
 
-    fn act(&mut self, action: &str) {
+    pub fn act(&mut self, action: &str) {
         let parsed = action.parse().unwrap_or_else(|error| panic!("{action}: {error}"));
         self.world.act(parsed).unwrap_or_else(|error| panic!("{action}: {error}"));
     }
 
-    fn advance(&mut self, seconds: u64) {
+    pub fn advance(&mut self, seconds: u64) {
         self.world.advance(self.world.now() + Duration::from_secs(seconds));
         self.events.extend(self.world.events());
         while let Some(output) = self.world.poll() {
@@ -64,7 +64,7 @@ impl Cluster {
     }
 
     /// Leader and in-sync replicas of each partition: `1:1,2,3 2:1,2,3`.
-    fn state(&self, node: i32, topic: &str) -> String {
+    pub fn state(&self, node: i32, topic: &str) -> String {
         let describe = |partition: PartitionView| {
             let mut isr = partition.isr;
             isr.sort();
@@ -74,7 +74,7 @@ impl Cluster {
     }
 
     /// How often each value was consumed.
-    fn consumed(&self) -> BTreeMap<String, usize> {
+    pub fn consumed(&self) -> BTreeMap<String, usize> {
         let mut counts = BTreeMap::new();
         for event in &self.events {
             let EventKind::Actor { event: ActorEvent::Consumed { records, .. }, .. } = &event.kind else { continue };
@@ -87,7 +87,7 @@ impl Cluster {
     }
 
     /// Checks that all replicas of a topic are in sync and have the same batches.
-    fn check_replicas(&self, topic: &str) {
+    pub fn check_replicas(&self, topic: &str) {
         for first in self.partitions(1, topic) {
             let (id, expected) = (first.partition, first.log.expect("a replica"));
             assert_eq!(first.isr.len(), 3, "{topic}-{id}: {}", self.log.join("\n"));

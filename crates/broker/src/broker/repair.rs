@@ -1,0 +1,145 @@
+//! Replicas whose logs are damaged, or whose disks were replaced.
+//!
+//! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes three steps:
+//! 1. It assigns itself to the directory [`LOST_DIRECTORY`]. The controller removes it from the ISR and from the
+//!    eligible leader replicas, and elects another leader if necessary.
+//! 2. Once the metadata log shows that, it truncates its log.
+//! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
+//!
+//! A replica on a new disk only takes the last step. If no other replica is in sync, a damaged one stays as it is.
+
+use std::collections::BTreeSet;
+
+use shore_base::{Duration, Uuid};
+use shore_wire::messages::AssignReplicasToDirsRequest;
+use shore_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
+
+use super::{Broker, Purpose, Timer};
+use crate::api::to_wire;
+use crate::channels::{Destination, Lane};
+use crate::image::{LOST_DIRECTORY, assigned_directory};
+use crate::replica::PartitionId;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Repairs {
+    /// The partitions with a step to take.
+    partitions: BTreeSet<PartitionId>,
+    /// Whether an AssignReplicasToDirs request is in flight.
+    is_assigning: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Step {
+    Assign(Uuid),
+    Truncate { to: i64 },
+}
+
+const ASSIGNMENT_VERSION: i16 = 0;
+/// How long the broker waits for an assignment to appear in the metadata log before it sends the request again.
+const BACKOFF: Duration = Duration::from_millis(200);
+/// Kafka's limit for one request.
+const MAX_ASSIGNMENTS: usize = 2_250;
+
+impl Broker {
+    /// Records that the batches at `offset` cannot be read.
+    pub(crate) fn report_damage(&mut self, id: PartitionId, offset: i64) {
+        let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
+        if partition.log.mark_damaged(offset) {
+            self.log_damage(id, &format!("a batch near offset {offset} has a wrong checksum or header"));
+            self.check_replica(id);
+        }
+    }
+
+    pub(super) fn log_damage(&mut self, id: PartitionId, problem: &str) {
+        let Some(partition) = self.replicas.get(id) else { return };
+        let way_out = if self.image.partition(id.topic, id.partition).is_some_and(|record| record.replicas.len() > 1) {
+            "the records will be fetched again as soon as another replica is in sync"
+        } else {
+            "there is no other replica, so restore the directory from a backup or do without these records"
+        };
+        self.log_line(format!("{} is damaged: {problem}; {way_out}", partition.log.directory()));
+    }
+
+    /// Schedules the next step for a replica, if it has one. Called whenever its log or its metadata has changed.
+    pub(super) fn check_replica(&mut self, id: PartitionId) {
+        if self.next_repair_step(id).is_some() && self.repairs.partitions.insert(id) {
+            self.set_timer(self.now, Timer::Repair);
+        }
+    }
+
+    /// Whether the controller could still elect a damaged replica although there is a better one.
+    pub(super) fn has_unreported_damage(&self, id: PartitionId) -> bool {
+        self.next_repair_step(id) == Some(Step::Assign(LOST_DIRECTORY))
+    }
+
+    pub(super) fn has_any_unreported_damage(&self) -> bool {
+        self.repairs.partitions.iter().any(|&id| self.has_unreported_damage(id))
+    }
+
+    fn next_repair_step(&self, id: PartitionId) -> Option<Step> {
+        let (log, record) = (&self.replicas.get(id)?.log, self.image.partition(id.topic, id.partition)?);
+        let assigned = assigned_directory(record, self.id())?;
+        let assign = |directory| (assigned != directory).then_some(Step::Assign(directory));
+        let Some(damaged_from) = log.damaged_from() else {
+            // Until the election, the id of the old disk tells the controller that the other replicas are better.
+            let awaits_election = record.leader < 0 && record.replicas.len() > 1 && assigned != LOST_DIRECTORY;
+            return assign(self.directory_id).filter(|_| !awaits_election);
+        };
+        let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
+        let candidates = if record.isr.is_empty() { eligible } else { &record.isr };
+        if candidates.iter().all(|&replica| replica == self.id()) {
+            return assign(self.directory_id);
+        }
+        let can_truncate = record.leader >= 0 && !record.isr.contains(&self.id());
+        assign(LOST_DIRECTORY).or(can_truncate.then_some(Step::Truncate { to: damaged_from }))
+    }
+
+    /// Takes the next step for each replica that has one.
+    pub(super) fn repair_replicas(&mut self) {
+        let Some(epoch) = self.epoch().filter(|_| !self.repairs.is_assigning) else { return };
+        let mut request = AssignReplicasToDirsRequest::default();
+        request.broker_id = self.id();
+        request.broker_epoch = epoch;
+        for id in std::mem::take(&mut self.repairs.partitions) {
+            match self.next_repair_step(id) {
+                Some(Step::Assign(directory)) => {
+                    self.repairs.partitions.insert(id);
+                    if self.repairs.partitions.len() <= MAX_ASSIGNMENTS {
+                        add_assignment(&mut request, directory, id);
+                    }
+                }
+                Some(Step::Truncate { to }) => {
+                    let start = self.replicas.get(id).map_or(0, |partition| partition.log.start_offset());
+                    self.reopen(id, start..to.max(start));
+                }
+                None => {}
+            }
+        }
+        if !request.directories.is_empty() {
+            self.repairs.is_assigning = true;
+            let to = (Destination::Controller, Lane::InSyncReplicas);
+            self.send(to, ASSIGNMENT_VERSION, &request, Purpose::DirectoryAssignment);
+        }
+    }
+
+    /// The response does not matter: only the metadata log says whether an assignment has taken effect.
+    pub(super) fn handle_assignment_response(&mut self) {
+        self.repairs.is_assigning = false;
+        self.set_timer(self.now + BACKOFF, Timer::Repair);
+    }
+}
+
+/// Adds a partition to the request. The partitions of a topic must be added one after the other.
+fn add_assignment(request: &mut AssignReplicasToDirsRequest, directory: Uuid, id: PartitionId) {
+    let (directory, topic_id) = (to_wire(directory), to_wire(id.topic));
+    let index = request.directories.iter().position(|known| known.id == directory).unwrap_or_else(|| {
+        request.directories.push_mut(DirectoryData::default()).id = directory;
+        request.directories.len() - 1
+    });
+    let topics = &mut request.directories[index].topics;
+    if topics.last().is_none_or(|topic| topic.topic_id != topic_id) {
+        topics.push_mut(TopicData::default()).topic_id = topic_id;
+    }
+    let partitions = &mut topics.last_mut().expect("the topic was added").partitions;
+    partitions.push_mut(PartitionData::default()).partition_index = id.partition;
+}

@@ -1,0 +1,44 @@
+//! What a log knows about missing and damaged records.
+
+use std::ops::Range;
+
+use crate::log::Log;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Damage {
+    /// No damage is known before this offset.
+    from: Option<i64>,
+    /// Offsets whose records were missing when the log was opened.
+    gaps: Vec<Range<i64>>,
+}
+
+impl Log {
+    /// If the log is damaged, the offset to which it must be truncated to remove the damage.
+    pub fn damaged_from(&self) -> Option<i64> {
+        self.damage.from
+    }
+
+    /// The offsets whose records are missing, although nothing has deleted them. Reads skip them.
+    pub fn gaps(&self) -> &[Range<i64>] {
+        &self.damage.gaps
+    }
+
+    /// Records that a read at `offset` has found an invalid batch. Returns whether this damage is new.
+    pub fn mark_damaged(&mut self, offset: i64) -> bool {
+        // The read may have failed while it searched for the offset, anywhere in the segment.
+        self.extend_damage(self.segments[self.segment_at(offset)].base_offset)
+    }
+
+    pub(crate) fn add_gap(&mut self, gap: Range<i64>) {
+        self.extend_damage(gap.start);
+        self.damage.gaps.push(gap);
+    }
+
+    fn extend_damage(&mut self, offset: i64) -> bool {
+        let is_new = self.damage.from.is_none_or(|from| offset < from);
+        if is_new {
+            self.damage.from = Some(offset);
+        }
+        is_new
+    }
+}

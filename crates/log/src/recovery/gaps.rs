@@ -1,0 +1,128 @@
+//! Finds records that are missing from a log: between its segments, before the first one, and after the last one.
+
+use bytes::Bytes;
+use shore_wire::batch::BATCH_HEADER;
+
+use super::{Recovery, Stage};
+use crate::header::BatchHeader;
+use crate::index::OffsetEntry;
+use crate::storage::ReadRange;
+
+/// What the other files of the disk say about a log.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Expected {
+    /// Whether the node was shut down cleanly, so that no write can have been lost.
+    pub was_closed: bool,
+    /// The checkpointed high watermark, or 0.
+    pub high_watermark: i64,
+    /// Compaction may have removed records before this offset.
+    pub cleaned_to: i64,
+}
+
+/// A search for the last batch of a closed segment. It follows the headers from the last index entry on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Tail {
+    segment: usize,
+    position: u64,
+    /// The last offset of the batch at `position`, if the position is from the index, which may be wrong.
+    indexed_offset: Option<i64>,
+    /// The end of the batches before `position`.
+    end_offset: i64,
+}
+
+/// Twice the default index interval, so that one read usually reaches the last header.
+const TAIL_BYTES: u64 = 8 << 10;
+
+impl Recovery {
+    /// Starts a search for each closed segment. A compacted log needs none, because its gaps mean nothing.
+    pub(super) fn start_tails(&self) -> Vec<Tail> {
+        let closed = if self.log.config.cleanup_policy.compact { 0 } else { self.log.segments.len() - 1 };
+        let tail = |segment: usize| {
+            let end_offset = self.log.segments[segment].base_offset;
+            let entry: Option<&OffsetEntry> = self.last_index_entries.get(&segment);
+            let entry = entry.filter(|entry| u64::from(entry.position) < self.log.segments[segment].size);
+            let indexed_offset = entry.map(|entry| end_offset.saturating_add(entry.relative_offset.into()));
+            Tail { segment, position: entry.map_or(0, |entry| entry.position.into()), indexed_offset, end_offset }
+        };
+        (0..closed).map(tail).collect()
+    }
+
+    pub(super) fn tail_read(&self, tail: &Tail) -> ReadRange {
+        ReadRange { file: self.log.segments[tail.segment].log.clone(), position: tail.position, len: TAIL_BYTES }
+    }
+
+    /// Continues the searches, or begins the next stage if there are none.
+    pub(super) fn search_tails(&mut self, tails: Vec<Tail>) {
+        if tails.is_empty() {
+            self.next_snapshot();
+        } else {
+            self.stage = Stage::Tails(tails);
+        }
+    }
+
+    /// Follows the headers in the loaded bytes. Returns the search if it needs more.
+    pub(super) fn follow_tail(&mut self, mut tail: Tail, bytes: &Bytes) -> Option<Tail> {
+        let segment = &self.log.segments[tail.segment];
+        let start = tail.position;
+        while tail.position < segment.size {
+            let rest = bytes.get((tail.position - start) as usize..).unwrap_or_default();
+            if rest.len() < BATCH_HEADER && tail.position > start {
+                return Some(tail);
+            }
+            let header = rest.first_chunk().and_then(BatchHeader::parse);
+            if tail
+                .indexed_offset
+                .take()
+                .is_some_and(|indexed| header.is_none_or(|header| header.last_offset != indexed))
+            {
+                return Some(Tail { position: 0, ..tail });
+            }
+            let Some(header) = header.filter(|header| tail.position + u64::from(header.size) <= segment.size) else {
+                break;
+            };
+            tail.position += u64::from(header.size);
+            tail.end_offset = header.last_offset.saturating_add(1).max(segment.base_offset);
+        }
+        if tail.end_offset < segment.end_offset {
+            self.gaps.push(tail.end_offset..segment.end_offset);
+        }
+        None
+    }
+
+    /// Returns the offset at which the log should start. Retention updates the leader epochs before it deletes
+    /// segments, so an epoch before the first segment means that somebody else has deleted some.
+    pub(super) fn expected_start(&mut self) -> i64 {
+        let first = self.log.segments[0].base_offset;
+        let is_known = self.expected.was_closed && !self.log.config.cleanup_policy.compact;
+        let first_epoch = self.log.epochs.entries().first().filter(|_| is_known);
+        let start = first_epoch.map_or(first, |&(_, start)| start.min(first)).max(self.start_offset);
+        if start < first {
+            self.gaps.push(start..first);
+        }
+        start
+    }
+
+    /// Restores the end offset of a log whose last records are missing, unless a crash can explain that. Otherwise the
+    /// log would reuse their offsets, and as a leader it would make complete replicas truncate them too.
+    pub(super) fn restore_end(&mut self) {
+        let Expected { was_closed, high_watermark, .. } = self.expected;
+        let expected_end = match (was_closed, self.has_invalid_tail) {
+            (true, _) => high_watermark.max(self.last_snapshot),
+            (false, true) => high_watermark,
+            (false, false) => return,
+        };
+        if self.log.end_offset < expected_end {
+            self.log.add_gap(self.log.end_offset..expected_end);
+            self.log.end_offset = expected_end;
+            self.log.roll_empty(self.now);
+        }
+    }
+
+    /// Passes the gaps that compaction and deletions do not explain to the log.
+    pub(super) fn report_gaps(&mut self) {
+        let (from, end) = (self.log.start_offset.max(self.expected.cleaned_to), self.log.end_offset);
+        for gap in self.gaps.drain(..).filter(|gap| from < gap.end && gap.end <= end) {
+            self.log.add_gap(gap);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Files that are damaged or removed while their broker is down.
+
+use shore_base::NodeId;
+use shore_log::memory::MemoryStore;
+use shore_log::storage::{FileName, ReadRange, StoreOp};
+
+use crate::replication::Cluster;
+
+/// Changes the files of a broker. Gets the segments of the partition, oldest first.
+type Damage = fn(&MemoryStore, &[FileName]) -> StoreOp;
+
+/// What happens to the files, and a part of the line that the broker logs about it.
+const CASES: [(&str, Damage, &str); 9] = [
+    ("no first segment", |_, segments| delete(&segments[0]), "the offsets 0 to"),
+    ("no second segment", |_, segments| delete(&segments[1]), "are missing"),
+    ("no last segment", |_, segments| delete(&segments[2]), "to 299 are missing"),
+    ("a short segment", |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 5_000 }, "are missing"),
+    ("a changed record", |files, segments| flip(files, &segments[1], |_| 5_500), "has a wrong checksum"),
+    ("a changed header", |files, segments| flip(files, &segments[0], |_| 16), "has a wrong checksum or header"),
+    ("a changed last record", |files, segments| flip(files, &segments[2], |len| len - 9), "to 299 are missing"),
+    ("no partition", |_, segments| delete_ancestor(&segments[0], 3), "the offsets 0 to 299 are missing"),
+    ("a new disk", |_, segments| delete_ancestor(&segments[0], 1), ""),
+];
+
+#[test]
+fn a_damaged_replica_is_fetched_again() {
+    // With `min.insync.replicas=1`, only the broker that stops last can be elected first after the restart.
+    for stopped in [&[1][..], &[1, 2, 3], &[3, 2, 1]] {
+        for (name, damage, logged) in CASES {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            let complete = records(&cluster, 1);
+            restart_with_damage(&mut cluster, stopped, damage);
+            // After this time, broker 1 leads again unless it knows of the damage.
+            cluster.advance(15);
+            cluster.act("add-consumer name=books group=readers topics=t");
+            cluster.advance(15);
+            let context = format!("{name}, stopped {stopped:?}: {}", cluster.log.join("\n"));
+            assert_eq!(cluster.consumed().len(), 300, "{context}");
+            assert!((1..=3).all(|node| records(&cluster, node) == complete), "{context}");
+            assert_eq!(cluster.state(2, "t"), "1:1,2,3", "{context}");
+            let mut reports = cluster.log.iter().filter(|line| line.contains("1: n1/d0/t-0 is damaged"));
+            assert!(logged.is_empty() || reports.any(|line| line.contains(logged)), "{context}");
+        }
+    }
+}
+
+#[test]
+fn the_only_replica_reports_a_gap_and_serves_the_other_records() {
+    let mut cluster = cluster_with_records(&[1]);
+    restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[1]));
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(10);
+    assert!((150..200).contains(&cluster.consumed().len()), "{}", cluster.consumed().len());
+    let is_report = |line: &String| line.contains("t-0 is damaged") && line.contains("there is no other replica");
+    assert!(cluster.log.iter().any(is_report), "{:#?}", cluster.log);
+}
+
+/// A cluster whose topic `t` has 300 records in three segments, with broker 1 as its preferred leader.
+fn cluster_with_records(replicas: &[i32]) -> Cluster {
+    let mut cluster = Cluster::with_configs(1, &[("leader.imbalance.check.interval.seconds", "5")]);
+    let configs = "config.segment.bytes=1048576 config.min.insync.replicas=1";
+    cluster.act(&format!("create-topic name=t partitions=1 replication={} {configs}", replicas.len()));
+    cluster.advance(1);
+    let replicas: Vec<String> = replicas.iter().map(i32::to_string).collect();
+    cluster.act(&format!("reassign topic=t partition=0 replicas={}", replicas.join(",")));
+    cluster.advance(6);
+    cluster.act("add-producer name=shop topic=t generator=noise:8000 rate=100 limit=300");
+    cluster.advance(5);
+    assert_eq!(segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).len(), 3);
+    cluster
+}
+
+/// Stops brokers in this order, damages the files of broker 1, and starts it first.
+fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
+    for node in stopped {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    cluster.world.change_files(NodeId(1), damage(files, &segments(files, 1))).unwrap();
+    cluster.act("start-node node=1");
+    cluster.advance(3);
+    stopped.iter().filter(|&&node| node != 1).for_each(|node| cluster.act(&format!("start-node node={node}")));
+}
+
+fn segments(files: &MemoryStore, node: i32) -> Vec<FileName> {
+    let names = files.list(&FileName::new(format!("n{node}/d0/t-0"))).into_iter().map(|entry| entry.file);
+    names.filter(|name| name.as_str().ends_with(".log")).collect()
+}
+
+/// The bytes of all segments of a replica.
+fn records(cluster: &Cluster, node: i32) -> Vec<u8> {
+    let files = cluster.world.files_of(NodeId(node)).unwrap();
+    segments(files, node).iter().map(|file| read(files, file)).collect::<Vec<_>>().concat()
+}
+
+fn read(files: &MemoryStore, file: &FileName) -> Vec<u8> {
+    files.read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).unwrap().to_vec()
+}
+
+fn delete(file: &FileName) -> StoreOp {
+    StoreOp::Delete { file: file.clone() }
+}
+
+/// Deletes the directory that consists of the first parts of a path.
+fn delete_ancestor(file: &FileName, parts: usize) -> StoreOp {
+    StoreOp::DeleteDirectory {
+        directory: FileName::new(file.as_str().split('/').take(parts).collect::<Vec<_>>().join("/")),
+    }
+}
+
+/// Flips a bit of the byte whose position `at` computes from the size of the file.
+fn flip(files: &MemoryStore, file: &FileName, at: fn(usize) -> usize) -> StoreOp {
+    let mut bytes = read(files, file);
+    let position = at(bytes.len());
+    bytes[position] ^= 1;
+    StoreOp::Replace { file: file.clone(), bytes: bytes.into() }
+}
