@@ -65,7 +65,8 @@ impl Broker {
     pub(super) fn wake_cleaner(&mut self) {
         if !self.cleaner.is_scheduled && self.settings.flag("log.cleaner.enable") {
             self.cleaner.is_scheduled = true;
-            self.set_timer(self.now + self.settings.millis("log.cleaner.backoff.ms"), Timer::Cleaner);
+            let backoff = self.settings.millis("log.cleaner.backoff.ms").max(MIN_TICK_INTERVAL);
+            self.set_timer(self.now + backoff, Timer::Cleaner);
         }
     }
 

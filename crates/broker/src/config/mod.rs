@@ -129,6 +129,11 @@ pub(crate) fn broker_config(name: &str) -> Option<&'static BrokerConfig> {
     BROKER_CONFIGS.binary_search_by(|config| config.name.cmp(name)).ok().map(|index| &BROKER_CONFIGS[index])
 }
 
+/// Checks the value of a broker config. Unknown configs can have any value.
+pub(crate) fn check_broker_config(name: &str, value: &str) -> Result<(), String> {
+    broker_config(name).map_or(Ok(()), |config| check_broker::check_config(config, value))
+}
+
 pub(crate) fn topic_config(name: &str) -> Option<&'static TopicConfig> {
     TOPIC_CONFIGS.binary_search_by(|config| config.name.cmp(name)).ok().map(|index| &TOPIC_CONFIGS[index])
 }
@@ -143,8 +148,12 @@ pub(crate) struct Dynamic<'a> {
 }
 
 impl<'a> Dynamic<'a> {
+    /// Skips invalid values. Apache Kafka's controller stores them if a request bypasses the brokers.
     pub fn get(self, name: &str) -> Option<(&'a str, Source)> {
-        let lookup = |configs: Option<&'a ConfigMap>, source| Some((configs?.get(name)?.as_str(), source));
+        let lookup = |configs: Option<&'a ConfigMap>, source| {
+            let value = configs?.get(name).filter(|value| check_broker_config(name, value).is_ok())?;
+            Some((value.as_str(), source))
+        };
         lookup(self.per_broker, Source::DynamicBroker)
             .or_else(|| lookup(self.cluster_wide, Source::DynamicDefaultBroker))
     }
@@ -168,9 +177,7 @@ impl Settings {
             }
         }
         for (name, value) in &values {
-            if let Some(config) = broker_config(name) {
-                check_broker::check_config(config, value)?;
-            }
+            check_broker_config(name, value)?;
         }
         let settings = Self { values, dynamic: ConfigMap::new() };
         check_broker::check_all(&settings)?;
@@ -178,12 +185,11 @@ impl Settings {
         Ok(settings)
     }
 
-    /// Returns the same static configs with these dynamic configs. Dynamic configs of the wrong type are left out.
+    /// Returns the same static configs with these dynamic configs. Invalid ones are left out.
     pub fn with_dynamic(&self, dynamic: Dynamic) -> Self {
         let configs = [dynamic.cluster_wide, dynamic.per_broker].into_iter().flatten().flatten();
         let valid = configs.filter(|(name, value)| {
-            broker_config(name)
-                .is_some_and(|config| config.dynamic && check::check_kind(config.kind, name, value).is_ok())
+            broker_config(name).is_some_and(|config| config.dynamic) && check_broker_config(name, value).is_ok()
         });
         let dynamic = valid.map(|(name, value)| (name.clone(), value.clone())).collect();
         Self { values: self.values.clone(), dynamic }

@@ -13,7 +13,7 @@ use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use super::{ApiError, Controller, STORAGE_ERROR, error_message};
 use crate::api::text;
 use crate::config::alter::{Alteration, BROKER, CLIENT_METRICS, GROUP, TOPIC};
-use crate::config::{check_client_metrics, check_group_configs, check_topic_configs};
+use crate::config::{check_broker_config, check_client_metrics, check_group_configs, check_topic_configs};
 use crate::features::ELIGIBLE_LEADER_REPLICAS;
 use crate::reply::ReplyTo;
 use crate::topic_name;
@@ -78,6 +78,10 @@ impl Controller {
                 check_min_insync_replicas(resource_name, &name, value.as_deref()).map_err(invalid)?;
             }
             check_length(value.as_deref()).map_err(invalid)?;
+            // A request to the controller's listener has not passed a broker's checks.
+            if let (BROKER, Some(value)) = (resource_type, &value) {
+                check_broker_config(&name, value).map_err(invalid)?;
+            }
             let old_value = match &value {
                 Some(value) => configs.insert(name.clone(), value.clone()),
                 None => configs.remove(&name),

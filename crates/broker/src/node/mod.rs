@@ -212,7 +212,10 @@ impl Node {
             Input::Connected { conn, role, client_host } => {
                 self.connections.open(conn, role, &client_host, role == Role::Broker)
             }
-            Input::Request { conn, frame } => self.connections.push(conn, frame),
+            Input::Request { conn, frame } => {
+                self.store.request_bytes = self.store.request_bytes.saturating_add(frame.len());
+                self.connections.push(conn, frame);
+            }
             Input::Disconnected { conn } => self.drop_connection(conn),
             Input::ChannelOpened { conn } => self.channels.opened(self.now, conn),
             Input::Response { conn, frame } => self.channels.handle_response(self.now, conn, frame),

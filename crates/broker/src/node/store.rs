@@ -16,6 +16,8 @@ use crate::replica::{Extent, PartitionId};
 pub(super) struct Store {
     next_token: u64,
     pub in_flight: Option<Write>,
+    /// The size of the requests that have arrived since the last write began.
+    pub request_bytes: usize,
     /// The purpose of each load in flight.
     pub loads: BTreeMap<Token, LoadFor>,
     /// Writes that belong to no log, such as checkpoints and deleted directories. After a failure they are repeated.
@@ -52,6 +54,8 @@ pub(super) struct Write {
     cleaner_call: Option<u64>,
 }
 
+const MAX_BACKLOG_BYTES: usize = 8 << 20;
+
 pub(super) const BACKOFF: Duration = Duration::from_millis(500);
 
 impl Store {
@@ -62,6 +66,12 @@ impl Store {
 }
 
 impl Node {
+    /// Whether the host should pass no more requests until the store has replied. Records stay in memory until they are
+    /// stored, and a producer with acks=0 does not wait for that.
+    pub fn has_store_backlog(&self) -> bool {
+        self.store.in_flight.is_some() && self.store.request_bytes > MAX_BACKLOG_BYTES
+    }
+
     /// Starts a write, unless one is in flight. Returns whether this changed anything.
     pub(super) fn flush(&mut self) -> bool {
         let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() else { return false };
@@ -70,6 +80,7 @@ impl Node {
         if self.store.in_flight.is_some() || self.store.retry_at.is_some() {
             return made_progress;
         }
+        self.store.request_bytes = 0;
         let other_ops = std::mem::take(&mut self.store.other_ops);
         let mut ops = other_ops.clone();
         let (election, election_op) = quorum.unstored_election().unzip();

@@ -1,15 +1,19 @@
 //! Requests that would make a node panic, or use far more memory than they have bytes.
 
+use shore_base::Duration;
+use shore_broker::Role;
+use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::describe_producers_request::TopicRequest;
 use shore_wire::messages::elect_leaders_request::TopicPartitions;
+use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopic};
 use shore_wire::messages::{
     DescribeConfigsRequest, DescribeGroupsRequest, DescribeProducersRequest, DescribeTransactionsRequest,
-    ElectLeadersRequest, KafkaRequest, OffsetFetchRequest,
+    ElectLeadersRequest, IncrementalAlterConfigsRequest, KafkaRequest, OffsetFetchRequest,
 };
 
-use crate::harness::Server;
+use crate::harness::{Server, WALL, produce_request};
 
 /// The size of the response in bytes, or `None` if the node closes the connection.
 fn response_bytes<M: KafkaRequest>(server: &mut Server, version: i16, request: &M) -> Option<usize> {
@@ -79,5 +83,40 @@ fn strings_have_at_most_32767_bytes_in_requests_and_responses() {
         request.resources[0].resource_type = 4;
         request.resources[0].resource_name = "b".repeat(bytes).into();
         assert_eq!(response_bytes(&mut server, version, &request).is_some(), has_response, "{bytes} bytes");
+    }
+}
+
+/// The requests go to the controller's listener, so no broker checks them.
+#[test]
+fn no_value_of_a_config_stops_a_node() {
+    let values = ["0", "1", "-1", "2147483647", "9223372036854775807", "-9223372036854775808", "NaN", "x"];
+    for (resource_type, resource_name) in [(2, "t"), (4, "1")] {
+        for value in values {
+            let mut server = Server::start();
+            server.create_topic("t", 1, &[("cleanup.policy", "compact,delete"), ("segment.ms", "1")]);
+            let mut describe = DescribeConfigsRequest::default();
+            describe.resources = vec![DescribeConfigsResource::default()];
+            describe.resources[0].resource_type = resource_type;
+            describe.resources[0].resource_name = resource_name.into();
+            let controller = server.connect_to(Role::Controller);
+            let configs = server.call(4, &describe).results.remove(0).configs;
+            for (number, config) in (0..).zip(configs.iter().filter(|config| !config.read_only)) {
+                let mut resource = AlterConfigsResource::default();
+                resource.resource_type = resource_type;
+                resource.resource_name = resource_name.into();
+                resource.configs = vec![AlterableConfig::default()];
+                resource.configs[0].name = config.name.clone();
+                resource.configs[0].value = Some(value.into());
+                let mut alter = IncrementalAlterConfigsRequest::default();
+                alter.resources = vec![resource];
+                server.call_on(controller, 1, &alter);
+                let mut batch = BatchBuilder::new(BatchOptions::default());
+                batch.append(WALL + number * 10, Some(b"key"), (number % 2 == 0).then_some(b"value"), []);
+                server.call(9, &produce_request("t", 0, -1, batch.finish()));
+                server.advance(Duration::from_millis(5));
+            }
+            server.advance(Duration::from_secs(31));
+            server.restart().advance(Duration::from_secs(1));
+        }
     }
 }

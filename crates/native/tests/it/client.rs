@@ -19,6 +19,8 @@ const FETCH: i16 = 12;
 
 pub struct Client {
     pub socket: TcpStream,
+    /// For Produce requests.
+    pub acks: i16,
     correlation_id: i32,
 }
 
@@ -27,7 +29,7 @@ impl Client {
         let socket = TcpStream::connect(address).unwrap();
         socket.set_read_timeout(Some(TIMEOUT)).unwrap();
         socket.set_write_timeout(Some(TIMEOUT)).unwrap();
-        Self { socket, correlation_id: 0 }
+        Self { socket, acks: -1, correlation_id: 0 }
     }
 
     pub fn send(&mut self, bytes: &[u8]) {
@@ -51,9 +53,13 @@ impl Client {
     }
 
     pub fn send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) {
+        self.try_send_request(version, request).unwrap();
+    }
+
+    fn try_send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) -> std::io::Result<()> {
         self.correlation_id += 1;
         let frame = frame::encode_request(self.correlation_id, Some("it"), version, request).unwrap();
-        self.send(&frame.into_bytes());
+        self.socket.write_all(&frame.into_bytes())
     }
 
     pub fn call<M: KafkaRequest, R: KafkaResponse>(&mut self, version: i16, request: &M) -> R {
@@ -74,6 +80,10 @@ impl Client {
 
     /// Sends a record without waiting for the response.
     pub fn send_produce(&mut self, topic: &str, partition: i32, value: &[u8]) {
+        self.try_send_produce(topic, partition, value).unwrap();
+    }
+
+    pub fn try_send_produce(&mut self, topic: &str, partition: i32, value: &[u8]) -> std::io::Result<()> {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.append(1_700_000_000_000, Some(b"key"), Some(value), std::iter::empty());
         let mut data = PartitionProduceData::default();
@@ -83,10 +93,10 @@ impl Client {
         topic_data.name = StrBytes::from(topic.to_owned());
         topic_data.partition_data.push(data);
         let mut request = ProduceRequest::default();
-        request.acks = -1;
+        request.acks = self.acks;
         request.timeout_ms = 30_000;
         request.topic_data.push(topic_data);
-        self.send_request(PRODUCE, &request);
+        self.try_send_request(PRODUCE, &request)
     }
 
     /// Reads the next Produce response, and returns its offset or error code. `None` if the connection is closed.

@@ -212,6 +212,34 @@ fn the_memory_ceiling_limits_the_logs() {
 }
 
 #[test]
+fn memory_stays_near_the_ceiling_with_many_partitions_or_a_slow_disk() {
+    let directory = TempDir::new();
+    for (store, acks) in [(&[][..], -1), (&["--data", directory.as_str()], 0)] {
+        let mut broker =
+            Broker::start(&[&["--memory-ceiling", "8M", "--topic", "t:200", "--actions", "-"], store].concat());
+        let mut client = broker.connect();
+        client.produce("t", 0, b"first");
+        let before = broker.resident_bytes();
+        client.acks = acks;
+        if acks == 0 {
+            assert_eq!(broker.act("slow-disk node=1 latency=1s"), "ok");
+            client.socket.set_write_timeout(Some(std::time::Duration::from_millis(200))).unwrap();
+        }
+        for number in 0..1_600 {
+            // The broker stops reading when its disk falls behind.
+            if client.try_send_produce("t", number % 200, &[7; 100_000]).is_err() {
+                break;
+            }
+            if acks != 0 {
+                client.receive_ack();
+            }
+        }
+        let growth = broker.peak_resident_bytes().saturating_sub(before);
+        assert!(growth < 50 << 20, "{growth} bytes with acks={acks}");
+    }
+}
+
+#[test]
 fn the_directory_keeps_the_node_id() {
     let dir = TempDir::new();
     let id = |broker: &Broker| {

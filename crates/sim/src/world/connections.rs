@@ -41,6 +41,12 @@ impl World {
         }
     }
 
+    /// Whether the host should stop reading from a connection for now: see [`shore_broker::Node::has_store_backlog`].
+    pub fn has_store_backlog(&self, conn: ConnId) -> bool {
+        let node = self.links.get(conn).and_then(|connection| self.node(connection.node));
+        node.is_some_and(|node| node.has_store_backlog())
+    }
+
     /// Closes a connection from outside, after its client did.
     pub fn disconnect(&mut self, conn: ConnId) {
         if !self.is_direct(conn) {
