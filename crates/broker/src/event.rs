@@ -33,6 +33,19 @@ pub enum Event {
         correlation_id: i32,
         bytes: usize,
     },
+    /// This broker began a leader epoch of a partition.
+    BecameLeader {
+        topic: Arc<str>,
+        partition: i32,
+        leader_epoch: i32,
+        start_offset: i64,
+        high_watermark: i64,
+    },
+    /// This broker no longer leads a partition.
+    StoppedLeading {
+        topic: Arc<str>,
+        partition: i32,
+    },
     /// A batch was appended. It is not durable yet.
     Appended {
         topic: Arc<str>,

@@ -35,6 +35,7 @@ counts! {
     full_disks: "full disks",
     failing_disks: "failing disks",
     slow_disks: "slow disks",
+    replaced_disks: "replaced disks",
     cut_links: "cut links",
     slow_links: "slow links",
     dropped_connections: "dropped connections",
@@ -43,6 +44,10 @@ counts! {
     admin_calls: "successful admin requests",
     topics_deleted: "deleted topics",
     log_starts: "moved log starts",
+    /// Followers and voters that removed records which their leader does not have.
+    truncations: "truncations",
+    /// Runs in which an unclean election lost records, because the last leader had lost its files.
+    allowed_losses: "allowed losses",
     cleanings: "compactions",
     static_returns: "returned static members",
     /// How often offsets of a group expired.
@@ -67,7 +72,8 @@ impl Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counts: Vec<String> = self.with_labels().iter().map(|(count, label)| format!("{count} {label}")).collect();
+        let counts = self.with_labels().into_iter().filter(|(count, _)| *count > 0);
+        let counts: Vec<String> = counts.map(|(count, label)| format!("{count} {label}")).collect();
         f.write_str(&counts.join(", "))
     }
 }

@@ -98,31 +98,20 @@ fn run_seeds(from: u64, to: u64, prints_all: bool) -> bool {
     failed == 0
 }
 
-/// Runs seeds with several brokers, and prints the failed runs. Returns whether all passed.
+/// Runs seeds with several brokers, and prints the failed runs. Returns whether all passed. `cluster N` shrinks one of
+/// them, which takes dozens of runs.
 fn run_clusters(from: u64, to: u64) -> bool {
-    let (mut failed, mut acknowledged, mut crashes, mut truncations) = (0, 0, 0, 0);
-    run_in_parallel(from, to, run_cluster, |seed, report| {
-        let Some(report) = report else {
-            failed += 1;
-            return println!("cluster seed {seed} panicked, see above; replay it with: cargo xtask sim cluster {seed}");
-        };
+    let mut failed = 0;
+    let mut counts = Counts::default();
+    run_in_parallel(from, to, run_cluster, |_, report| {
+        let report = report.expect("a cluster run reports its panics");
         if report.problem.is_some() {
+            failed += 1;
             println!("{report}");
-            // The search takes dozens of runs, and one bug can fail many seeds.
-            if failed == 0 {
-                print_script(&cluster::shortest_script(seed));
-            }
         }
-        failed += u64::from(report.problem.is_some());
-        acknowledged += report.counts.acknowledged;
-        crashes += report.counts.crashes;
-        truncations += report.counts.truncations;
+        counts.add(&report.counts);
     });
-    let runs = to - from;
-    println!(
-        "{runs} cluster runs: {acknowledged} records acknowledged, {crashes} crashes, {truncations} truncations\n{failed} \
-         cluster runs failed"
-    );
+    println!("{} cluster runs: {counts}\n{failed} cluster runs failed", to - from);
     failed == 0
 }
 

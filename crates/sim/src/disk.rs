@@ -197,6 +197,12 @@ impl ModelDisk {
         self.crash_at_call = Some(self.calls + calls.max(1));
     }
 
+    /// Loses all files, the calls in flight and the fault.
+    pub fn replace(&mut self) {
+        let model = DiskModel { fault: None, ..self.model.clone() };
+        *self = Self { calls: self.calls, ..Self::new(model, MemoryStore::new()) };
+    }
+
     pub fn files(&self) -> &MemoryStore {
         &self.visible
     }

@@ -6,7 +6,7 @@ use crate::action::Speed;
 
 /// A clock with an adjustable speed. It never jumps.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct NodeClock {
+pub struct NodeClock {
     speed: Speed,
     /// The world's time at the last speed change, and this clock's reading then.
     since: Instant,

@@ -30,6 +30,7 @@ pub use action::{
 };
 pub use actor::{ActorId, Clock, Generator, ProgramClient, ProgramEvent};
 pub use disk::{Disk, DiskFault, DiskModel};
+pub use drift::NodeClock;
 pub use event::{ActorEvent, Event, EventId, EventKind, TransactionStep};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
 pub use shore_client::{Acks, Assignor, Isolation};

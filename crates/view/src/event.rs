@@ -126,6 +126,8 @@ pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
         Event::StoreRecovered => (node.clone(), "Storage works again".into(), None),
         Event::RequestReceived { .. }
         | Event::ResponseSent { .. }
+        | Event::BecameLeader { .. }
+        | Event::StoppedLeading { .. }
         | Event::Appended { .. }
         | Event::HighWatermarkMoved { .. }
         | Event::TopicCreated { .. }

@@ -66,7 +66,8 @@ impl Broker {
         let Some(coordinator) = self.coordinator_of(id) else { return };
         let Some(replica) = self.replicas.get(id) else { return };
         let (next_offset, end, epoch) = (replica.log.start_offset(), replica.log.end_offset(), replica.leader_epoch);
-        if was_leader && coordinator == Coordinator::Groups {
+        // The groups stay as they are. A load of the previous epoch is dropped, so it has to begin again.
+        if was_leader && coordinator == Coordinator::Groups && !self.groups.is_loading(id.partition) {
             return;
         }
         if was_leader {
@@ -88,6 +89,9 @@ impl Broker {
 
     /// Unloads a partition, because this broker is no longer its leader.
     pub(super) fn stop_leading(&mut self, id: PartitionId) {
+        if let Some(topic) = self.replicas.get(id).map(|partition| partition.topic.clone()) {
+            self.emit(|| Event::StoppedLeading { topic, partition: id.partition });
+        }
         if let Some(coordinator) = self.coordinator_of(id) {
             self.unload(coordinator, id.partition);
         }

@@ -113,6 +113,9 @@ impl Broker {
         if record.leader == broker_id {
             partition.lead(record, now);
             if is_new_epoch {
+                let (start_offset, high_watermark) = (partition.log.start_offset(), partition.log.high_watermark());
+                let (topic, partition, leader_epoch) = (partition.topic.clone(), id.partition, record.leader_epoch);
+                self.emit(|| Event::BecameLeader { topic, partition, leader_epoch, start_offset, high_watermark });
                 self.stop_following(id);
                 self.start_leading(id, was_leader);
             }

@@ -9,8 +9,8 @@ use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 use crate::config::alter::BROKER;
 use crate::features::FEATURES;
 
-/// Returns the initial metadata of a new cluster.
-pub(super) fn bootstrap_records() -> Vec<MetadataRecord> {
+/// Returns the initial metadata of a new cluster. `min_isr` is the controller's static `min.insync.replicas`.
+pub(super) fn bootstrap_records(min_isr: i32) -> Vec<MetadataRecord> {
     let mut records = vec![MetadataRecord::BeginTransaction { name: Some("Bootstrap records".to_owned()) }];
     records.extend(feature_records());
     // Eligible leader replicas need a cluster-wide min.insync.replicas.
@@ -18,7 +18,7 @@ pub(super) fn bootstrap_records() -> Vec<MetadataRecord> {
         resource_type: BROKER,
         resource_name: String::new(),
         name: "min.insync.replicas".to_owned(),
-        value: Some("1".to_owned()),
+        value: Some(min_isr.to_string()),
     }));
     records.push(MetadataRecord::EndTransaction);
     records

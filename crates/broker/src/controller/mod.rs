@@ -133,7 +133,7 @@ impl Controller {
         }
         self.elect_missing_leaders();
         if self.image.features.is_empty() {
-            self.propose(&bootstrap::bootstrap_records());
+            self.propose(&bootstrap::bootstrap_records(self.settings.int("min.insync.replicas")));
         }
         self.active_from = self.end;
     }

@@ -97,6 +97,10 @@ impl GroupCoordinator {
         }
     }
 
+    pub fn is_loading(&self, partition: i32) -> bool {
+        self.shards.get(&partition).is_some_and(|shard| shard.loading)
+    }
+
     /// Drops a partition that this broker no longer leads. Waiting requests get NOT_COORDINATOR.
     pub fn unload(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);

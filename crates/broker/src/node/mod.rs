@@ -247,6 +247,12 @@ impl Node {
         Some(&broker.replicas.get(PartitionId { topic, partition })?.log)
     }
 
+    /// A partition as the active controller has it, including changes that are not committed yet. `None` on all other
+    /// nodes.
+    pub fn controller_partition(&self, topic: Uuid, partition: i32) -> Option<&PartitionRecord> {
+        self.phase.machines()?.controller.as_ref()?.image().partition(topic, partition)
+    }
+
     /// Whether this broker knows of a partition, wherever its replicas are.
     pub fn knows_partition(&self, topic: &str, partition: i32) -> bool {
         self.partition(topic, partition).is_some()

@@ -19,8 +19,9 @@ pub(crate) struct Leadership {
     /// The version of `isr`. The controller increases it with each change.
     partition_epoch: i32,
     isr: Vec<i32>,
-    /// The in-sync replicas that the controller has not confirmed yet.
-    pending: Option<Vec<i32>>,
+    /// The in-sync replicas that the controller has not confirmed yet, each with the epoch that its broker had when the
+    /// leader chose it. A broker that has restarted since then may lack records, so the controller must refuse it.
+    pending: Option<BTreeMap<i32, i64>>,
     /// Whether the controller has refused `pending`, because this broker does not know the newest metadata yet.
     awaits_metadata: bool,
     /// All replicas but the leader.
@@ -60,7 +61,7 @@ impl IsrContext<'_> {
 }
 
 impl Leadership {
-    /// Begins a leader epoch. `before` is this broker's leadership in an earlier one.
+    /// Begins a leader epoch. `before` is this broker's leadership in the epoch directly before it.
     pub fn new(record: &PartitionRecord, log_end: i64, now: Instant, before: Option<Self>) -> Self {
         let mut leadership = Self {
             epoch_start: log_end,
@@ -143,14 +144,8 @@ impl Leadership {
 
     /// The in-sync replicas that the controller has to confirm, each with the epoch of its broker. Sorted, which
     /// matches the iteration order of Apache Kafka's sets for small ids.
-    pub fn pending(&self) -> Option<Vec<(i32, i64)>> {
-        let with_epoch = |&id: &i32| (id, self.followers.get(&id).map_or(-1, |follower| follower.broker_epoch));
-        let pending = self.pending.as_ref().filter(|_| !self.awaits_metadata);
-        pending.map(|pending| {
-            let mut pending: Vec<(i32, i64)> = pending.iter().map(with_epoch).collect();
-            pending.sort_unstable();
-            pending
-        })
+    pub fn pending(&self) -> Option<BTreeMap<i32, i64>> {
+        self.pending.as_ref().filter(|_| !self.awaits_metadata).cloned()
     }
 
     /// Records the offset of a follower's fetch. `leader_end` is the end of the leader's log. Returns false if a newer
@@ -218,7 +213,7 @@ impl Leadership {
         // A replica that is about to join counts already, so the high watermark cannot pass it meanwhile.
         let is_required = |(id, follower): &(&i32, &Follower)| {
             self.isr.contains(id)
-                || self.pending.as_ref().is_some_and(|pending| pending.contains(id))
+                || self.pending.as_ref().is_some_and(|pending| pending.contains_key(id))
                 || (follower.is_caught_up(leader_end, conditions) && conditions.is_eligible(**id, follower))
         };
         let ends = self.followers.iter().filter(is_required).map(|(_, follower)| follower.end_offset);
@@ -234,7 +229,7 @@ impl Leadership {
         if !can_join || !is_in_sync || !conditions.is_eligible(replica, follower) {
             return false;
         }
-        self.pending = Some(self.isr.iter().copied().chain([replica]).collect());
+        self.pending = Some(self.with_broker_epochs(self.isr.iter().copied().chain([replica])));
         true
     }
 
@@ -246,8 +241,12 @@ impl Leadership {
         if self.pending.is_some() || !self.isr.iter().any(is_lagging) {
             return false;
         }
-        self.pending = Some(self.isr.iter().copied().filter(|id| !is_lagging(id)).collect());
+        self.pending = Some(self.with_broker_epochs(self.isr.iter().copied().filter(|id| !is_lagging(id))));
         true
+    }
+
+    fn with_broker_epochs(&self, replicas: impl Iterator<Item = i32>) -> BTreeMap<i32, i64> {
+        replicas.map(|id| (id, self.followers.get(&id).map_or(-1, |follower| follower.broker_epoch))).collect()
     }
 }
 
@@ -307,7 +306,7 @@ mod tests {
                         self.leadership.maybe_shrink_isr(self.end, &conditions);
                     }
                     "confirm" => {
-                        let isr = self.leadership.pending.clone().expect("a change");
+                        let isr = self.leadership.pending.clone().expect("a change").into_keys().collect();
                         self.leadership.confirm(self.leadership.partition_epoch + 1, isr);
                     }
                     replica => {
@@ -321,7 +320,9 @@ mod tests {
             }
             let text = |isr: &[i32]| isr.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
             match &self.leadership.pending {
-                Some(pending) => format!("{} isr={}?", self.high_watermark, text(pending)),
+                Some(pending) => {
+                    format!("{} isr={}?", self.high_watermark, text(&Vec::from_iter(pending.keys().copied())))
+                }
                 None => format!("{} isr={}", self.high_watermark, text(&self.leadership.isr)),
             }
         }

@@ -137,10 +137,13 @@ impl Partition {
         if let Some(leadership) = self.leadership.as_mut().filter(|_| record.leader_epoch <= self.leader_epoch) {
             return leadership.update(record, now);
         }
+        // An epoch that this broker has not seen may have had another leader, to whose log the followers have truncated.
+        let is_next_epoch = record.leader_epoch == self.leader_epoch + 1;
+        let before = self.leadership.take().filter(|_| is_next_epoch);
         self.leader_id = record.leader;
         self.leader_epoch = record.leader_epoch;
         self.log.begin_epoch(record.leader_epoch);
-        self.leadership = Some(Leadership::new(record, self.log.end_offset(), now, self.leadership.take()));
+        self.leadership = Some(Leadership::new(record, self.log.end_offset(), now, before));
     }
 
     /// Follows another leader, or none. Returns the waiters, which this broker can no longer serve.

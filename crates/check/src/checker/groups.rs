@@ -13,11 +13,10 @@ use super::topics::{OffsetKey, Topics};
 /// A group and a member id.
 type Member = (String, String);
 
+/// Watches the group coordinator of one broker. All times are readings of that broker's clock.
+#[derive(Default)]
 pub(crate) struct GroupChecker {
-    /// The node's `offsets.retention.minutes`.
-    retention: Duration,
-    /// The node's `offsets.retention.check.interval.ms`.
-    check_interval: Duration,
+    retention: OffsetsRetention,
     members: BTreeMap<Member, Session>,
     /// Members that asked to leave. The member id is empty if the request named only an instance id.
     leaving: BTreeSet<Member>,
@@ -66,28 +65,23 @@ const TOLERANCE: Duration = Duration::from_secs(2);
 /// Within this time a cooperative member that revoked partitions has rejoined, or was removed.
 const COOPERATIVE_REBALANCE_TIME: Duration = Duration::from_secs(60);
 
-impl Default for GroupChecker {
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OffsetsRetention {
+    /// `offsets.retention.minutes`.
+    pub time: Duration,
+    /// `offsets.retention.check.interval.ms`.
+    pub check_interval: Duration,
+}
+
+impl Default for OffsetsRetention {
     fn default() -> Self {
-        Self {
-            retention: Duration::from_secs(7 * 86_400),
-            check_interval: Duration::from_secs(600),
-            members: BTreeMap::new(),
-            leaving: BTreeSet::new(),
-            state_since: BTreeMap::new(),
-            partition_counts: BTreeMap::new(),
-            offsets: BTreeMap::new(),
-            incomplete: BTreeMap::new(),
-            replaced: BTreeSet::new(),
-            stuck: BTreeSet::new(),
-            claims: BTreeMap::new(),
-        }
+        Self { time: Duration::from_secs(7 * 86_400), check_interval: Duration::from_secs(600) }
     }
 }
 
 impl GroupChecker {
-    pub fn set_retention(&mut self, retention: Duration, check_interval: Duration) {
-        self.retention = retention;
-        self.check_interval = check_interval;
+    pub fn new(retention: OffsetsRetention) -> Self {
+        Self { retention, ..Self::default() }
     }
 
     pub fn on_request(&mut self, at: Instant, group: &str, member: &str) {
@@ -155,7 +149,7 @@ impl GroupChecker {
         None
     }
 
-    /// Called when the node stops. All sessions restart with it.
+    /// Called when the coordinator drops its state. All sessions restart when it returns.
     pub fn clear_node_state(&mut self) {
         self.members.clear();
         self.leaving.clear();
@@ -349,7 +343,7 @@ impl GroupChecker {
         let mut broken = Vec::new();
         let mut offsets = BTreeMap::new();
         let age = |from: WallTime| Duration::from_millis((wall.as_millis() - from.as_millis()).max(0) as u64);
-        let max_age = self.retention + self.check_interval + TOLERANCE;
+        let max_age = self.retention.time + self.retention.check_interval + TOLERANCE;
         for group in groups {
             let is_empty = group.state == StateName::Empty;
             for offset in &group.offsets {
@@ -370,7 +364,7 @@ impl GroupChecker {
             if self.offsets.contains_key(&key) || is_deleted(&key.1) {
                 continue;
             }
-            if offset.is_in_use || age(offset.retention_start) < self.retention {
+            if offset.is_in_use || age(offset.retention_start) < self.retention.time {
                 let age = age(offset.retention_start);
                 let details = format!("{} lost its offset for {}-{} after {age:?}", key.0, key.1, key.2);
                 broken.push(("37: offsets are kept for their retention", details));

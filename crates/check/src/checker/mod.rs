@@ -1,9 +1,9 @@
-//! Watches all events of a world, and the state of its node, and reports every broken rule.
+//! Watches all events of a world, and the state of its nodes, and reports every broken rule.
 
 mod groups;
-pub(crate) mod node;
-pub(crate) mod records;
-pub(crate) mod topics;
+mod node;
+mod records;
+mod topics;
 mod transaction_logs;
 mod transactions;
 mod wire;
@@ -11,17 +11,18 @@ mod wire;
 use std::fmt;
 
 use core::time::Duration;
-use shore_base::{Instant, WallTime};
+use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::NodeView;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventId, EventKind};
-use shore_sim::{ClientAction, LinkAction, NodeAction};
+use shore_sim::{ClientAction, LinkAction, NodeAction, NodeClock};
 use shore_wire::error::ErrorCode;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::counts::Counts;
 use crate::idle::GroupTopics;
+use groups::OffsetsRetention;
 use node::NodeChecker;
 use records::RecordChecker;
 use transactions::TransactionChecker;
@@ -32,21 +33,42 @@ pub use records::ReadRecords;
 /// The number and the text of a rule, and what broke it.
 pub(crate) type BrokenRule = (&'static str, String);
 
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
 #[derive(Default)]
 pub struct Checker {
     violations: Vec<Violation>,
     wire: WireChecker,
-    node: NodeChecker,
+    /// The node of each client connection. Requests between nodes are not checked.
+    connections: BTreeMap<ConnId, NodeId>,
+    nodes: BTreeMap<NodeId, NodeChecker>,
+    /// The clocks that have drifted.
+    clocks: BTreeMap<NodeId, NodeClock>,
+    /// Whether any node has opened a log again, after a restart or to truncate it.
+    has_reopened_log: bool,
+    has_memory_ceiling: bool,
     records: RecordChecker,
     transactions: TransactionChecker,
     pub counts: Counts,
 }
 
 impl Checker {
-    /// Call this if the node's `offsets.retention.minutes` and `offsets.retention.check.interval.ms` are not the
+    /// Call this before the run if `offsets.retention.minutes` and `offsets.retention.check.interval.ms` are not the
     /// defaults.
     pub fn set_offsets_retention(&mut self, retention: Duration, check_interval: Duration) {
-        self.wire.groups.set_retention(retention, check_interval);
+        self.wire.offsets_retention = OffsetsRetention { time: retention, check_interval };
+    }
+
+    /// Call this if the brokers have a memory ceiling, which deletes old records whatever the retention configs are.
+    pub fn allow_memory_ceiling(&mut self) {
+        self.has_memory_ceiling = true;
+    }
+
+    /// The partitions that the last response acknowledged with acks=all, each with its leader and the end of the
+    /// records.
+    pub(crate) fn take_acknowledged(&mut self) -> Vec<(NodeId, (Uuid, i32), i64)> {
+        std::mem::take(&mut self.wire.last_acknowledged)
     }
 
     pub fn violations(&self) -> &[Violation] {
@@ -59,8 +81,8 @@ impl Checker {
     }
 
     /// Groups in which partitions stay without an owner until the next rebalance, as in Apache Kafka.
-    pub fn stuck_groups(&self) -> &BTreeSet<String> {
-        self.wire.groups.stuck_groups()
+    pub fn stuck_groups(&self) -> BTreeSet<String> {
+        self.wire.stuck_groups()
     }
 
     pub(crate) fn report(&mut self, at: Instant, broken: impl IntoIterator<Item = BrokenRule>) {
@@ -72,46 +94,74 @@ impl Checker {
         let broken = self.transactions.observe(event, &mut self.counts);
         self.report(at, broken);
         match &event.kind {
-            EventKind::Acted(action) => self.observe_action(action),
+            EventKind::Acted(action) => self.observe_action(at, action),
             EventKind::ActorAdded { actor, name } => self.records.add_client(*actor, name),
             EventKind::Actor { actor, event } => self.observe_client(at, *actor, event),
-            EventKind::Node { event: node_event, .. } => self.observe_node(at, event.cause, node_event),
-            EventKind::NodeStarted { .. } => self.node.on_start(),
-            EventKind::NodeKilled { reason, .. } => {
+            EventKind::Node { node, event: node_event } => self.observe_node(*node, at, event.cause, node_event),
+            EventKind::NodeStarted { node } => self.node(*node).on_start(),
+            EventKind::NodeKilled { node, reason } => {
                 self.counts.crashes += 1;
                 self.counts.power_losses += u64::from(*reason == "without power");
                 self.wire.on_crash();
-                self.clear_node_state();
+                self.clear_node_state(*node);
             }
-            EventKind::NodeStopped { .. } => self.clear_node_state(),
+            EventKind::NodeStopped { node } => self.clear_node_state(*node),
             EventKind::NodeBootFailed { reason, .. } => self.report(at, [("nodes start", reason.clone())]),
-            EventKind::Request { conn, frame } => self.wire.on_request(at, *conn, frame),
+            EventKind::Connected { conn, node, from: None } => {
+                self.connections.insert(*conn, *node);
+            }
+            EventKind::Request { conn, frame } => {
+                let Some(&node) = self.connections.get(conn) else { return };
+                self.wire.on_request(node, self.node_time(node, at), *conn, frame);
+            }
             EventKind::Response { conn, frame } => {
-                let broken = self.wire.check_response(at, *conn, &frame.body());
+                let Some(&node) = self.connections.get(conn) else { return };
+                let broken = self.wire.check_response(node, self.node_time(node, at), *conn, &frame.body());
                 self.report(at, broken);
                 self.counts.storage_errors = self.wire.storage_errors;
                 self.counts.out_of_range = self.wire.out_of_range;
             }
-            EventKind::StoreDone { error: Some(_), .. } => self.wire.on_store_failure(),
+            EventKind::StoreDone { node, error: Some(_), .. } => self.wire.broker(*node).on_store_failure(),
+            EventKind::Log { line, .. } if line.contains(": truncating ") => {
+                self.counts.truncations += 1;
+                self.has_reopened_log = true;
+            }
             EventKind::Dropped { .. } => self.counts.dropped_connections += 1,
-            EventKind::Closed { conn, .. } => self.wire.remove_connection(*conn),
+            EventKind::Closed { conn, .. } => {
+                self.connections.remove(conn);
+                self.wire.remove_connection(*conn);
+            }
             _ => {}
         }
     }
 
-    fn clear_node_state(&mut self) {
-        self.wire.clear_node_state();
-        self.node.clear_node_state();
+    fn node(&mut self, node: NodeId) -> &mut NodeChecker {
+        self.nodes.entry(node).or_default()
     }
 
-    fn observe_action(&mut self, action: &Action) {
+    /// What the clock of a node reads at this time.
+    fn node_time(&self, node: NodeId, at: Instant) -> Instant {
+        self.clocks.get(&node).map_or(at, |clock| clock.read(at))
+    }
+
+    fn clear_node_state(&mut self, node: NodeId) {
+        self.has_reopened_log = true;
+        self.wire.clear_node_state(node);
+        self.node(node).clear_node_state();
+    }
+
+    fn observe_action(&mut self, at: Instant, action: &Action) {
         self.wire.topics.on_action(action);
         let counts = &mut self.counts;
         match action {
             Action::Add(spec) => self.records.add_spec(spec),
             Action::Node(_, NodeAction::FillDisk) => counts.full_disks += 1,
             Action::Node(_, NodeAction::FailDisk | NodeAction::LockDisk) => counts.failing_disks += 1,
+            Action::Node(_, NodeAction::ReplaceDisk) => counts.replaced_disks += 1,
             Action::Node(_, NodeAction::SlowDisk { .. }) => counts.slow_disks += 1,
+            Action::Node(node, NodeAction::DriftClock { speed }) => {
+                self.clocks.entry(*node).or_insert(NodeClock::EXACT).set_speed(at, *speed);
+            }
             Action::Client(_, ClientAction::LimitVersion { .. }) => counts.old_versions += 1,
             Action::Link(LinkAction::Cut { .. }) => counts.cut_links += 1,
             Action::Link(LinkAction::SetLatency { of: Some(_), .. }) => counts.slow_links += 1,
@@ -135,67 +185,94 @@ impl Checker {
         self.report(at, broken);
     }
 
-    fn observe_node(&mut self, at: Instant, cause: Option<EventId>, event: &NodeEvent) {
+    fn observe_node(&mut self, node: NodeId, at: Instant, cause: Option<EventId>, event: &NodeEvent) {
         match event {
+            NodeEvent::BecameLeader { topic, partition, leader_epoch, start_offset, high_watermark } => {
+                let topic_partition = (topic.to_string(), *partition);
+                if is_internal(topic) {
+                    self.wire.on_coordinator_elected(node, topic_partition.clone(), *leader_epoch);
+                }
+                let broker = self.wire.broker(node);
+                broker.on_leader_epoch(topic_partition, *start_offset, *high_watermark);
+                // The transaction coordinator loads its state again in each leader epoch.
+                if &**topic == TRANSACTIONS_TOPIC {
+                    broker.clear_coordinator(topic);
+                }
+            }
+            NodeEvent::StoppedLeading { topic, partition } => {
+                let broker = self.wire.broker(node);
+                broker.coordinator_epochs.remove(&(topic.to_string(), *partition));
+                broker.clear_coordinator(topic);
+                self.node(node).remove_partition(topic, *partition);
+            }
             NodeEvent::HighWatermarkMoved { topic, partition, from, to } => {
-                self.wire.record_high_watermark(topic, *partition, *to);
-                let broken = self.node.check_high_watermark(topic, *partition, *from, *to);
+                self.wire.broker(node).record_high_watermark(topic, *partition, *to);
+                let broken = self.node(node).check_high_watermark(topic, *partition, *from, *to);
                 self.report(at, broken);
             }
             NodeEvent::LogStartMoved { topic, partition, from, to } => {
-                self.wire.record_log_start(topic, *partition, *to);
+                self.wire.broker(node).record_log_start(topic, *partition, *to);
                 self.counts.log_starts += 1;
-                let broken = self.node.check_log_start(topic, *partition, *from, *to);
+                let broken = self.node(node).check_log_start(topic, *partition, *from, *to);
+                self.report(at, broken);
+                let broken = self.check_trimmed_topic(topic, *partition, *to);
                 self.report(at, broken);
             }
             NodeEvent::RequestReceived { conn, correlation_id, .. } => {
                 self.wire.on_request_started(*conn, *correlation_id, cause);
             }
             NodeEvent::Appended { topic, partition, last_offset, .. } => {
-                self.wire.on_append(topic, *partition, *last_offset, cause);
+                self.wire.on_append(node, (topic.to_string(), *partition), last_offset + 1, cause);
             }
-            NodeEvent::TopicCreated { topic, id, .. } => {
-                self.remove_topic(topic);
-                self.wire.topics.add(topic, *id);
-            }
+            NodeEvent::TopicCreated { topic, id, .. } => self.wire.add_topic(node, topic, *id),
             NodeEvent::TopicDeleted { topic, id } => {
-                self.counts.topics_deleted += 1;
-                self.wire.topics.remove(topic, *id);
-                self.remove_topic(topic);
+                self.counts.topics_deleted += u64::from(self.wire.topics.id(topic) == Some(*id));
+                self.wire.remove_topic(node, topic, *id);
+                self.node(node).remove_topic(topic);
             }
             NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, .. }
-                if self.counts.crashes > 0 =>
+                if self.has_reopened_log =>
             {
                 self.records.record_lost_sequence((topic.to_string(), *partition));
             }
             NodeEvent::Transaction(event) => {
-                let broken = self.wire.transaction_logs.observe(event);
+                let broken = self.wire.broker(node).transactions.observe(event);
                 self.report(at, broken);
             }
             NodeEvent::LogCleaned { .. } => self.counts.cleanings += 1,
             NodeEvent::Group(event) => {
-                let broken = self.wire.groups.observe(at, event);
+                let now = self.node_time(node, at);
+                let broken = self.wire.broker(node).groups.observe(now, event);
                 self.report(at, broken);
-                let broken = self.observe_group(event);
+                let broken = self.observe_group(node, event);
                 self.report(at, broken);
             }
             _ => {}
         }
     }
 
-    fn remove_topic(&mut self, topic: &str) {
-        self.wire.remove_topic(topic);
-        self.node.remove_topic(topic);
+    /// Rule 48: a compacted topic keeps its oldest records, unless retention or a request deletes them. Other topics
+    /// also lose them to the memory ceiling.
+    fn check_trimmed_topic(&mut self, topic: &str, partition: i32, start: i64) -> Option<BrokenRule> {
+        let changes = self.wire.topics.changes(topic);
+        if (changes.compacted || is_internal(topic)) && !changes.trimmed {
+            let details = format!("{topic}-{partition} is compacted, and has lost all records before {start}");
+            return Some(("48: compaction keeps the last record of each key", details));
+        }
+        if self.has_memory_ceiling {
+            self.wire.topics.mark_trimmed(topic);
+        }
+        None
     }
 
-    fn observe_group(&mut self, event: &GroupEvent) -> Option<BrokenRule> {
+    fn observe_group(&mut self, node: NodeId, event: &GroupEvent) -> Option<BrokenRule> {
         match event {
             GroupEvent::StateChanged { group, to: StateName::Dead, .. } | GroupEvent::GroupDeleted { group } => {
-                self.wire.remove_group(group);
+                self.wire.broker(node).remove_group(group);
                 self.wire.on_offsets_deleted(group);
             }
             GroupEvent::GenerationStarted { group, generation, .. } => {
-                return self.wire.check_new_generation(group, *generation);
+                return self.wire.broker(node).check_new_generation(group, *generation);
             }
             GroupEvent::OffsetsExpired { group, .. } => {
                 self.counts.expiries += 1;
@@ -208,13 +285,12 @@ impl Checker {
         None
     }
 
-    /// Checks the state of a node. Call this periodically during a run.
-    pub fn check_node(&mut self, at: Instant, wall: WallTime, node: &NodeView) {
-        let mut broken = self.wire.groups.check_groups(at, wall, node, &self.wire.topics);
-        if node.is_ready {
-            broken.extend(self.wire.check_topics(&node.topics));
-        }
-        broken.extend(self.node.check_view(node));
+    /// Checks the state of a node. Call this periodically during a run, for each node.
+    pub fn check_node(&mut self, at: Instant, wall: WallTime, view: &NodeView) {
+        let now = self.node_time(view.node_id, at);
+        let mut broken = if view.is_ready { self.wire.check_topics(view.node_id, &view.topics) } else { Vec::new() };
+        broken.extend(self.wire.check_groups(now, wall.offset_from(at).at(now), view));
+        broken.extend(self.node(view.node_id).check_view(view));
         self.report(at, broken);
     }
 
@@ -227,6 +303,10 @@ impl Checker {
         broken.extend(self.wire.transaction_logs.finish());
         self.report(at, broken);
     }
+}
+
+fn is_internal(topic: &str) -> bool {
+    [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -27,6 +27,12 @@ impl NodeChecker {
         self.high_watermarks.clear();
     }
 
+    /// Called when the node stops leading a partition, or deletes it. A follower moves its high watermark without
+    /// events.
+    pub fn remove_partition(&mut self, topic: &str, partition: i32) {
+        self.high_watermarks.remove(&(topic.to_owned(), partition));
+    }
+
     pub fn remove_topic(&mut self, topic: &str) {
         self.high_watermarks.retain(|(name, _), _| name != topic);
     }
@@ -95,7 +101,7 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
         // committed yet is missing there.
         None => {
             let starts = log.producers.iter().filter_map(|producer| producer.transaction_start);
-            let expected = starts.chain([log.high_watermark]).min().unwrap_or_default();
+            let expected = starts.chain([log.high_watermark]).min().unwrap_or_default().max(log.start_offset);
             (expected, log.high_watermark == log.end_offset)
         }
     };
@@ -113,7 +119,9 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
 /// view does not have all batches of the log.
 fn first_open_transaction(log: &LogView) -> Option<Option<i64>> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
-    if first > 0 || log.start_offset > 0 || log.cleaning.is_some() {
+    let has_gap = log.batches.windows(2).any(|pair| pair[0].last_offset + 1 < pair[1].base_offset)
+        || log.batches.last().is_some_and(|last| last.last_offset + 1 < log.end_offset);
+    if first > 0 || has_gap || log.start_offset > 0 || log.cleaning.is_some() {
         return None;
     }
     let mut open: BTreeMap<i64, i64> = BTreeMap::new();

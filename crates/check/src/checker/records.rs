@@ -35,7 +35,7 @@ pub(crate) struct RecordChecker {
     /// Records that were acknowledged without an offset, and their topics. The first response to their batch was lost.
     without_offset: BTreeMap<Bytes, String>,
     partition_of_key: BTreeMap<(String, Bytes), i32>,
-    /// Partitions that rejected a producer's sequence number after a crash.
+    /// Partitions that rejected a producer's sequence number after a log was reopened.
     lost_sequences: BTreeSet<TopicAndPartition>,
     members: BTreeMap<ActorId, Member>,
     /// The owner of each partition, by group and generation.
@@ -117,7 +117,7 @@ impl RecordChecker {
     }
 
     /// The group of a consumer or processor.
-    pub fn group(&self, actor: ActorId) -> &str {
+    fn group(&self, actor: ActorId) -> &str {
         self.groups.get(self.name(actor)).map_or("", String::as_str)
     }
 
@@ -159,8 +159,8 @@ impl RecordChecker {
         })
     }
 
-    /// Records that a partition rejected a sequence number after a crash. As in Apache Kafka, a snapshot has only the
-    /// last batch of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends
+    /// Records that a partition rejected a sequence number after a log was reopened. As in Apache Kafka, a snapshot has
+    /// only the last batch of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends
     /// the batch again with a new epoch, and the partition may get it twice.
     pub fn record_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
         self.lost_sequences.insert(topic_partition);

@@ -1,11 +1,8 @@
 //! The topics of a run, and which changes to them allow records to disappear or move.
 
 use shore_base::Uuid;
-use shore_broker::view::TopicView;
 use shore_sim::{Action, AdminAction};
 use std::collections::BTreeMap;
-
-use super::BrokenRule;
 
 /// A topic's name and a partition.
 pub(crate) type TopicAndPartition = (String, i32);
@@ -63,6 +60,11 @@ impl Topics {
         self.changes_mut(topic).has_markers = true;
     }
 
+    /// Records that a broker deleted the oldest records of a topic to stay within its memory ceiling.
+    pub fn mark_trimmed(&mut self, topic: &str) {
+        self.changes_mut(topic).trimmed = true;
+    }
+
     pub fn changes(&self, topic: &str) -> Changes {
         self.changes.get(topic).copied().unwrap_or_default()
     }
@@ -71,15 +73,18 @@ impl Topics {
         self.changes.entry(topic.to_owned()).or_default()
     }
 
-    pub fn add(&mut self, topic: &str, id: Uuid) {
-        self.ids.insert(topic.to_owned(), id);
-        self.names.insert(id, topic.to_owned());
+    /// Returns false if the topic is known already, or was deleted: each broker reports it at its own time.
+    pub fn add(&mut self, topic: &str, id: Uuid) -> bool {
+        let is_new = self.names.insert(id, topic.to_owned()).is_none();
+        if is_new {
+            self.ids.insert(topic.to_owned(), id);
+        }
+        is_new
     }
 
-    pub fn remove(&mut self, topic: &str, id: Uuid) {
-        if self.ids.get(topic) == Some(&id) {
-            self.ids.remove(topic);
-        }
+    /// Returns false if the topic was removed already.
+    pub fn remove(&mut self, topic: &str, id: Uuid) -> bool {
+        self.id(topic) == Some(id) && self.ids.remove(topic).is_some()
     }
 
     /// The id of an existing topic.
@@ -90,22 +95,5 @@ impl Topics {
     /// The name of a topic that exists or was deleted.
     pub fn name(&self, id: Uuid) -> Option<&str> {
         self.names.get(&id).map(String::as_str)
-    }
-
-    /// Replaces the known topics with those of a running node. Returns the names whose topic was deleted, or replaced
-    /// by a new one.
-    pub fn update(&mut self, topics: &[TopicView]) -> (Vec<String>, Vec<BrokenRule>) {
-        let before = core::mem::take(&mut self.ids);
-        for topic in topics {
-            self.add(&topic.name, topic.id);
-        }
-        let removed = before.iter().filter(|(name, id)| self.ids.get(*name) != Some(*id));
-        let removed: Vec<String> = removed.map(|(name, _)| name.clone()).collect();
-        let lost = removed.iter().filter(|name| !self.changes(name).deleted);
-        let broken = lost.map(|name| {
-            ("6: acknowledged records are kept", format!("nobody deleted the topic {name}, but it is missing"))
-        });
-        let broken = broken.collect();
-        (removed, broken)
     }
 }

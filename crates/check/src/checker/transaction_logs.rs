@@ -19,8 +19,6 @@ type PartitionKey = (Uuid, i32);
 
 #[derive(Default)]
 pub(crate) struct TransactionLogChecker {
-    /// The last known state of each transactional id.
-    states: BTreeMap<String, TransactionState>,
     /// The newest epoch of each producer id.
     epochs: BTreeMap<i64, i16>,
     /// All batches that were fetched, by base offset.
@@ -53,12 +51,14 @@ struct AbortedTransaction {
     marker_offset: i64,
 }
 
-impl TransactionLogChecker {
-    /// Called when the node stops. It reloads the transactional ids from its log when it restarts.
-    pub fn clear_node_state(&mut self) {
-        self.states.clear();
-    }
+/// Watches the transaction coordinator of one broker.
+#[derive(Default)]
+pub(crate) struct TransactionStates {
+    /// The last known state of each transactional id.
+    states: BTreeMap<String, TransactionState>,
+}
 
+impl TransactionStates {
     pub fn observe(&mut self, event: &TxnEvent) -> Option<BrokenRule> {
         match event {
             TxnEvent::StateChanged { transactional_id, from, to, .. } => {
@@ -77,7 +77,9 @@ impl TransactionLogChecker {
             TxnEvent::TimedOut { .. } => None,
         }
     }
+}
 
+impl TransactionLogChecker {
     pub fn record_producer_epoch(&mut self, response: &InitProducerIdResponse) {
         if response.error_code == 0 {
             let epoch = self.epochs.entry(response.producer_id).or_insert(response.producer_epoch);

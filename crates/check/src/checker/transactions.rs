@@ -167,16 +167,16 @@ impl TransactionChecker {
             }
         }
         broken.extend(self.find_partial_transactions(&counts, topics));
-        broken.extend(self.compare_processed_topics(&counts));
-        broken.extend(self.find_order_violations(committed));
+        broken.extend(self.compare_processed_topics(&counts, topics));
+        broken.extend(self.find_order_violations(committed, &counts));
         broken
     }
 
     fn find_partial_transactions(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let keeps_all_records = |transaction: &&Transaction| {
-            !transaction.records.is_empty()
-                && !transaction.records.iter().any(|(topic, _)| topics.changes(topic).compacted)
+            let mut changes = transaction.records.iter().map(|(topic, _)| topics.changes(topic));
+            !transaction.records.is_empty() && !changes.any(|changes| changes.compacted || changes.trimmed)
         };
         for transaction in self.transactions.iter().filter(keeps_all_records) {
             let is_read = |(topic, value): &&(String, Bytes)| counts.contains_key(&(topic.as_str(), value));
@@ -204,9 +204,12 @@ impl TransactionChecker {
     }
 
     /// Rule 39: the topic that a processor writes has the same records as the topic that it reads.
-    fn compare_processed_topics(&self, counts: &BTreeMap<(&str, &Bytes), u64>) -> Vec<BrokenRule> {
+    fn compare_processed_topics(&self, counts: &BTreeMap<(&str, &Bytes), u64>, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         for (from, to) in &self.processed {
+            if topics.changes(from).trimmed || topics.changes(to).trimmed {
+                continue;
+            }
             for ((topic, value), count) in counts {
                 let count_in = |topic: &str| counts.get(&(topic, *value)).copied().unwrap_or(0);
                 if topic == from && count_in(to) != *count {
@@ -221,12 +224,21 @@ impl TransactionChecker {
         broken
     }
 
-    fn find_order_violations(&self, committed: &ReadRecords) -> Vec<BrokenRule> {
+    fn find_order_violations(
+        &self,
+        committed: &ReadRecords,
+        counts: &BTreeMap<(&str, &Bytes), u64>,
+    ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         let written: BTreeSet<&String> = self.processed.iter().map(|(_, to)| to).collect();
         for ((topic, partition), log) in committed.iter().filter(|((topic, _), _)| written.contains(topic)) {
             let mut last_numbers: BTreeMap<(&str, &Bytes), u64> = BTreeMap::new();
-            for (offset, value) in log {
+            // The processor cannot restore the order of records that its source has twice (see rule 27).
+            let is_once_in_source = |value: &Bytes| {
+                let mut sources = self.processed.iter().filter(|(_, to)| to == topic);
+                sources.all(|(from, _)| counts.get(&(from.as_str(), value)) == Some(&1))
+            };
+            for (offset, value) in log.iter().filter(|(_, value)| is_once_in_source(value)) {
                 let (Some((producer, number)), Some(key)) = (producer_and_number(value), self.keys.get(value)) else {
                     continue;
                 };

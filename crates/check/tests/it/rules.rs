@@ -70,6 +70,7 @@ impl Scenario {
     fn send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) {
         self.correlation_id += 1;
         let frame = encode_request(self.correlation_id, None, version, request).expect("encodes").body();
+        self.observe(EventKind::Connected { conn: CONN, node: NODE, from: None });
         self.observe(EventKind::Request { conn: CONN, frame });
     }
 
@@ -964,6 +965,8 @@ fn rule_43_the_batches_tell_which_transactions_are_open() {
         let mut node = leader(1, &[(1, 0)], (0, 1));
         let log = node.topics[0].partitions[0].log.as_mut().expect("the node leads");
         log.batches = [vec![data(0, 7), data(1, 8)], rest].concat();
+        log.end_offset = log.batches.len() as i64;
+        log.durable_end = log.end_offset;
         log.high_watermark = high_watermark;
         log.last_stable_offset = stable;
         scenario.check_node(&node);

@@ -31,6 +31,8 @@ actions! {
         "lock-disk" => LockDisk,
         /// Clears the disk fault.
         "heal-disk" => HealDisk,
+        /// Gives the node an empty disk. A node that runs is killed first.
+        "replace-disk" => ReplaceDisk,
         /// Lets the node's clock run faster or slower than the others. It drives the node's timeouts and timestamps.
         "drift-clock" => DriftClock { speed: Speed },
     }
@@ -57,6 +59,12 @@ impl World {
             NodeAction::FailDisk => slot.set_disk_fault(Some(DiskFault::Failing)),
             NodeAction::LockDisk => slot.set_disk_fault(Some(DiskFault::Locked)),
             NodeAction::HealDisk => slot.set_disk_fault(None),
+            NodeAction::ReplaceDisk => {
+                slot.model_disk()?.replace();
+                if !slot.is_down() {
+                    self.kill_node(id, false);
+                }
+            }
             NodeAction::DriftClock { speed } => {
                 slot.clock.set_speed(self.now, speed);
                 self.drive_node(id, Input::Wake);

@@ -28,6 +28,7 @@ fn every_action_round_trips_through_its_text_form() {
         "fail-disk node=1",
         "lock-disk node=1",
         "heal-disk node=1",
+        "replace-disk node=1",
         "drift-clock node=1 speed=110%",
         "cut-link from=a to=1 oneway=false",
         "cut-link from=1 to=2 oneway=true",

@@ -8,6 +8,9 @@ use shore_broker::view::PartitionView;
 use shore_broker::{CONTROLLERS, Durability};
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
+use shore_wire::frame::encode_request;
+use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersRequest, KafkaRequest};
 
 /// Three brokers, 1 to 3, and controllers with the ids 101 and up.
 pub struct Cluster {
@@ -190,6 +193,114 @@ fn an_isolated_leader_truncates_its_log() {
     let cluster = run_with_faults("partitions=3", &faults.iter().map(String::as_str).collect::<Vec<_>>());
     let truncated = cluster.log.iter().filter(|line| line.contains("1: n1/d0/t-")).count();
     assert!(truncated > 0, "{}", cluster.log.join("\n"));
+}
+
+impl Cluster {
+    /// Runs steps one after the other, with 200 ms after each. `order TOPIC 2,1,3` reassigns a topic's first
+    /// partition, and `elect` elects the preferred leaders. `cut A B` and `heal A B` act on a link.
+    fn run(&mut self, steps: &[&str]) {
+        for step in steps {
+            match step.split(' ').collect::<Vec<_>>()[..] {
+                ["elect"] => {
+                    let mut request = ElectLeadersRequest::default();
+                    request.topic_partitions = None;
+                    self.send(&request);
+                }
+                ["order", name, replicas] => {
+                    let mut partition = ReassignablePartition::default();
+                    partition.replicas = Some(replicas.split(',').map(|id| id.parse().expect("a broker")).collect());
+                    let mut topic = ReassignableTopic::default();
+                    topic.name = name.into();
+                    topic.partitions = vec![partition];
+                    let mut request = AlterPartitionReassignmentsRequest::default();
+                    request.topics = vec![topic];
+                    self.send(&request);
+                }
+                [verb @ ("cut" | "heal"), from, to] => self.act(&format!("{verb}-link from={from} to={to}")),
+                ["wait", seconds] => self.advance(seconds.parse().expect("seconds")),
+                _ => self.act(step),
+            }
+            self.world.advance(self.world.now() + Duration::from_millis(200));
+        }
+        self.advance(0);
+    }
+
+    /// Sends a request to broker 2. The admin client might choose a broker that is cut off.
+    fn send<M: KafkaRequest>(&mut self, request: &M) {
+        let conn = self.world.connect(NodeId(2));
+        self.world.receive(conn, encode_request(1, None, 0, request).expect("it encodes").body());
+    }
+
+    /// A cluster with the topic `t`, whose only partition has the replicas 1, 2 and 3, the leader 1 and one record.
+    fn with_partition(configs: &[(&str, &str)]) -> Self {
+        let mut cluster = Self::with_configs(1, configs);
+        cluster.run(&[
+            "create-topic name=t partitions=1",
+            "order t 1,2,3",
+            "elect",
+            "send topic=t value=first",
+            "wait 1",
+        ]);
+        assert_eq!((cluster.state(1, "t"), cluster.ends(1)), ("1:1,2,3".to_owned(), (1, 1)));
+        cluster
+    }
+
+    /// The high watermark and the end of a broker's replica of `t-0`.
+    fn ends(&self, node: i32) -> (i64, i64) {
+        let log = self.partitions(node, "t").remove(0).log.expect("a replica");
+        (log.high_watermark, log.end_offset)
+    }
+}
+
+#[test]
+fn a_leader_that_missed_an_epoch_forgets_the_offsets_of_its_followers() {
+    let mut cluster = Cluster::with_partition(&[]);
+    cluster.run(&["cut 1 2", "wait 1", "send topic=t value=second", "cut 1 3", "cut 1 101"]);
+    assert_eq!([1, 2, 3].map(|node| cluster.ends(node)), [(1, 2), (1, 1), (1, 2)]);
+    cluster.run(&["order t 2,1,3", "elect", "wait 1"]);
+    assert_eq!((cluster.state(2, "t"), cluster.ends(3)), ("2:1,2,3".to_owned(), (1, 1)), "broker 3 has truncated");
+    cluster.run(&["order t 1,2,3", "elect", "heal 1 101", "heal 1 2", "wait 1"]);
+    assert_eq!(cluster.state(1, "t"), "1:1,2,3");
+    assert_eq!([1, 2, 3].map(|node| cluster.ends(node)), [(1, 2), (1, 2), (1, 1)], "broker 3 lacks the record");
+    cluster.run(&["heal 1 3", "wait 2"]);
+    cluster.check_replicas("t");
+}
+
+#[test]
+fn a_delayed_isr_expansion_does_not_add_a_follower_that_has_lost_its_disk_meanwhile() {
+    let mut cluster = Cluster::with_partition(&[]);
+    cluster.run(&["create-topic name=u partitions=1", "order u 1,2,3", "elect", "stop-node node=3"]);
+    cluster.run(&["send topic=t value=second", "cut 1 3", "start-node node=3", "wait 1"]);
+    // Broker 3 catches up with `u` first. The request for `t` waits behind that for `u`, which the cut link holds.
+    cluster.run(&["cut 1 101", "heal 1 3", "wait 1", "stop-node node=3", "replace-disk node=3"]);
+    cluster.run(&["cut 1 3", "start-node node=3", "wait 1", "slow-disk node=3 latency=10s", "heal 1 3", "wait 1"]);
+    cluster.run(&["heal 1 101", "wait 2"]);
+    assert_eq!(cluster.partitions(3, "t")[0].log.as_ref().map(|log| log.durable_end), Some(0));
+    assert_eq!(cluster.state(2, "t"), "1:1,2");
+    cluster.run(&["heal-disk node=3", "wait 30"]);
+    cluster.check_replicas("t");
+}
+
+#[test]
+fn the_static_min_insync_replicas_of_the_first_controller_is_the_default_of_the_cluster() {
+    let mut cluster = Cluster::with_partition(&[("min.insync.replicas", "3")]);
+    cluster.run(&["stop-node node=3", "send topic=t value=second", "wait 1"]);
+    assert_eq!(cluster.ends(1), (1, 1), "the leader refuses the record");
+}
+
+#[test]
+fn a_group_coordinator_finishes_a_load_during_which_its_next_leader_epoch_begins() {
+    let mut cluster = Cluster::with_partition(&[("offsets.topic.num.partitions", "1")]);
+    cluster.run(&["add-producer name=shop topic=t rate=5", "add-consumer name=reader group=g topics=t", "wait 10"]);
+    // After its restart, broker 1 has the committed offsets only on its disk.
+    cluster.run(&["order __consumer_offsets 1,2,3", "stop-node node=1", "wait 3"]);
+    cluster.run(&["start-node node=1", "wait 2", "slow-disk node=1 latency=500ms", "elect"]);
+    cluster.run(&["order __consumer_offsets 1,2", "wait 5", "heal-disk node=1"]);
+    assert_eq!(cluster.state(1, "__consumer_offsets"), "1:1,2");
+    cluster.events.clear();
+    cluster.advance(20);
+    let is_commit = |event: &Event| matches!(event.kind, EventKind::Actor { event: ActorEvent::Committed { .. }, .. });
+    assert!(cluster.events.iter().any(is_commit));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Committed offsets: only current members may commit (rule 35), and each group gets back what it committed (rule 36).
 
 use bytes::Bytes;
-use shore_base::Instant;
+use shore_base::{Instant, NodeId};
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::decode_request;
 use shore_wire::messages::{
@@ -44,9 +44,10 @@ pub(super) fn fetched_group(body: Bytes, version: i16) -> Option<String> {
 }
 
 impl WireChecker {
-    pub(super) fn read_commit(&mut self, at: Instant, request: OffsetCommitRequest) -> CommitRequest {
-        self.groups.on_request(at, &request.group_id, &request.member_id);
-        let newest = self.joined_generations.get(request.group_id.as_str()).copied().unwrap_or(-1);
+    pub(super) fn read_commit(&mut self, node: NodeId, at: Instant, request: OffsetCommitRequest) -> CommitRequest {
+        let broker = self.broker(node);
+        broker.groups.on_request(at, &request.group_id, &request.member_id);
+        let newest = broker.joined_generations.get(request.group_id.as_str()).copied().unwrap_or(-1);
         let generation = request.generation_id_or_member_epoch;
         let stale_generation = (0..newest).contains(&generation).then_some(generation);
         let group = request.group_id.into_string();

@@ -1,7 +1,7 @@
 //! Fetched records: they never change (rule 8), a client with a stale leader epoch gets none (rule 18), and none are
 //! older than the log's start (rule 49).
 
-use shore_base::Uuid;
+use shore_base::{NodeId, Uuid};
 use shore_wire::batch::{BatchView, batches};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_response::PartitionData;
@@ -27,8 +27,9 @@ pub(super) struct FetchRequestState {
 }
 
 impl WireChecker {
-    pub(super) fn read_fetch(&self, request: FetchRequest) -> FetchRequestState {
+    pub(super) fn read_fetch(&self, node: NodeId, request: FetchRequest) -> FetchRequestState {
         let mut state = FetchRequestState::default();
+        let Some(broker) = self.brokers.get(&node) else { return state };
         for topic in request.topics {
             let name = topic.topic.as_str();
             let id = self.topic_id(name, topic.topic_id.to_bytes());
@@ -38,16 +39,16 @@ impl WireChecker {
             let Some((id, name)) = id.and_then(|id| Some((id, self.topics.name(id)?))) else { continue };
             for partition in topic.partitions {
                 let (index, requested) = (partition.partition, partition.current_leader_epoch);
-                if partition.fetch_offset < self.log_start(name, index) {
+                if partition.fetch_offset < broker.log_start(name, index) {
                     state.too_low_offsets.insert((id, index), partition.fetch_offset);
                 }
-                let newest = self.leader_epochs.get(&(id, index)).copied().unwrap_or(-1);
+                let newest = broker.leader_epochs.get(&(id, index)).copied().unwrap_or(-1);
                 if (0..newest).contains(&requested) {
                     state.stale_epochs.insert((id, index), (requested, newest));
                 }
             }
         }
-        for ((name, partition), start) in self.log_starts.iter().filter(|(_, start)| **start > 0) {
+        for ((name, partition), start) in broker.log_starts.iter().filter(|(_, start)| **start > 0) {
             if let Some(id) = self.topics.id(name) {
                 state.log_starts.insert((id, *partition), *start);
             }

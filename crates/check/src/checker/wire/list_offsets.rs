@@ -1,5 +1,6 @@
 //! ListOffsets returns the start and the end of the committed records.
 
+use shore_base::NodeId;
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::{BrokenRule, TopicAndPartition, WireChecker};
@@ -17,7 +18,8 @@ pub(super) struct RequestedOffset {
 }
 
 impl WireChecker {
-    pub(super) fn read_list_offsets(&self, request: &ListOffsetsRequest) -> Vec<RequestedOffset> {
+    pub(super) fn read_list_offsets(&mut self, node: NodeId, request: &ListOffsetsRequest) -> Vec<RequestedOffset> {
+        let broker = self.broker(node);
         let mut requested = Vec::new();
         for topic in &request.topics {
             for partition in &topic.partitions {
@@ -25,8 +27,8 @@ impl WireChecker {
                 requested.push(RequestedOffset {
                     timestamp: partition.timestamp,
                     read_committed: request.isolation_level == 1,
-                    log_start: self.log_start(&topic_partition.0, topic_partition.1),
-                    high_watermark: self.high_watermarks.get(&topic_partition).copied().unwrap_or(0),
+                    log_start: broker.log_start(&topic_partition.0, topic_partition.1),
+                    high_watermark: broker.high_watermark(&topic_partition),
                     topic_partition,
                 });
             }
@@ -36,6 +38,7 @@ impl WireChecker {
 
     pub(super) fn check_list_offsets(
         &self,
+        node: NodeId,
         requested: &[RequestedOffset],
         response: &ListOffsetsResponse,
     ) -> Vec<BrokenRule> {
@@ -47,7 +50,7 @@ impl WireChecker {
                 else {
                     continue;
                 };
-                let end = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
+                let end = self.brokers[&node].high_watermark(&topic_partition);
                 let range = match requested.timestamp {
                     // With an open transaction, the last stable offset is below the high watermark.
                     LATEST if requested.read_committed => requested.log_start..=end,

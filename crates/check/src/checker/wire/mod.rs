@@ -1,5 +1,6 @@
 //! Rules about requests and responses: every response must agree with the earlier ones.
 
+mod broker;
 mod commits;
 mod fetch;
 mod list_offsets;
@@ -7,7 +8,8 @@ mod produce;
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{ConnId, Instant, Uuid};
+use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
+use shore_broker::NodeView;
 use shore_broker::view::TopicView;
 use shore_client::Assignor;
 use shore_client::consumer::protocol::{Subscription, decode_assignment};
@@ -18,15 +20,15 @@ use shore_wire::frame::{decode_request, decode_request_head, decode_response, re
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{
     DeleteRecordsResponse, EndTxnRequest, EndTxnResponse, HeartbeatRequest, HeartbeatResponse, InitProducerIdResponse,
-    JoinGroupRequest, JoinGroupResponse, KafkaResponse, LeaveGroupRequest, MetadataResponse, SyncGroupRequest,
-    SyncGroupResponse,
+    JoinGroupRequest, JoinGroupResponse, KafkaResponse, LeaveGroupRequest, SyncGroupRequest, SyncGroupResponse,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::BrokenRule;
-use super::groups::{Claim, GroupChecker};
+use super::groups::{Claim, OffsetsRetention};
 use super::topics::{OffsetKey, TopicAndPartition, Topics};
 use super::transaction_logs::TransactionLogChecker;
+use super::{BrokenRule, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use broker::BrokerState;
 use commits::{CommitRequest, Commits};
 use fetch::FetchRequestState;
 use list_offsets::RequestedOffset;
@@ -34,35 +36,33 @@ use produce::ProducedBatches;
 
 #[derive(Default)]
 pub(crate) struct WireChecker {
+    brokers: BTreeMap<NodeId, BrokerState>,
+    /// What the group checker of each broker starts with.
+    pub offsets_retention: OffsetsRetention,
     /// Requests without a response so far, by connection and correlation id.
     pending: BTreeMap<(ConnId, i32), PendingRequest>,
     /// All producer ids that InitProducerId returned.
     producer_ids: BTreeSet<i64>,
-    /// The newest leader epochs, by topic id and partition.
-    leader_epochs: BTreeMap<(Uuid, i32), i32>,
     commits: BTreeMap<OffsetKey, Commits>,
-    /// The generation in the latest JoinGroup response of each group.
-    joined_generations: BTreeMap<String, i32>,
-    /// The generation that each group's coordinator started last. Its members may all leave before they get a response.
-    started_generations: BTreeMap<String, i32>,
     pub topics: Topics,
+    /// The newest leader epoch that any broker has begun in each partition of the internal topics.
+    coordinator_epochs: BTreeMap<TopicAndPartition, i32>,
     /// Acknowledged records, by topic id, partition and offset. The response may not have reached its client.
     acknowledged: BTreeMap<(Uuid, i32), BTreeMap<i64, Bytes>>,
+    /// The partitions that the last response acknowledged with acks=all, each with its leader and the end of the
+    /// records.
+    pub last_acknowledged: Vec<(NodeId, (Uuid, i32), i64)>,
     /// A hash of each acknowledged or fetched record, by topic id, partition and offset.
     contents: BTreeMap<(Uuid, i32), BTreeMap<i64, u64>>,
     /// The log starts that DeleteRecords returned, by topic id and partition.
     deleted_up_to: BTreeMap<(Uuid, i32), i64>,
     /// The checksums of all fetched batches, by topic id, partition and base offset.
     fetched_batches: BTreeMap<(Uuid, i32), BTreeMap<i64, u32>>,
-    high_watermarks: BTreeMap<TopicAndPartition, i64>,
-    log_starts: BTreeMap<TopicAndPartition, i64>,
-    log_ends: BTreeMap<TopicAndPartition, i64>,
-    /// The request that the node is serving, and the event that delivered it.
+    /// The request that a node is serving, and the event that delivered it.
     current_request: Option<(ConnId, i32, Option<EventId>)>,
     /// The log ends after the appends of each request. If a request waits and continues under another event, its later
     /// appends are missing here.
     appended: BTreeMap<(ConnId, i32), BTreeMap<TopicAndPartition, i64>>,
-    pub groups: GroupChecker,
     pub transaction_logs: TransactionLogChecker,
     /// How many partitions in Produce responses had the error KAFKA_STORAGE_ERROR.
     pub storage_errors: u64,
@@ -110,34 +110,42 @@ enum RequestDetails {
 }
 
 impl WireChecker {
-    pub fn on_request(&mut self, at: Instant, conn: ConnId, frame: &Bytes) {
+    pub fn on_request(&mut self, node: NodeId, at: Instant, conn: ConnId, frame: &Bytes) {
         let Ok((head, body)) = decode_request_head(frame) else { return };
         let Some(api) = ApiKey::from_key(head.api_key) else { return };
         let version = head.api_version;
-        if let Some(details) = self.read_request(at, api, body, version) {
+        if let Some(details) = self.read_request(node, at, api, body, version) {
             self.pending.insert((conn, head.correlation_id), PendingRequest { api, version, details });
         }
     }
 
     /// Returns `None` if no rule checks the response.
-    fn read_request(&mut self, at: Instant, api: ApiKey, body: Bytes, version: i16) -> Option<RequestDetails> {
+    fn read_request(
+        &mut self,
+        node: NodeId,
+        at: Instant,
+        api: ApiKey,
+        body: Bytes,
+        version: i16,
+    ) -> Option<RequestDetails> {
         Some(match api {
             ApiKey::DeleteRecords => RequestDetails::DeleteRecords,
             ApiKey::EndTxn => {
                 let request = decode_request::<EndTxnRequest>(body, version).ok()?;
-                RequestDetails::EndTxn { fenced: self.transaction_logs.fenced_epoch(&request) }
+                let fenced = self.transaction_logs.fenced_epoch(&request);
+                RequestDetails::EndTxn { fenced: fenced.filter(|_| !self.is_deposed(node, TRANSACTIONS_TOPIC)) }
             }
-            ApiKey::Fetch => RequestDetails::Fetch(self.read_fetch(decode_request(body, version).ok()?)),
+            ApiKey::Fetch => RequestDetails::Fetch(self.read_fetch(node, decode_request(body, version).ok()?)),
             ApiKey::Heartbeat => {
                 let request = decode_request::<HeartbeatRequest>(body, version).ok()?;
-                self.groups.on_request(at, &request.group_id, &request.member_id);
+                self.broker(node).groups.on_request(at, &request.group_id, &request.member_id);
                 let (group, member) = (request.group_id.into_string(), request.member_id.into_string());
                 RequestDetails::Heartbeat { arrived: at, group, member }
             }
             ApiKey::InitProducerId => RequestDetails::InitProducerId,
             ApiKey::JoinGroup => {
                 let request = decode_request::<JoinGroupRequest>(body, version).ok()?;
-                self.groups.on_request(at, &request.group_id, &request.member_id);
+                self.broker(node).groups.on_request(at, &request.group_id, &request.member_id);
                 let millis = |millis: i32| Duration::from_millis(millis.max(0) as u64);
                 let session_timeout = millis(request.session_timeout_ms);
                 // Version 0 has one timeout for both.
@@ -149,31 +157,33 @@ impl WireChecker {
             }
             ApiKey::LeaveGroup => {
                 let request = decode_request::<LeaveGroupRequest>(body, version).ok()?;
-                self.groups.on_leave_request(&request.group_id, &request.member_id);
+                self.broker(node).groups.on_leave_request(&request.group_id, &request.member_id);
                 for member in &request.members {
-                    self.groups.on_leave_request(&request.group_id, &member.member_id);
+                    self.broker(node).groups.on_leave_request(&request.group_id, &member.member_id);
                 }
                 return None;
             }
             // Version 0 has a different response format.
             ApiKey::ListOffsets if version > 0 => {
-                RequestDetails::ListOffsets(self.read_list_offsets(&decode_request(body, version).ok()?))
+                RequestDetails::ListOffsets(self.read_list_offsets(node, &decode_request(body, version).ok()?))
             }
             ApiKey::Metadata => RequestDetails::Metadata,
             ApiKey::OffsetCommit => {
-                RequestDetails::OffsetCommit(self.read_commit(at, decode_request(body, version).ok()?))
+                RequestDetails::OffsetCommit(self.read_commit(node, at, decode_request(body, version).ok()?))
             }
+            ApiKey::OffsetFetch if self.is_deposed(node, OFFSETS_TOPIC) => return None,
             ApiKey::OffsetFetch => RequestDetails::OffsetFetch { group: commits::fetched_group(body, version)? },
             ApiKey::Produce => RequestDetails::Produce(self.read_produce(decode_request(body, version).ok()?)),
             ApiKey::SyncGroup => {
                 let request = decode_request::<SyncGroupRequest>(body, version).ok()?;
-                self.groups.on_request(at, &request.group_id, &request.member_id);
+                self.broker(node).groups.on_request(at, &request.group_id, &request.member_id);
                 let decode = |assignment: &SyncGroupRequestAssignment| {
                     let partitions = decode_assignment(&assignment.assignment).unwrap_or_default();
                     (assignment.member_id.as_str().to_owned(), partitions)
                 };
                 let assignments: Vec<_> = request.assignments.iter().map(decode).collect();
-                let broken = self.groups.check_new_owners(&request.group_id, request.generation_id, &assignments);
+                let broken =
+                    self.broker(node).groups.check_new_owners(&request.group_id, request.generation_id, &assignments);
                 RequestDetails::SyncGroup { broken }
             }
             ApiKey::TxnOffsetCommit => {
@@ -184,16 +194,18 @@ impl WireChecker {
         })
     }
 
-    pub fn check_response(&mut self, at: Instant, conn: ConnId, frame: &Bytes) -> Vec<BrokenRule> {
+    pub fn check_response(&mut self, node: NodeId, at: Instant, conn: ConnId, frame: &Bytes) -> Vec<BrokenRule> {
+        self.last_acknowledged.clear();
         let Some(id) = response_correlation_id(frame) else { return Vec::new() };
         let appended = self.appended.remove(&(conn, id)).unwrap_or_default();
         let Some(request) = self.pending.remove(&(conn, id)) else { return Vec::new() };
-        self.compare_with_request(at, request, frame, &appended).unwrap_or_else(|decode_error| vec![decode_error])
+        self.compare_with_request(node, at, request, frame, &appended).unwrap_or_else(|decode_error| vec![decode_error])
     }
 
     /// Fails if the response cannot be decoded.
     fn compare_with_request(
         &mut self,
+        node: NodeId,
         at: Instant,
         request: PendingRequest,
         frame: &Bytes,
@@ -215,7 +227,7 @@ impl WireChecker {
                 let response: HeartbeatResponse = encoded.decode()?;
                 // The coordinator extends the session during a rebalance too.
                 if [0, ErrorCode::RebalanceInProgress.code()].contains(&response.error_code) {
-                    self.groups.on_heartbeat(arrived, &group, &member);
+                    self.broker(node).groups.on_heartbeat(arrived, &group, &member);
                 }
                 Vec::new()
             }
@@ -229,15 +241,15 @@ impl WireChecker {
                 if response.error_code != 0 {
                     return Ok(Vec::new());
                 }
-                self.groups.record_claim(&group, response.generation_id, &response.member_id, claim);
-                self.groups.on_join(at, &group, &response.member_id, session_timeout, rebalance_timeout);
-                self.check_join(group, &response)
+                self.broker(node).groups.record_claim(&group, response.generation_id, &response.member_id, claim);
+                self.broker(node).groups.on_join(at, &group, &response.member_id, session_timeout, rebalance_timeout);
+                self.broker(node).check_join(group, &response)
             }
-            RequestDetails::ListOffsets(requested) => self.check_list_offsets(&requested, &encoded.decode()?),
-            RequestDetails::Metadata => self.check_metadata(encoded.decode()?),
+            RequestDetails::ListOffsets(requested) => self.check_list_offsets(node, &requested, &encoded.decode()?),
+            RequestDetails::Metadata => self.broker(node).check_metadata(encoded.decode()?),
             RequestDetails::OffsetCommit(request) => self.check_commit(&request, &encoded.decode()?),
             RequestDetails::OffsetFetch { group } => self.check_committed_offsets(&group, &encoded.decode()?),
-            RequestDetails::Produce(request) => self.check_produce(&request, appended, &encoded.decode()?),
+            RequestDetails::Produce(request) => self.check_produce(node, &request, appended, &encoded.decode()?),
             RequestDetails::SyncGroup { broken } => {
                 let response: SyncGroupResponse = encoded.decode()?;
                 broken.filter(|_| response.error_code == 0).into_iter().collect()
@@ -250,33 +262,40 @@ impl WireChecker {
         self.current_request = Some((conn, correlation_id, cause));
     }
 
-    pub fn on_append(&mut self, topic: &str, partition: i32, last_offset: i64, cause: Option<EventId>) {
-        let (topic_partition, end) = ((topic.to_owned(), partition), last_offset + 1);
-        let log_end = self.log_ends.entry(topic_partition.clone()).or_default();
+    pub fn on_append(&mut self, node: NodeId, topic_partition: TopicAndPartition, end: i64, cause: Option<EventId>) {
+        let log_end = self.broker(node).log_ends.entry(topic_partition.clone()).or_default();
         *log_end = end.max(*log_end);
         if let Some((conn, id, _)) = self.current_request.filter(|(.., event)| *event == cause) {
             self.appended.entry((conn, id)).or_default().insert(topic_partition, end);
         }
     }
 
-    /// After a store failure, the node truncates its logs to their high watermarks.
-    pub fn on_store_failure(&mut self) {
-        self.log_ends = self.high_watermarks.clone();
-        self.groups.clear_offsets();
+    pub fn broker(&mut self, node: NodeId) -> &mut BrokerState {
+        self.brokers.entry(node).or_insert_with(|| BrokerState::new(self.offsets_retention))
     }
 
-    pub fn record_log_start(&mut self, topic: &str, partition: i32, start: i64) {
-        self.log_starts.insert((topic.to_owned(), partition), start);
+    /// See [`crate::Checker::stuck_groups`].
+    pub fn stuck_groups(&self) -> BTreeSet<String> {
+        self.brokers.values().flat_map(|broker| broker.groups.stuck_groups()).cloned().collect()
     }
 
-    pub fn record_high_watermark(&mut self, topic: &str, partition: i32, high_watermark: i64) {
-        let highest = self.high_watermarks.entry((topic.to_owned(), partition)).or_default();
-        *highest = high_watermark.max(*highest);
+    /// Called when a broker begins a leader epoch in a partition of an internal topic.
+    pub fn on_coordinator_elected(&mut self, node: NodeId, topic_partition: TopicAndPartition, epoch: i32) {
+        self.broker(node).coordinator_epochs.insert(topic_partition.clone(), epoch);
+        let newest = self.coordinator_epochs.entry(topic_partition).or_default();
+        *newest = epoch.max(*newest);
     }
 
-    /// The last known start of a log.
+    /// Whether a coordinator has a successor that it does not know of. As in Apache Kafka, it cannot write, but it
+    /// still responds from its old state.
+    fn is_deposed(&self, node: NodeId, topic: &str) -> bool {
+        let mut epochs = self.brokers.get(&node).into_iter().flat_map(|broker| &broker.coordinator_epochs);
+        epochs.any(|(partition, epoch)| partition.0 == topic && self.coordinator_epochs[partition] > *epoch)
+    }
+
+    /// The greatest start that a replica of this partition is known to have.
     pub fn log_start(&self, topic: &str, partition: i32) -> i64 {
-        self.log_starts.get(&(topic.to_owned(), partition)).copied().unwrap_or(0)
+        self.brokers.values().map(|broker| broker.log_start(topic, partition)).max().unwrap_or(0)
     }
 
     /// The acknowledged records of all existing topics.
@@ -288,18 +307,28 @@ impl WireChecker {
     }
 
     /// Checks the topics of a running node.
-    pub fn check_topics(&mut self, topics: &[TopicView]) -> Vec<BrokenRule> {
-        let (removed, mut broken) = self.topics.update(topics);
-        for name in removed {
-            self.remove_topic(&name);
+    pub fn check_topics(&mut self, node: NodeId, topics: &[TopicView]) -> Vec<BrokenRule> {
+        let mut broken = Vec::new();
+        let current: BTreeSet<Uuid> = topics.iter().map(|topic| topic.id).collect();
+        let missing: Vec<Uuid> = self.broker(node).topics.difference(&current).copied().collect();
+        for id in missing {
+            let name = self.topics.name(id).unwrap_or_default().to_owned();
+            self.remove_topic(node, &name, id);
+            if !self.topics.changes(&name).deleted {
+                let details = format!("nobody deleted the topic {name}, but it is missing");
+                broken.push(("6: acknowledged records are kept", details));
+            }
         }
         for topic in topics {
+            self.add_topic(node, &topic.name, topic.id);
             for partition in &topic.partitions {
                 let (index, epoch) = (partition.partition, partition.leader_epoch);
-                broken.extend(self.check_leader_epoch(&topic.name, (topic.id, index), epoch));
-                let Some(log) = &partition.log else { continue };
-                self.record_high_watermark(&topic.name, index, log.high_watermark);
-                self.record_log_start(&topic.name, index, log.start_offset);
+                let broker = self.broker(node);
+                broken.extend(broker.check_leader_epoch(&topic.name, (topic.id, index), epoch));
+                let Some(log) = partition.log.as_ref().filter(|_| partition.leader == node.0) else { continue };
+                broker.has_followers |= partition.replicas.len() > 1;
+                broker.record_high_watermark(&topic.name, index, log.high_watermark);
+                broker.record_log_start(&topic.name, index, log.start_offset);
                 let deleted = self.deleted_up_to.get(&(topic.id, index)).copied().unwrap_or(0);
                 if log.start_offset < deleted {
                     let details = format!(
@@ -313,36 +342,34 @@ impl WireChecker {
         broken
     }
 
-    fn check_leader_epoch(&mut self, topic: &str, at: (Uuid, i32), epoch: i32) -> Option<BrokenRule> {
-        let before = self.leader_epochs.insert(at, epoch).filter(|before| *before > epoch)?;
-        let details = format!("the leader epoch of {topic}-{} fell from {before} to {epoch}", at.1);
-        Some(("4: leader epochs never fall", details))
+    /// Called when a broker has a topic. It may replace an earlier one with the same name.
+    pub fn add_topic(&mut self, node: NodeId, topic: &str, id: Uuid) {
+        if self.broker(node).topics.insert(id) {
+            self.broker(node).clear_topic(topic);
+        }
+        if self.topics.add(topic, id) {
+            self.allow_lost_offsets(|(_, name, _)| name == topic);
+        }
     }
 
-    /// Called when a topic is deleted or recreated. Groups may lose their offsets.
-    pub fn remove_topic(&mut self, topic: &str) {
-        for offsets in [&mut self.high_watermarks, &mut self.log_starts, &mut self.log_ends] {
-            offsets.retain(|(name, _), _| name != topic);
+    /// Called when a broker has deleted a topic. Groups may lose their offsets.
+    pub fn remove_topic(&mut self, node: NodeId, topic: &str, id: Uuid) {
+        self.broker(node).topics.remove(&id);
+        self.broker(node).clear_topic(topic);
+        if self.topics.remove(topic, id) {
+            self.allow_lost_offsets(|(_, name, _)| name == topic);
         }
-        self.allow_lost_offsets(|(_, name, _)| name == topic);
-        self.groups.remove_topic(topic);
+    }
+
+    /// Checks the groups of a running node. `now` and `wall` are readings of the node's clock.
+    pub fn check_groups(&mut self, now: Instant, wall: WallTime, view: &NodeView) -> Vec<BrokenRule> {
+        let broker = self.brokers.entry(view.node_id).or_insert_with(|| BrokerState::new(self.offsets_retention));
+        broker.groups.check_groups(now, wall, view, &self.topics)
     }
 
     /// Called when offsets of a group expire or are deleted.
     pub fn on_offsets_deleted(&mut self, group: &str) {
         self.allow_lost_offsets(|(name, ..)| name == group);
-    }
-
-    /// Called when a group is deleted. A new group of that name starts again with generation 1.
-    pub fn remove_group(&mut self, group: &str) {
-        self.joined_generations.remove(group);
-        self.started_generations.remove(group);
-    }
-
-    pub fn check_new_generation(&mut self, group: &str, generation: i32) -> Option<BrokenRule> {
-        let before = self.started_generations.insert(group.to_owned(), generation)?;
-        (generation != before + 1)
-            .then(|| ("31: generations rise by one", format!("{group} went from {before} to {generation}")))
     }
 
     pub fn remove_connection(&mut self, conn: ConnId) {
@@ -356,17 +383,10 @@ impl WireChecker {
         self.deleted_up_to.clear();
     }
 
-    /// Called when the node stops or crashes, and so loses its in-memory state.
-    pub fn clear_node_state(&mut self) {
-        self.pending.clear();
-        self.joined_generations.clear();
-        self.started_generations.clear();
-        self.log_starts.clear();
-        self.log_ends.clear();
+    /// Called when a node stops or crashes. Its connections are closed next.
+    pub fn clear_node_state(&mut self, node: NodeId) {
         self.current_request = None;
-        self.appended.clear();
-        self.groups.clear_node_state();
-        self.transaction_logs.clear_node_state();
+        self.broker(node).clear_memory();
     }
 
     /// Newer request versions contain only the topic's id.
@@ -399,47 +419,6 @@ impl WireChecker {
                 *start = partition.low_watermark.max(*start);
             }
         }
-    }
-
-    fn check_metadata(&mut self, response: MetadataResponse) -> Vec<BrokenRule> {
-        let mut broken = Vec::new();
-        for topic in response.topics {
-            let name = topic.name.as_ref().map_or("", |name| name.as_str());
-            // Versions before 10 have no topic ids.
-            let id = Some(Uuid(topic.topic_id.to_bytes())).filter(|id| *id != Uuid::ZERO);
-            for partition in topic.partitions {
-                let (index, epoch) = (partition.partition_index, partition.leader_epoch);
-                // Versions before 7 have no leader epochs.
-                if let Some(id) = id.filter(|_| epoch >= 0) {
-                    broken.extend(self.check_leader_epoch(name, (id, index), epoch));
-                }
-                let (leader, isr, replicas) = (partition.leader_id, &partition.isr_nodes, &partition.replica_nodes);
-                if !isr.iter().all(|node| replicas.contains(node)) || leader >= 0 && !isr.contains(&leader) {
-                    let details = format!("{name}-{index} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
-                    broken.push(("12: the leader is in the ISR, and the ISR consists of replicas", details));
-                }
-            }
-        }
-        broken
-    }
-
-    fn check_join(&mut self, group: String, response: &JoinGroupResponse) -> Vec<BrokenRule> {
-        let mut broken = Vec::new();
-        if response.leader != response.member_id && !response.members.is_empty() {
-            let details = format!("{} of {group} got the list, but does not lead", response.member_id);
-            broken.push(("31: only the group's leader gets the list of members", details));
-        }
-        let generation = response.generation_id;
-        let before = self.joined_generations.insert(group.clone(), generation);
-        let started = self.started_generations.get(&group);
-        if before.is_some_and(|before| before > generation) || started.is_some_and(|started| *started != generation) {
-            let details = format!(
-                "{} joined generation {generation} of {group} after {before:?}, while {started:?} is the newest",
-                response.member_id
-            );
-            broken.push(("31: members join the newest generation", details));
-        }
-        broken
     }
 }
 

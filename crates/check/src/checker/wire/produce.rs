@@ -2,13 +2,14 @@
 //! an error tells whether the records are in the log (rule 11).
 
 use bytes::Bytes;
-use shore_base::Uuid;
+use shore_base::{NodeId, Uuid};
 use shore_wire::batch::{BatchView, Record};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{ProduceRequest, ProduceResponse};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use super::broker::BrokerState;
 use super::{BrokenRule, TopicAndPartition, WireChecker};
 
 /// The largest decompressed batch that the rules inspect.
@@ -40,6 +41,7 @@ impl WireChecker {
 
     pub(super) fn check_produce(
         &mut self,
+        node: NodeId,
         request: &ProducedBatches,
         appended: &BTreeMap<TopicAndPartition, i64>,
         response: &ProduceResponse,
@@ -54,7 +56,7 @@ impl WireChecker {
                 let topic_partition = (name.clone(), partition.index);
                 self.storage_errors += u64::from(partition.error_code == ErrorCode::KafkaStorageError.code());
                 if !request.is_transactional {
-                    broken.extend(self.check_produce_error(
+                    broken.extend(self.broker(node).check_produce_error(
                         &topic_partition,
                         partition.error_code,
                         appended.get(&topic_partition).copied(),
@@ -66,7 +68,7 @@ impl WireChecker {
                 }
                 let records = request.records.get(&topic_partition).map_or(&[][..], Vec::as_slice);
                 let end = partition.base_offset + records.len() as i64;
-                let committed = self.high_watermarks.get(&topic_partition).copied().unwrap_or(0);
+                let committed = self.broker(node).high_watermark(&topic_partition);
                 if request.acks == -1 && committed < end {
                     let details = format!(
                         "{name}-{} acknowledged records up to {end} and committed {committed}",
@@ -75,6 +77,9 @@ impl WireChecker {
                     broken.push(("10: acks=all waits until the records are committed", details));
                 }
                 if let Some(id) = id {
+                    if request.acks == -1 {
+                        self.last_acknowledged.push((node, (id, partition.index), end));
+                    }
                     broken.extend(self.record_acknowledged(id, &topic_partition, partition.base_offset, records));
                 }
             }
@@ -116,7 +121,9 @@ impl WireChecker {
             ("8: records that were read never change", details)
         })
     }
+}
 
+impl BrokerState {
     fn check_produce_error(
         &self,
         topic_partition: &TopicAndPartition,

@@ -1,0 +1,153 @@
+//! The nodes, configs and clients of a cluster run. The seed chooses them.
+
+use core::time::Duration;
+use shore_base::{NodeId, Random};
+use shore_broker::{CONTROLLERS, Durability, NodeConfig};
+use shore_client::Isolation;
+use shore_sim::testing::cluster_config;
+use shore_sim::{Action, ConsumerSpec, Generator, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+
+/// The topic that producers write, and the one to which the processor copies it.
+pub(super) const SOURCE: &str = "source";
+pub(super) const COPY: &str = "copy";
+/// The topic whose large records fill the memory.
+pub(super) const BALLAST: &str = "ballast";
+/// The number of partitions of each topic, internal ones included.
+pub(super) const PARTITIONS: i32 = 3;
+/// The clients that run from the start.
+pub(super) const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
+
+pub(super) struct Setup {
+    seed: u64,
+    pub brokers: Vec<NodeId>,
+    /// Some of them may be brokers too.
+    pub controllers: Vec<NodeId>,
+    pub durability: Durability,
+    pub session_timeout: Duration,
+    /// For each broker.
+    pub memory_ceiling_bytes: Option<u64>,
+    /// For each broker. With a small cache, fetches and coordinators load their records from the disk.
+    cache_bytes: Option<u64>,
+    configs: Vec<(&'static str, &'static str)>,
+}
+
+impl Setup {
+    pub fn of_seed(seed: u64) -> Self {
+        let random = &mut Random::stream(seed, "cluster setup");
+        let brokers = one_of(random, &[2, 3, 3, 3, 3, 4, 5]);
+        let combined = [NodeId(1), NodeId(2), NodeId(3)];
+        let controllers = match brokers {
+            2 => one_of(random, &[&combined[..1], &combined[..2], &CONTROLLERS]),
+            _ => one_of(random, &[&CONTROLLERS[..], &CONTROLLERS, &CONTROLLERS[..1], &combined]),
+        };
+        let min_isr = one_of(random, &["1", "2", "2"]);
+        let choices: [(&str, &[&str]); 6] = [
+            // With small responses, a follower needs many fetches to catch up.
+            ("replica.fetch.response.max.bytes", &["1024", "10485760"]),
+            ("replica.lag.time.max.ms", &["2000", "30000"]),
+            ("leader.imbalance.check.interval.seconds", &["1", "300"]),
+            // With short segments, the internal topics are compacted during the run.
+            ("log.roll.ms", &["3000", "604800000", "604800000"]),
+            ("log.cleaner.backoff.ms", &["2000"]),
+            ("transaction.abort.timed.out.transaction.cleanup.interval.ms", &["2000"]),
+        ];
+        let mut configs: Vec<_> = choices.iter().map(|(name, values)| (*name, one_of(random, values))).collect();
+        configs.extend([
+            ("min.insync.replicas", min_isr),
+            ("transaction.state.log.min.isr", min_isr),
+            ("transaction.state.log.num.partitions", "3"),
+            ("broker.heartbeat.interval.ms", "1000"),
+        ]);
+        Self {
+            seed,
+            brokers: (1..=brokers).map(NodeId).collect(),
+            controllers: controllers.to_vec(),
+            durability: one_of(random, &[Durability::Written, Durability::Synced]),
+            session_timeout: Duration::from_secs(one_of(random, &[4, 9])),
+            memory_ceiling_bytes: random.percent(12).then(|| (256 << 10) + random.below(2 << 20)),
+            cache_bytes: random.percent(10).then(|| random.below(200_000)),
+            configs,
+        }
+    }
+
+    pub fn nodes(&self) -> Vec<NodeId> {
+        let dedicated = self.controllers.iter().filter(|node| !self.brokers.contains(node));
+        self.brokers.iter().chain(dedicated).copied().collect()
+    }
+
+    pub fn node_configs(&self) -> Vec<NodeConfig> {
+        let mut nodes = cluster_config(self.seed, self.durability, self.brokers.len() as i32, &self.controllers);
+        for node in &mut nodes {
+            let configs = &mut node.static_configs;
+            configs.extend(self.configs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())));
+            configs.insert("broker.session.timeout.ms".to_owned(), self.session_timeout.as_millis().to_string());
+            node.memory_ceiling_bytes = self.memory_ceiling_bytes;
+            node.cache_bytes = self.cache_bytes.unwrap_or(node.cache_bytes);
+        }
+        nodes
+    }
+
+    pub fn topics(&self) -> Vec<&'static str> {
+        let has_ballast = self.memory_ceiling_bytes.is_some() || self.cache_bytes.is_some();
+        [SOURCE, COPY].into_iter().chain(has_ballast.then_some(BALLAST)).collect()
+    }
+
+    /// The producers run for about as long as the faults.
+    pub fn clients(&self) -> Vec<Action> {
+        let [north, south, bank, copier, one, two] = CLIENTS;
+        let producer = |name: &str, per_second: u64| ProducerSpec {
+            rate: Rate::per_second(per_second),
+            limit: Some(per_second * 24),
+            generator: Generator::Numbered,
+            ..ProducerSpec::new(name, SOURCE)
+        };
+        let timeout = Duration::from_secs(10);
+        let transactions = |id: &str| TransactionSpec { timeout, ..TransactionSpec::new(id) };
+        let consumer = |name: &str| ConsumerSpec {
+            auto_commit: Some(Duration::from_millis(500)),
+            session_timeout: timeout,
+            isolation: Isolation::ReadCommitted,
+            ..ConsumerSpec::new(name, "readers", SOURCE)
+        };
+        let mut clients = vec![
+            Action::add(producer(north, 10)),
+            Action::add(producer(south, 5)),
+            Action::add(ProducerSpec {
+                transactions: Some(TransactionSpec { abort_percent: 25, ..transactions(bank) }),
+                ..producer(bank, 5)
+            }),
+            Action::add(ProcessorSpec {
+                transactions: TransactionSpec { records: 100, ..transactions(copier) },
+                session_timeout: timeout,
+                ..ProcessorSpec::new(copier, "copiers", SOURCE, COPY)
+            }),
+            Action::add(consumer(one)),
+            Action::add(consumer(two)),
+        ];
+        if self.topics().contains(&BALLAST) {
+            let (topic, generator) = (BALLAST.to_owned(), Generator::Noise(100_000));
+            clients.push(Action::add(ProducerSpec { topic, generator, ..producer("loader", 2) }));
+        }
+        clients
+    }
+}
+
+impl std::fmt::Display for Setup {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { durability, session_timeout, memory_ceiling_bytes: ceiling, cache_bytes: cache, .. } = self;
+        let controllers: Vec<i32> = self.controllers.iter().map(|node| node.0).collect();
+        write!(f, "{} brokers, controllers {controllers:?}, {durability:?}, ", self.brokers.len())?;
+        write!(f, "session timeout {session_timeout:?}, memory ceiling {ceiling:?}, cache {cache:?}")?;
+        self.configs.iter().try_for_each(|(name, value)| write!(f, ", {name}={value}"))
+    }
+}
+
+pub(super) fn one_of<T: Clone>(random: &mut Random, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize].clone()
+}
+
+pub(super) fn shuffle(random: &mut Random, items: &mut [i32]) {
+    for index in 1..items.len() {
+        items.swap(index, random.below(index as u64 + 1) as usize);
+    }
+}

@@ -1,0 +1,318 @@
+//! Draws the faults of a cluster run as a swarm: each seed enables a random subset of the fault kinds, each with an
+//! intensity of its own. A bug that needs a few kinds many times is then not hidden by all the others.
+//!
+//! Independent faults rarely meet, so about half of them begin during an earlier one, often on the same node.
+
+use std::fmt;
+use std::ops::Range;
+
+use core::time::Duration;
+use shore_base::{NodeId, Random};
+use shore_broker::Durability;
+use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
+
+use super::requests::Request;
+use super::setup::{CLIENTS, COPY, PARTITIONS, SOURCE, Setup, one_of, shuffle};
+
+/// All faults begin within this time.
+pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
+
+/// A fault kind: its name, the percentage of seeds that enable it, the most faults in one run, and how to plan one.
+type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
+
+/// Later kinds are aimed at the faults of earlier ones.
+const KINDS: [Kind; 19] = [
+    ("bursts", 60, 6, |swarm| swarm.burst()),
+    ("crashes", 45, 5, |swarm| swarm.crash()),
+    ("stops", 30, 4, |swarm| swarm.stop()),
+    ("isolated nodes", 25, 3, |swarm| swarm.isolate()),
+    ("links to the controllers", 30, 4, |swarm| swarm.cut_off_controllers()),
+    ("split quorums", 25, 3, |swarm| swarm.split_quorum()),
+    ("links between nodes", 30, 6, |swarm| swarm.cut_node_link()),
+    ("failing disks", 25, 3, |swarm| swarm.fail_disk()),
+    ("slow disks", 30, 3, |swarm| swarm.slow_disk()),
+    ("replaced disks", 20, 2, |swarm| swarm.replace_disk()),
+    ("power losses", 20, 3, |swarm| swarm.lose_power()),
+    ("links to clients", 20, 4, |swarm| swarm.cut_client_link()),
+    ("dropped connections", 30, 20, |swarm| swarm.drop_connections()),
+    ("slow links", 20, 3, |swarm| swarm.slow_links()),
+    ("clock drift", 20, 6, |swarm| swarm.drift_clock()),
+    ("elections", 40, 5, |swarm| swarm.elect()),
+    ("reassignments", 35, 10, |swarm| swarm.move_replicas()),
+    ("topics", 40, 12, |swarm| swarm.create_topic()),
+    ("large requests", 10, 2, |swarm| swarm.send_large_request()),
+];
+
+#[derive(Clone, Debug)]
+pub(super) enum Step {
+    Act(Action),
+    Send(NodeId, Request),
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Act(action) => action.fmt(f),
+            Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
+        }
+    }
+}
+
+/// The steps of a run in order, each with its time since the clients started.
+pub(super) type Plan = Vec<(Duration, Step)>;
+
+/// Each kind has a random stream of its own, so that a new kind leaves the others unchanged.
+pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
+    let mut swarm = Swarm { setup, random: Random::stream(seed, "swarm"), plan: Vec::new(), faults: Vec::new() };
+    for (name, percent, max_faults, plan_fault) in KINDS {
+        swarm.random = Random::stream(seed, name);
+        if swarm.random.percent(percent) {
+            (0..=swarm.random.below(max_faults)).for_each(|_| plan_fault(&mut swarm));
+        }
+    }
+    swarm.plan.retain(|(at, _)| *at < TIME_WITH_FAULTS);
+    swarm.plan.sort_by_key(|(at, _)| *at);
+    swarm.plan
+}
+
+struct Swarm<'a> {
+    setup: &'a Setup,
+    random: Random,
+    plan: Plan,
+    /// The node and the time of each fault so far.
+    faults: Vec<(NodeId, Range<Duration>)>,
+}
+
+impl Swarm<'_> {
+    /// Cuts the links of a broker one after the other, and heals them in another order. All this happens within one
+    /// session timeout, so the broker stays in the cluster while it misses what happens there.
+    fn burst(&mut self) {
+        let node = self.pick(&self.setup.brokers);
+        let start = self.millis(500..20_000);
+        let length = self.within(Duration::from_secs(1)..self.setup.session_timeout - Duration::from_secs(1));
+        self.faults.push((node, start..start + length));
+        let dedicated = self.setup.nodes().split_off(self.setup.brokers.len());
+        let brokers = self.setup.brokers.iter().map(|broker| vec![*broker]);
+        for others in brokers.chain([dedicated]) {
+            let from = self.within(start..start + length / 3);
+            let until = self.within(start + length * 2 / 3..start + length);
+            if self.random.percent(85) {
+                self.cut_links(node, &others, from..until);
+            }
+        }
+        if self.random.percent(75) {
+            self.move_leaders(node, start + length / 4..start + length * 3 / 4);
+        }
+    }
+
+    /// A crash that loses no stored record. Half of them happen during a store call.
+    fn crash(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        let power = self.setup.durability == Durability::Synced;
+        let crash = match self.random.percent(50) {
+            true => NodeAction::CrashInCalls { calls: 1 + self.random.below(5), power },
+            false if power => NodeAction::LosePower,
+            false => NodeAction::Kill,
+        };
+        self.act_on_node(node, time, crash, NodeAction::Start);
+    }
+
+    fn stop(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        self.act_on_node(node, time, NodeAction::Stop, NodeAction::Start);
+    }
+
+    /// Clients still reach the node, but no other node does.
+    fn isolate(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        self.cut_links(node, &self.setup.nodes(), time);
+    }
+
+    /// A broker still serves clients and followers, but learns no metadata.
+    fn cut_off_controllers(&mut self) {
+        let (node, time) = self.fault(&self.setup.brokers);
+        self.cut_links(node, &self.setup.controllers, time);
+    }
+
+    /// A controller reaches the brokers, but not the other controllers.
+    fn split_quorum(&mut self) {
+        let (node, time) = self.fault(&self.setup.controllers);
+        self.cut_links(node, &self.setup.controllers, time);
+    }
+
+    fn cut_node_link(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        let (other, oneway) = (self.pick(&self.setup.nodes()), self.random.percent(30));
+        self.cut_link((LinkEnd::Node(node), LinkEnd::Node(other)), oneway, time);
+    }
+
+    fn fail_disk(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        let fault = self.pick(&[NodeAction::FillDisk, NodeAction::FailDisk, NodeAction::LockDisk]);
+        self.act_on_node(node, time, fault, NodeAction::HealDisk);
+    }
+
+    fn slow_disk(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        let max_millis = self.pick(&[100, 1_000]);
+        let latency = self.millis(1..max_millis);
+        self.act_on_node(node, time, NodeAction::SlowDisk { latency }, NodeAction::HealDisk);
+    }
+
+    /// As in Apache Kafka, the quorum is not safe if a voter forgets its votes, so voters keep their disks.
+    fn replace_disk(&mut self) {
+        let mut brokers = self.setup.brokers.clone();
+        brokers.retain(|broker| !self.setup.controllers.contains(broker));
+        if brokers.is_empty() {
+            return;
+        }
+        let (node, time) = self.fault(&brokers);
+        if self.random.percent(50) {
+            self.act(time.start.saturating_sub(Duration::from_millis(300)), Action::Node(node, NodeAction::Stop));
+        }
+        self.act_on_node(node, time, NodeAction::ReplaceDisk, NodeAction::Start);
+    }
+
+    /// Unless writes are synced, a broker loses records that it has reported as stored.
+    fn lose_power(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        self.act_on_node(node, time, NodeAction::LosePower, NodeAction::Start);
+    }
+
+    fn cut_client_link(&mut self) {
+        let (node, time) = self.fault(&self.setup.brokers);
+        let client = LinkEnd::Client(self.pick(&CLIENTS).to_owned());
+        self.cut_link((client, LinkEnd::Node(node)), false, time);
+    }
+
+    /// Most connections break while a response is in flight.
+    fn drop_connections(&mut self) {
+        let (node, at) = self.aim(&self.setup.nodes());
+        let from = match self.random.percent(50) {
+            true => LinkEnd::Client(self.pick(&CLIENTS).to_owned()),
+            false => LinkEnd::Node(self.pick(&self.setup.nodes())),
+        };
+        let (to, responses) = (Some(LinkEnd::Node(node)), self.random.below(4));
+        self.act(at, Action::Link(LinkAction::DropConnections { from, to, responses }));
+    }
+
+    fn slow_links(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        let slow = self.millis(5..400);
+        for (at, latency) in [(time.start, slow), (time.end, Duration::from_millis(1))] {
+            let of = Some(LinkEnd::Node(node));
+            self.act(at, Action::Link(LinkAction::SetLatency { of, latency, jitter: latency }));
+        }
+    }
+
+    /// After the repair, the clocks still show different times.
+    fn drift_clock(&mut self) {
+        let (node, at) = (self.pick(&self.setup.nodes()), self.millis(0..10_000));
+        let speed = Speed(70 + self.random.below(61) as u32);
+        self.act(at, Action::Node(node, NodeAction::DriftClock { speed }));
+    }
+
+    fn elect(&mut self) {
+        let (node, time) = match self.faults.is_empty() {
+            true => self.fault(&self.setup.brokers),
+            false => one_of(&mut self.random, &self.faults),
+        };
+        self.move_leaders(node, time);
+    }
+
+    /// Moves the leaders of all partitions several times during a fault of `node`, through other brokers.
+    fn move_leaders(&mut self, node: NodeId, time: Range<Duration>) {
+        let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
+        for _ in 0..2 + self.random.below(3) {
+            let (at, broker) = (self.within(time.clone()), self.pick(&others));
+            self.plan.push((at, Step::Send(broker, Request::MoveLeaders { seed: self.random.below(1_000) })));
+        }
+    }
+
+    /// Moves a partition to other brokers, and sometimes changes its replication factor.
+    fn move_replicas(&mut self) {
+        let (_, at) = self.aim(&self.setup.brokers);
+        let topic = self.pick(&[SOURCE, SOURCE, COPY, "__consumer_offsets", "__transaction_state"]).to_owned();
+        let partition = self.random.below(PARTITIONS as u64) as i32;
+        let mut replicas: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
+        shuffle(&mut self.random, &mut replicas);
+        replicas.truncate(self.pick(&[2, 3, 3]));
+        self.act(at, Action::Admin(AdminAction::Reassign { topic, partition, replicas }));
+    }
+
+    /// Creates a topic, and perhaps deletes it again.
+    fn create_topic(&mut self) {
+        let ((_, at), name) = (self.aim(&self.setup.brokers), format!("extra-{}", self.plan.len()));
+        self.act(at, format!("create-topic name={name} partitions=1").parse().expect("an action"));
+        if self.random.percent(50) {
+            let later = at + self.millis(0..5_000);
+            self.act(later, Action::Admin(AdminAction::DeleteTopic { name }));
+        }
+    }
+
+    /// The larger requests have more records than fit into one batch of the metadata log.
+    fn send_large_request(&mut self) {
+        let (broker, at) = self.aim(&self.setup.brokers);
+        let entries = self.pick(&[40, 300]);
+        let request = self.pick(&[
+            Request::AlterClientQuotas { entries },
+            Request::IncrementalAlterConfigs { entries },
+            Request::CreateTopics { entries },
+        ]);
+        self.plan.push((at, Step::Send(broker, request)));
+    }
+
+    /// Chooses one of these nodes, and the time of a short or a long fault.
+    fn fault(&mut self, nodes: &[NodeId]) -> (NodeId, Range<Duration>) {
+        let (node, from) = self.aim(nodes);
+        let max_millis = self.pick(&[1_500, 12_000]);
+        let time = from..from + self.millis(50..max_millis);
+        self.faults.push((node, time.clone()));
+        (node, time)
+    }
+
+    /// Chooses one of these nodes and a point in time.
+    fn aim(&mut self, nodes: &[NodeId]) -> (NodeId, Duration) {
+        let node = self.pick(nodes);
+        if self.faults.is_empty() || self.random.percent(50) {
+            return (node, self.millis(300..22_000));
+        }
+        let (other, time) = one_of(&mut self.random, &self.faults);
+        let is_same_node = nodes.contains(&other) && self.random.percent(40);
+        // The recovery from a fault belongs to it.
+        let at = self.within(time.start..time.end + Duration::from_millis(500));
+        (if is_same_node { other } else { node }, at)
+    }
+
+    fn cut_links(&mut self, node: NodeId, others: &[NodeId], time: Range<Duration>) {
+        for &other in others.iter().filter(|other| **other != node) {
+            self.cut_link((LinkEnd::Node(node), LinkEnd::Node(other)), false, time.clone());
+        }
+    }
+
+    fn cut_link(&mut self, (from, to): (LinkEnd, LinkEnd), oneway: bool, time: Range<Duration>) {
+        self.act(time.start, Action::Link(LinkAction::Cut { from: from.clone(), to: to.clone(), oneway }));
+        self.act(time.end, Action::Link(LinkAction::Heal { from, to }));
+    }
+
+    fn act_on_node(&mut self, node: NodeId, time: Range<Duration>, fault: NodeAction, repair: NodeAction) {
+        self.act(time.start, Action::Node(node, fault));
+        self.act(time.end, Action::Node(node, repair));
+    }
+
+    fn act(&mut self, at: Duration, action: Action) {
+        self.plan.push((at, Step::Act(action)));
+    }
+
+    fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+        one_of(&mut self.random, choices)
+    }
+
+    fn millis(&mut self, range: Range<u64>) -> Duration {
+        Duration::from_millis(range.start + self.random.below(range.end - range.start))
+    }
+
+    fn within(&mut self, time: Range<Duration>) -> Duration {
+        self.millis(time.start.as_millis() as u64..time.end.as_millis() as u64)
+    }
+}
