@@ -79,7 +79,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     if !matches!(request.isolation_level, 0 | 1) {
         return Ok(Served::Response(refuse_all(&ctx, &request, ErrorCode::UnknownServerError)));
     }
-    let max_bytes = broker.settings.int("fetch.max.bytes");
+    let max_bytes = broker.max_fetch_bytes();
     let replica = match ctx.api_version {
         15.. => (request.replica_state.replica_id, request.replica_state.replica_epoch),
         _ => (request.replica_id, -1),

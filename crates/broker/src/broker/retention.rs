@@ -15,6 +15,9 @@ const PARTITIONS_PER_STEP: usize = 64;
 const CHECKS_PER_LIMIT: u64 = 32;
 /// A small cache is checked less often than that.
 const MIN_BYTES_BETWEEN_CACHE_CHECKS: u64 = 1 << 20;
+/// A fetch response can take this fraction of a memory limit.
+const FETCHES_PER_LIMIT: u64 = 8;
+const MIN_FETCH_LIMIT_BYTES: u64 = 8 << 20;
 
 impl Broker {
     /// Keeps the logs within the node's memory ceiling, and the cached records within its cache size.
@@ -39,6 +42,14 @@ impl Broker {
                 partition.log.evict(share as u64);
             }
         }
+    }
+
+    /// `fetch.max.bytes`, but only a part of the memory limit. A response keeps its records in memory until the client
+    /// has read it, even if they are evicted or deleted.
+    pub fn max_fetch_bytes(&self) -> i32 {
+        let limit = self.node.memory_ceiling_bytes.unwrap_or(self.node.cache_bytes);
+        let part = (limit / FETCHES_PER_LIMIT).max(MIN_FETCH_LIMIT_BYTES);
+        self.settings.int("fetch.max.bytes").min(part.try_into().unwrap_or(i32::MAX))
     }
 
     /// The reason why producers must wait, if the logs exceed the memory ceiling and nothing can be deleted.

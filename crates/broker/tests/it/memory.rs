@@ -6,7 +6,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::DeleteTopicsRequest;
 
 use crate::brokers::Cluster;
-use crate::fetch::fetch_values;
+use crate::fetch::{fetch_request, fetch_values, values};
 use crate::groups::{commit, committed, find_coordinator};
 use crate::harness::{Server, WALL, batch, config, produce_request, produced};
 
@@ -90,4 +90,17 @@ fn producers_wait_while_a_follower_lacks_all_records_within_the_ceiling() {
     assert_eq!(accepted, 21);
     cluster.fetch_as(2, accepted, 0);
     assert_eq!(produced(&cluster.server.call(9, &request)), (accepted, 0));
+}
+
+#[test]
+fn a_fetch_response_is_small_compared_with_the_cache() {
+    let mut server = Server::start();
+    server.create_topic("t", 1, &[]);
+    for _ in 0..12 {
+        server.produce("t", 0, &[&"x".repeat(1_000_000)]);
+    }
+    let mut request = fetch_request("t", 0, 0);
+    request.max_bytes = i32::MAX;
+    request.topics[0].partitions[0].partition_max_bytes = i32::MAX;
+    assert_eq!(values(&server.call(12, &request)).len(), 8);
 }
