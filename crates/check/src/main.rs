@@ -1,7 +1,8 @@
 //! `cargo xtask sim`: runs seeds from the command line.
 //!
-//! `seed N` runs one seed and `seeds COUNT [FROM]` many, `cluster` and `clusters` do so with several brokers. `trace N`
-//! and `events N` print one run line by line. `hunt COUNT` runs seeds of both kinds until one fails. `hashes` prints
+//! `seed N` runs one seed and `seeds COUNT [FROM]` many, `cluster` and `clusters` do so with several brokers. `trace N`,
+//! `events N` and `cluster-events N` print one run line by line.
+//! `hunt COUNT` runs seeds of both kinds until one fails. `hashes` prints
 //! the table that the replay tests compare with.
 
 #![expect(clippy::disallowed_macros, reason = "a command prints")]
@@ -16,7 +17,7 @@ use shore_sim::Event;
 use std::collections::BTreeMap;
 
 const USAGE: &str = "usage: cargo xtask sim seed N | seeds COUNT [FROM] | cluster N | clusters COUNT [FROM] | hunt COUNT | \
-                     trace N | events N | hashes";
+                     trace N | events N | cluster-events N | hashes";
 
 /// The longest line that `events` prints, in characters.
 const MAX_LINE: usize = 400;
@@ -54,6 +55,11 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
             if report.problem.is_some() {
                 print_script(&cluster::shortest_script(report.seed));
             }
+            Ok(report.problem.is_none())
+        }
+        ["cluster-events", seed] => {
+            let report = cluster::watch_cluster(number(seed)?, |event| println!("{}", event_line(event)));
+            println!("{report}");
             Ok(report.problem.is_none())
         }
         ["clusters", count] => Ok(run_clusters(0, number(count)?)),

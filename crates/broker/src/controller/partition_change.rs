@@ -145,6 +145,8 @@ impl<'a> PartitionChange<'a> {
         let old = self.old.eligible_leader_replicas.iter().flatten().chain(&self.old.isr).copied();
         let mut eligible: Vec<i32> =
             old.filter(|replica| !self.isr.contains(replica) && self.unclean_replica != Some(*replica)).collect();
+        // A removed replica deletes its log, so it would be empty if a reassignment added it again.
+        eligible.retain(|replica| self.replicas.contains(replica));
         eligible.sort();
         eligible.dedup();
         eligible

@@ -368,6 +368,15 @@ mod tests {
     }
 
     #[test]
+    fn a_pending_isr_keeps_the_broker_epoch_with_which_a_follower_caught_up() {
+        let mut fixture = Fixture::start(&[1, 2]);
+        assert_eq!(fixture.run("2@10 3@10"), "10 isr=1,2,3?");
+        // Broker 3 returns without its records before the request is sent.
+        assert!(fixture.leadership.record_fetch((3, 8), 0, 10, Instant::ZERO));
+        assert_eq!(fixture.leadership.pending(), Some([(1, -1), (2, 7), (3, 7)].into()));
+    }
+
+    #[test]
     fn fetches_with_a_stale_broker_epoch_are_refused() {
         let mut fixture = Fixture::start(&[1, 2]);
         assert!(fixture.leadership.record_fetch((2, 8), 10, 10, Instant::ZERO));

@@ -81,8 +81,13 @@ impl RecordChecker {
             ActorEvent::Acknowledged { topic, partition, base_offset, numbers } => {
                 return self.check_acknowledged(topics, actor, &(topic.clone(), *partition), *base_offset, numbers);
             }
-            ActorEvent::Failed { topic, error, numbers, .. } => {
+            ActorEvent::Failed { topic, partition, error, numbers } => {
                 self.on_failed(actor, numbers);
+                // A transactional producer cannot send the batch again with a new epoch, and aborts instead.
+                let is_lost = self.lost_sequences.contains(&(topic.clone(), *partition));
+                if is_lost && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER") {
+                    return Vec::new();
+                }
                 return self.check_failure(topics, actor, topic, error).into_iter().collect();
             }
             ActorEvent::Consumed { topic, partition, records } => {

@@ -190,8 +190,9 @@ impl TransactionChecker {
             };
             if !is_valid {
                 let Transaction { client, outcome, records } = transaction;
+                let missing: Vec<_> = records.iter().filter(|record| !is_read(record)).collect();
                 let details =
-                    format!("{read} of {} records of a transaction of {client} ({outcome:?}) are there", records.len());
+                    format!("a transaction of {client} ({outcome:?}) has {read} records, but lacks {missing:?}");
                 broken.push((ATOMIC, details));
             }
         }

@@ -68,18 +68,23 @@ const MAX_RECOVERY_TIME: Duration = Duration::from_secs(400);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 pub fn run_cluster(seed: u64) -> ClusterReport {
-    run_plan(seed, &swarm::plan(seed, &Setup::of_seed(seed)))
+    watch_cluster(seed, |_| ())
+}
+
+/// Like [`run_cluster`], and passes each event to `on_event`.
+pub fn watch_cluster(seed: u64, on_event: fn(&Event)) -> ClusterReport {
+    run_plan(seed, &swarm::plan(seed, &Setup::of_seed(seed)), on_event)
 }
 
 /// The shortest script that makes a seed fail: its planned steps, without those that the failure does not need.
 pub fn shortest_script(seed: u64) -> Vec<String> {
     let plan = swarm::plan(seed, &Setup::of_seed(seed));
-    let kept = shrink(plan, |kept| run_plan(seed, kept).problem.is_some());
+    let kept = shrink(plan, |kept| run_plan(seed, kept, |_| ()).problem.is_some());
     kept.into_iter().map(|(at, step)| format!("@{} {step}", Instant::ZERO + START + at)).collect()
 }
 
-fn run_plan(seed: u64, plan: &[(Duration, Step)]) -> ClusterReport {
-    let mut run = Run::new(seed);
+fn run_plan(seed: u64, plan: &[(Duration, Step)], on_event: fn(&Event)) -> ClusterReport {
+    let mut run = Run::new(seed, on_event);
     // A panic is a result like any other, so that its seed can be shrunk.
     let outcome = catch_unwind(AssertUnwindSafe(|| run.run(plan)));
     let problem = match outcome {
@@ -111,10 +116,11 @@ struct Run {
     /// How many records each producer sends, by name.
     record_limits: BTreeMap<String, u64>,
     log: Vec<String>,
+    on_event: fn(&Event),
 }
 
 impl Run {
-    fn new(seed: u64) -> Self {
+    fn new(seed: u64, on_event: fn(&Event)) -> Self {
         let setup = Setup::of_seed(seed);
         let mut checker = Checker::default();
         if setup.memory_ceiling_bytes.is_some() {
@@ -131,6 +137,7 @@ impl Run {
             record_limits: BTreeMap::new(),
             log: vec![setup.to_string()],
             setup,
+            on_event,
         }
     }
 
@@ -280,6 +287,7 @@ impl Run {
     fn observe_events(&mut self) -> Outcome {
         let mut broken = Vec::new();
         for event in self.world.events() {
+            (self.on_event)(&event);
             self.supervisor.observe(&mut self.world, &event);
             self.auditors.iter_mut().for_each(|auditor| auditor.observe(&event));
             self.checker.observe(&event);

@@ -267,18 +267,15 @@ fn a_leader_that_missed_an_epoch_forgets_the_offsets_of_its_followers() {
 }
 
 #[test]
-fn a_delayed_isr_expansion_does_not_add_a_follower_that_has_lost_its_disk_meanwhile() {
+fn a_replica_that_a_reassignment_has_removed_is_not_eligible() {
     let mut cluster = Cluster::with_partition(&[]);
-    cluster.run(&["create-topic name=u partitions=1", "order u 1,2,3", "elect", "stop-node node=3"]);
-    cluster.run(&["send topic=t value=second", "cut 1 3", "start-node node=3", "wait 1"]);
-    // Broker 3 catches up with `u` first. The request for `t` waits behind that for `u`, which the cut link holds.
-    cluster.run(&["cut 1 101", "heal 1 3", "wait 1", "stop-node node=3", "replace-disk node=3"]);
-    cluster.run(&["cut 1 3", "start-node node=3", "wait 1", "slow-disk node=3 latency=10s", "heal 1 3", "wait 1"]);
-    cluster.run(&["heal 1 101", "wait 2"]);
-    assert_eq!(cluster.partitions(3, "t")[0].log.as_ref().map(|log| log.durable_end), Some(0));
-    assert_eq!(cluster.state(2, "t"), "1:1,2");
-    cluster.run(&["heal-disk node=3", "wait 30"]);
-    cluster.check_replicas("t");
+    // The second reassignment ends with broker 2 as the only in-sync replica. Broker 1 deletes its log.
+    cluster.run(&["order t 1,3", "stop-node node=3", "order t 2,3", "wait 2"]);
+    assert_eq!(cluster.state(2, "t"), "2:2");
+    cluster.run(&["cut 1 2", "order t 1,2,3", "stop-node node=2", "wait 12"]);
+    assert_eq!(cluster.state(1, "t"), "-1:", "the empty replica must not lead");
+    cluster.run(&["heal 1 2", "start-node node=2", "start-node node=3", "wait 15"]);
+    assert_eq!(cluster.ends(1), (1, 1));
 }
 
 #[test]
