@@ -28,6 +28,8 @@ const CONFIGS = {
   'share.coordinator.state.topic.replication.factor': 1,
   'share.coordinator.state.topic.min.isr': 1,
   'group.initial.rebalance.delay.ms': 0,
+  'metadata.log.max.record.bytes.between.snapshots': 1048576,
+  'metadata.max.retention.bytes': 2097152,
   'max.connections': 10000,
   'queued.max.request.bytes': 268435456,
 }
@@ -61,11 +63,11 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.e
  */
 
 /** @returns {Promise<Broker>} */
-export async function startShore(configs = COMMON, more = []) {
+export async function startShore(configs = COMMON, more = [], data = mkdtempSync(join(tmpdir(), 'shore-oracle-'))) {
   const port = await freePort()
   // The recorded responses of Apache Kafka have this host.
   const options = ['--port', port, '--advertise', `127.0.0.1:${port}`, ...more]
-  return serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [
+  return serve(1, data, [
     ...options,
     ...Object.entries(configs).flatMap(([key, value]) => ['--config', `${key}=${value}`]),
   ])

@@ -53,13 +53,6 @@ async function check(controller, start) {
 
 const missing = kafkaMissing()
 if (missing) throw new Error(missing)
-const old = await startKafka(REFERENCE, { 'metadata.log.max.snapshot.interval.ms': 1 })
-await pause(2)
-const refusal = await joinWithShore(JOINED, old.controller).then(() => 'our broker has joined', error => error.message)
-await old.stop()
-if (!refusal.includes('has a snapshot of its metadata')) throw new Error(`a controller with a snapshot: ${refusal}`)
-console.log('our broker refuses to join a cluster with a snapshot')
-
 const kafka = await startKafka(REFERENCE, CONFIGS)
 await check(kafka, earlier => joinWithShore(JOINED, kafka.controller, earlier))
 const shore = await startShore({ ...COMMON, ...CONFIGS }, ['--controller-port', 0])

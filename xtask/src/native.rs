@@ -35,7 +35,7 @@ pub fn sim(arguments: &[String]) -> Outcome {
 /// `cargo xtask oracle [OPTION] [TRANSCRIPT]...`: tests/oracle/README.md describes the options.
 pub fn oracle(arguments: &[String]) -> Outcome {
     match arguments {
-        [name] if matches!(name.as_str(), "cluster" | "elections" | "joining") => {
+        [name] if matches!(name.as_str(), "cluster" | "snapshots" | "elections" | "joining") => {
             script(&format!("tests/oracle/{name}.mjs"))?.go()
         }
         options => script("tests/oracle/run.mjs")?.args(options).go(),

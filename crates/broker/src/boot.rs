@@ -64,6 +64,8 @@ pub(crate) enum BootError {
 /// The state that a node starts with.
 pub(crate) struct Booted {
     pub metadata: RecoveredMetadata,
+    /// The state at the end of the metadata log.
+    pub image: MetadataImage,
     pub election: Election,
     pub disk: DiskState,
     /// Writes for a new node, in addition to those of its logs.
@@ -113,7 +115,7 @@ impl Boot {
     }
 
     /// Handles the reply to the current stage's store call.
-    pub fn handle_reply(&mut self, reply: StoreReply) -> Result<(), BootError> {
+    pub fn handle_reply(&mut self, reply: StoreReply, wall: WallTime) -> Result<(), BootError> {
         let loaded = match reply {
             StoreReply::Listed { result, .. } => {
                 self.files = result.map_err(|error| BootError::Disk(error.to_string()))?;
@@ -129,11 +131,10 @@ impl Boot {
                 for (read, bytes) in self.state_file_reads().iter().zip(&loaded) {
                     self.state_files.read(read.file.base_name(), bytes, &self.node).map_err(BootError::Refused)?;
                 }
-                // Only a new log uses the wall clock, and this log exists.
-                self.recover_metadata(WallTime::default())
+                self.recover_metadata(wall)
             }
             Stage::Recovering(mut recovery) => {
-                recovery.add_loaded(loaded).map_err(BootError::Refused)?;
+                recovery.add_loaded(loaded);
                 Stage::Recovering(recovery)
             }
         };
@@ -178,7 +179,9 @@ impl Boot {
         if self.state_files.clean_epoch.is_some() {
             ops.push(StoreOp::Delete { file: self.node.directory.join(CLEAN_SHUTDOWN) });
         }
-        let election = self.state_files.election.recover(metadata.log.latest_epoch().unwrap_or(0))?;
+        let election =
+            self.state_files.election.recover(metadata.log.latest_epoch().unwrap_or(metadata.base.last_epoch))?;
+        let image = metadata.base.image_at_end(&metadata.log)?;
         let disk = DiskState {
             directory_id,
             // Without `meta.properties`, the directory was deleted while the node ran.
@@ -188,12 +191,12 @@ impl Boot {
             high_watermarks: self.state_files.high_watermarks.clone(),
             cleaned_offsets: self.state_files.cleaned_offsets.clone(),
         };
-        check_features(&metadata.image)?;
-        if self.node.has_role(Role::Controller) && metadata.image.has_several_voters() {
+        check_features(&image)?;
+        if self.node.has_role(Role::Controller) && image.has_several_voters() {
             return Err("the quorum has several voters: only a cluster of one node can be opened".to_owned());
         }
-        self.check_directories(&metadata.image, directory_id)?;
-        Ok(Booted { metadata, election, disk, ops })
+        self.check_directories(&image, directory_id)?;
+        Ok(Booted { metadata, image, election, disk, ops })
     }
 
     /// Apache Kafka supports several log directories, this node has one. A partition whose files are in another

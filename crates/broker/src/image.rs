@@ -8,19 +8,22 @@ use std::sync::Arc;
 use shore_base::Uuid;
 use shore_wire::batch::{ControlKind, Record};
 use shore_wire::records::metadata::{
-    ClientQuotaRecord, EndPoint, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
+    ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
+    RegisterControllerRecord, SupportedFeature,
 };
 use std::collections::BTreeMap;
 
 use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{ConfigMap, Dynamic};
-use crate::features::KRAFT_VERSION;
+use crate::features::{KRAFT_VERSION, METADATA_VERSION};
 
 /// The state of the cluster at one offset of the metadata log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MetadataImage {
     pub features: BTreeMap<String, i16>,
     pub brokers: BTreeMap<i32, BrokerRegistration>,
+    /// Only Apache Kafka's controllers register. Snapshots keep their registrations.
+    controllers: BTreeMap<i32, RegisterControllerRecord>,
     pub topics: BTreeMap<Uuid, Topic>,
     /// Invariant: holds exactly the names and ids of `topics`.
     names: BTreeMap<Arc<str>, Uuid>,
@@ -30,7 +33,7 @@ pub(crate) struct MetadataImage {
     pub quotas: BTreeMap<(QuotaEntity, String), f64>,
     pub next_producer_id: i64,
     /// The value of the last control record that lists the voters.
-    pub voters: Option<Vec<u8>>,
+    voters: Option<Vec<u8>>,
     /// The image before the open transaction of the metadata log. An abort restores it.
     before_transaction: Option<Box<Self>>,
 }
@@ -44,6 +47,7 @@ pub(crate) struct BrokerRegistration {
     pub epoch: i64,
     pub incarnation_id: Uuid,
     pub end_points: Vec<EndPoint>,
+    pub features: Vec<SupportedFeature>,
     pub rack: Option<String>,
     pub fenced: bool,
     pub in_controlled_shutdown: bool,
@@ -81,10 +85,10 @@ impl MetadataImage {
             }
             MetadataRecord::Partition(partition) => {
                 if let Some(topic) = self.topics.get_mut(&partition.topic_id) {
-                    let index = partition.partition.max(0) as usize;
-                    match topic.partitions.get_mut(index) {
-                        Some(existing) => *existing = partition.clone(),
-                        None => topic.partitions.push(partition.clone()),
+                    // A snapshot of Apache Kafka has the partitions in the order of a hash map.
+                    match topic.partitions.binary_search_by_key(&partition.partition, |other| other.partition) {
+                        Ok(index) => topic.partitions[index] = partition.clone(),
+                        Err(index) => topic.partitions.insert(index, partition.clone()),
                     }
                 }
             }
@@ -175,8 +179,69 @@ impl MetadataImage {
                     *self = *before;
                 }
             }
-            MetadataRecord::NoOp | MetadataRecord::RegisterController(_) => {}
+            MetadataRecord::RegisterController(record) => {
+                self.controllers.insert(record.controller_id, record.clone());
+            }
+            MetadataRecord::NoOp => {}
         }
+    }
+
+    /// The records of a snapshot: applied to an empty image, they and the [`Self::control_records`] give this one.
+    pub fn records(&self) -> impl Iterator<Item = MetadataRecord> {
+        // No field can be forgotten here.
+        let Self {
+            features,
+            brokers,
+            controllers,
+            topics,
+            configs,
+            quotas,
+            next_producer_id,
+            names: _,
+            voters: _,
+            before_transaction: _,
+        } = self;
+        // Apache Kafka needs `metadata.version` first.
+        let (first, others): (Vec<_>, Vec<_>) =
+            features.iter().filter(|(name, _)| *name != KRAFT_VERSION).partition(|(name, _)| *name == METADATA_VERSION);
+        let features = first.into_iter().chain(others);
+        let features = features.map(|(name, &level)| MetadataRecord::FeatureLevel { name: name.clone(), level });
+        let brokers = brokers.iter().map(|(&id, broker)| MetadataRecord::RegisterBroker(broker.record(id)));
+        let controllers = controllers.values().cloned().map(MetadataRecord::RegisterController);
+        let topics = topics.iter().flat_map(|(&topic_id, topic)| {
+            let partitions = topic.partitions.iter().cloned().map(MetadataRecord::Partition);
+            [MetadataRecord::Topic { name: topic.name.to_string(), topic_id }].into_iter().chain(partitions)
+        });
+        let configs = configs.iter().flat_map(|((resource_type, resource_name), configs)| {
+            configs.iter().map(|(name, value)| {
+                MetadataRecord::Config(ConfigRecord {
+                    resource_type: *resource_type,
+                    resource_name: resource_name.clone(),
+                    name: name.clone(),
+                    value: Some(value.clone()),
+                })
+            })
+        });
+        let quotas = quotas.iter().map(|((entity, key), &value)| {
+            MetadataRecord::ClientQuota(ClientQuotaRecord {
+                entity: entity.clone(),
+                key: key.clone(),
+                value: Some(value),
+            })
+        });
+        let producer_ids =
+            MetadataRecord::ProducerIds { broker_id: -1, broker_epoch: -1, next_producer_id: *next_producer_id };
+        let producer_ids = Some(producer_ids).filter(|_| *next_producer_id > 0);
+        features.chain(brokers).chain(controllers).chain(topics).chain(configs).chain(quotas).chain(producer_ids)
+    }
+
+    /// The types and values of the control records of a snapshot.
+    pub fn control_records(&self) -> Vec<(ControlKind, Vec<u8>)> {
+        let level = self.feature(KRAFT_VERSION);
+        let [high, low] = level.to_be_bytes();
+        let version = (ControlKind::KRaftVersion, vec![0, 0, high, low, 0]);
+        let voters = self.voters.clone().map(|voters| (ControlKind::KRaftVoters, voters));
+        if level > 0 { [version].into_iter().chain(voters).collect() } else { Vec::new() }
     }
 
     /// Applies a control record of the quorum: `kraft.version`, or the voters.
@@ -276,12 +341,31 @@ impl MetadataImage {
     }
 }
 
+impl BrokerRegistration {
+    fn record(&self, broker_id: i32) -> RegisterBrokerRecord {
+        let Self { epoch, incarnation_id, end_points, features, rack, fenced, in_controlled_shutdown, log_dirs } =
+            self.clone();
+        RegisterBrokerRecord {
+            broker_id,
+            incarnation_id,
+            broker_epoch: epoch,
+            end_points,
+            features,
+            rack,
+            fenced,
+            in_controlled_shutdown,
+            log_dirs,
+        }
+    }
+}
+
 impl From<&RegisterBrokerRecord> for BrokerRegistration {
     fn from(record: &RegisterBrokerRecord) -> Self {
         Self {
             epoch: record.broker_epoch,
             incarnation_id: record.incarnation_id,
             end_points: record.end_points.clone(),
+            features: record.features.clone(),
             rack: record.rack.clone(),
             fenced: record.fenced,
             in_controlled_shutdown: record.in_controlled_shutdown,

@@ -77,6 +77,7 @@ const NEVER_FORWARDED: &[ApiKey] = &[
     ApiKey::EndQuorumEpoch,
     ApiKey::AlterPartition,
     ApiKey::Envelope,
+    ApiKey::FetchSnapshot,
     ApiKey::DescribeCluster,
     ApiKey::BrokerRegistration,
     ApiKey::BrokerHeartbeat,

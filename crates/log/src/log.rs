@@ -50,6 +50,8 @@ pub struct Log {
     /// must be replaced.
     pub(crate) flushed_entries: Option<(usize, usize)>,
     pub(crate) bytes_since_checkpoint: u64,
+    /// The next append begins a new segment.
+    pub(crate) must_roll: bool,
     /// The log is being compacted. Its segments must not be deleted meanwhile.
     pub(crate) is_cleaning: bool,
     /// Files to delete, with the time at which each deletion is due.
@@ -91,8 +93,17 @@ pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 impl Log {
     /// Creates an empty log.
     pub fn create(dir: FileName, config: LogConfig, now: WallTime) -> Self {
+        Self::create_at(dir, config, 0, now)
+    }
+
+    /// Creates an empty log whose first record will have this offset.
+    pub fn create_at(dir: FileName, config: LogConfig, offset: i64, now: WallTime) -> Self {
         let mut log = Self::empty(dir, config, now);
-        let first = Segment::new(&log.dir, 0, now);
+        log.start_offset = offset;
+        log.end_offset = offset;
+        log.durable_end = offset;
+        log.high_watermark = offset;
+        let first = Segment::new(&log.dir, offset, now);
         log.ops.push(StoreOp::Append { file: first.log.clone(), position: 0, bytes: Bytes::new() });
         log.segments.push(Arc::new(first));
         log
@@ -120,6 +131,7 @@ impl Log {
             snapshots: BTreeSet::new(),
             flushed_entries: None,
             bytes_since_checkpoint: 0,
+            must_roll: false,
             is_cleaning: false,
             pending_deletions: VecDeque::new(),
             last_producer_expiry_check: now,

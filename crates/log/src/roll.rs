@@ -14,6 +14,11 @@ use crate::storage::{FileName, StoreOp};
 pub(crate) const CHECKPOINT_BYTES: u64 = 8 << 20;
 
 impl Log {
+    /// Lets the next append begin a new segment, although the active one is not full.
+    pub fn roll_before_next_append(&mut self) {
+        self.must_roll = self.active().size > 0;
+    }
+
     pub(crate) fn should_roll(&self, size: u64, last_offset: i64, max_timestamp: i64, now: WallTime) -> bool {
         let (config, active) = (&self.config, self.active());
         let age = match active.first_timestamp.filter(|&first| first >= 0) {
@@ -23,6 +28,7 @@ impl Log {
         let (offsets, times) = active.index_lens();
         let index_bytes = config.segment_index_bytes as usize;
         active.size + size > u64::from(config.segment_bytes)
+            || (active.size > 0 && self.must_roll)
             || (active.size > 0 && age > config.max_segment_ms().saturating_sub(self.jitter(active.base_offset)))
             || offsets >= index_bytes / OffsetEntry::LEN
             // One entry stays free, because closing the segment may add one.
@@ -48,6 +54,7 @@ impl Log {
         self.undo.push_back(Undo::Roll { stored_at: base_offset + 1, segment: mark });
         self.segments.push(Arc::new(Segment::new(&self.dir, base_offset, now)));
         self.flushed_entries = None;
+        self.must_roll = false;
         self.bytes_since_checkpoint = 0;
     }
 

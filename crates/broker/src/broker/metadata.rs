@@ -16,7 +16,7 @@ use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{log_config, topic_config, topic_value};
 use crate::event::Event;
 use crate::image::MetadataImage;
-use crate::quorum::apply_batches;
+use crate::quorum::{MetadataReplay, apply_batches};
 use crate::replica::{Partition, PartitionId, Waiter, directory_name};
 
 /// How many logs are recovered at a time. Each of them loads up to a megabyte.
@@ -35,6 +35,22 @@ impl Broker {
         self.image_end = end.unwrap_or(self.image_end);
         self.apply_changes(changes);
         Ok(())
+    }
+
+    /// Replaces the image by that of a snapshot, because the records up to it are gone.
+    pub fn load_snapshot(&mut self, snapshot: &MetadataReplay) {
+        let old = std::mem::replace(&mut self.image, Arc::new(snapshot.image.clone()));
+        self.image_end = snapshot.next_offset;
+        self.metadata_transaction = MetadataTransaction::default();
+        // Topics are compared by id, because a name can belong to a new topic by now.
+        let removed = old.topics.iter().filter(|(id, _)| !self.image.topics.contains_key(id));
+        let created = self.image.topics.iter().filter(|(id, _)| !old.topics.contains_key(id));
+        self.apply_changes(Changes {
+            created: created.map(|(_, topic)| topic.name.to_string()).collect(),
+            topics: BTreeSet::new(),
+            removed: removed.map(|(&id, topic)| (id, topic.name.clone(), topic.partitions.len() as i32)).collect(),
+            all_configs: true,
+        });
     }
 
     fn apply_changes(&mut self, changes: Changes) {

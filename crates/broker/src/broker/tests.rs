@@ -60,7 +60,7 @@ fn broker(topics: &[&str]) -> Broker {
         high_watermarks: Default::default(),
         cleaned_offsets: Default::default(),
     };
-    let base = MetadataReplay { image, next_offset: 0 };
+    let base = MetadataReplay { image, ..MetadataReplay::default() };
     Broker::new(Arc::new(node), Arc::new(settings), disk, base, 1, Instant::ZERO, WallTime::default())
 }
 

@@ -150,7 +150,13 @@ impl NodeConfig {
 /// Returns the static configs that every host sets for a cluster with this many brokers. Users can override them.
 pub fn default_configs(brokers: usize) -> BTreeMap<String, String> {
     let replicas = brokers.min(3).to_string();
-    let mut configs = vec![("group.initial.rebalance.delay.ms", "0"), ("default.replication.factor", &replicas)];
+    let mut configs = vec![
+        ("group.initial.rebalance.delay.ms", "0"),
+        ("default.replication.factor", &replicas),
+        // The metadata log is in memory. Kafka's defaults would let it grow to more than 100 MB on each node.
+        ("metadata.log.max.record.bytes.between.snapshots", "1048576"),
+        ("metadata.max.retention.bytes", "2097152"),
+    ];
     if brokers < 3 {
         configs.extend([
             ("offsets.topic.replication.factor", &*replicas),

@@ -40,6 +40,7 @@ const APIS: &[(ApiKey, Versions)] = &[
     api(ApiKey::AlterPartition, 2, 3),
     api(ApiKey::UpdateFeatures, 0, 2),
     api(ApiKey::Envelope, 0, 0),
+    api(ApiKey::FetchSnapshot, 0, 1),
     api(ApiKey::DescribeCluster, 0, 2),
     api(ApiKey::BrokerRegistration, 0, 4),
     api(ApiKey::BrokerHeartbeat, 0, 2),
@@ -75,16 +76,19 @@ fn serve_received(
             return Err(DecodeError::UnsupportedVersion { api: api.name(), version: to.version });
         }
         (ApiKey::ApiVersions, _) => {
-            let (features, end) = (quorum.image().features, quorum.log.end_offset());
+            let (features, end) = (&quorum.committed().image.features, quorum.committed().next_offset);
             let request = frame::decode_request(body, to.version)?;
-            let response = api_versions(&request, to.version, APIS.iter().copied(), &features, end - 1);
+            let response = api_versions(&request, to.version, APIS.iter().copied(), features, end - 1);
             return Ok(Some(End::Response(to.frame(&response))));
         }
         (ApiKey::DescribeCluster, _) => {
             let request = frame::decode_request(body, to.version)?;
             return Ok(Some(End::Response(to.frame(&describe_cluster(quorum, node, &request)))));
         }
-        (ApiKey::Fetch | ApiKey::Vote | ApiKey::BeginQuorumEpoch | ApiKey::EndQuorumEpoch, _) => {
+        (
+            ApiKey::Fetch | ApiKey::FetchSnapshot | ApiKey::Vote | ApiKey::BeginQuorumEpoch | ApiKey::EndQuorumEpoch,
+            _,
+        ) => {
             quorum.handle(received)?;
         }
         (_, Some(controller)) => controller.handle(quorum, received)?,

@@ -27,7 +27,7 @@ use crate::config::Settings;
 use crate::connection::{Connections, End};
 use crate::controller::{Controller, ControllerOutput};
 use crate::event::Event;
-use crate::quorum::{Quorum, QuorumOutput, RecoveredMetadata};
+use crate::quorum::{Quorum, QuorumOutput};
 use crate::replica::PartitionId;
 use crate::view::{self, ControllerView, NodeView, StoreView, TopicConfigView};
 
@@ -393,18 +393,18 @@ impl Node {
             while let Some(batch) = controller.as_mut().and_then(Controller::next_proposal) {
                 quorum.append(&batch);
             }
+            if let Err(reason) = quorum.apply_committed() {
+                self.fail(reason);
+                return false;
+            }
             if let Some(broker) = broker {
+                if let Some(snapshot) = quorum.snapshot_after(broker.image_end()) {
+                    made_progress = true;
+                    broker.load_snapshot(snapshot);
+                }
                 while let Some(records) = quorum.committed_from(broker.image_end()) {
                     made_progress = true;
-                    let before = broker.image_end();
-                    if let Err(reason) = broker.apply_metadata(&records) {
-                        self.fail(reason);
-                        return false;
-                    }
-                    assert!(
-                        broker.image_end() > before,
-                        "the metadata log has other records than those that were committed before offset {before}"
-                    );
+                    broker.apply_metadata(&records).expect("the quorum has applied the same records");
                 }
             }
             if let Some(controller) = controller
@@ -557,11 +557,11 @@ impl Node {
     }
 
     /// Starts the quorum, the controller and the broker.
-    fn run(&mut self, Booted { metadata, election, disk, ops }: Booted) {
+    fn run(&mut self, Booted { metadata, image, election, disk, ops }: Booted) {
         let (now, wall, config, settings) = (self.now, self.wall(), self.config.clone(), self.settings.clone());
-        let RecoveredMetadata { log, image, base } = metadata;
+        let base = metadata.base.clone();
         let node = (config.clone(), settings.clone(), disk.directory_id);
-        let quorum = Quorum::new(node, log, base.clone(), election, (now, wall));
+        let quorum = Quorum::new(node, metadata, election, (now, wall));
         self.store.other_ops = ops;
         // Without other voters, the node leads at once.
         let controller = quorum.is_leader().then(|| Controller::new(config.clone(), settings.clone(), image, &quorum));

@@ -84,7 +84,7 @@ impl Node {
         let other_ops = std::mem::take(&mut self.store.other_ops);
         let mut ops = other_ops.clone();
         let (election, election_op) = quorum.unstored_election().unzip();
-        let mut metadata_ops = quorum.log.take_ops();
+        let mut metadata_ops = quorum.take_ops();
         metadata_ops.extend(election_op);
         // Other nodes rely on this node's votes and metadata records, so these must survive a power loss.
         if quorum.has_other_nodes() && !metadata_ops.is_empty() {
@@ -109,8 +109,9 @@ impl Node {
     }
 
     pub(super) fn handle_store_reply(&mut self, reply: StoreReply) {
+        let wall = self.wall();
         if let Phase::Booting(boot) = &mut self.phase {
-            return match boot.handle_reply(reply) {
+            return match boot.handle_reply(reply, wall) {
                 Ok(()) => self.continue_boot(),
                 Err(error) => self.handle_boot_error(error),
             };
@@ -200,28 +201,27 @@ impl Node {
         let Some(end) = quorum.truncation() else { return };
         let directory = quorum.log.directory().clone();
         let loaded = match (reply, truncation.recovery) {
-            (StoreReply::Listed { result, .. }, _) => result
-                .map(|files| Ok(Box::new(MetadataRecovery::start(directory, &files, end, wall))))
-                .map_err(|error| error.to_string()),
-            (StoreReply::Loaded { result, .. }, Some(mut recovery)) => {
-                result.map(|loaded| recovery.add_loaded(loaded).map(|()| recovery)).map_err(|error| error.to_string())
+            (StoreReply::Listed { result, .. }, _) => {
+                result.map(|files| Box::new(MetadataRecovery::start(directory, &files, end, wall)))
             }
+            (StoreReply::Loaded { result, .. }, Some(mut recovery)) => result.map(|loaded| {
+                recovery.add_loaded(loaded);
+                recovery
+            }),
             _ => return,
         };
         let mut recovery = match loaded {
-            Ok(Ok(recovery)) => recovery,
-            Ok(Err(reason)) => return self.fail(reason),
+            Ok(recovery) => recovery,
             Err(error) => {
                 // The truncation is retried after the backoff.
-                self.report_store_failure(error);
+                self.report_store_failure(error.to_string());
                 self.store.retry_at = Some(self.now + BACKOFF);
                 return;
             }
         };
         match recovery.step() {
             Ok(RecoveryStep::Done(metadata)) => {
-                let line = format!("{}: truncating {} to {end}", metadata.log.directory(), quorum.log.end_offset());
-                quorum.finish_truncation(metadata.log);
+                let line = quorum.finish_truncation(*metadata);
                 self.outputs.push_back(Output::Log(line));
             }
             Ok(RecoveryStep::Load(reads)) => {

@@ -278,7 +278,7 @@ impl Quorum {
         partition.replica_epoch = self.election.epoch;
         partition.replica_id = self.id();
         partition.replica_directory_id = self.directory_id;
-        partition.last_offset_epoch = self.log.latest_epoch().unwrap_or(0);
+        partition.last_offset_epoch = self.last_epoch();
         partition.last_offset = self.log.end_offset();
         partition.pre_vote = matches!(self.state, State::Prospective(_));
         let mut request = VoteRequest::default();
@@ -328,7 +328,7 @@ impl Quorum {
         if voter_id >= 0 && voter_id != self.id() {
             return Err(ErrorCode::InvalidVoterKey);
         }
-        let own = (self.log.latest_epoch().unwrap_or(0), self.log.end_offset());
+        let own = (self.last_epoch(), self.log.end_offset());
         let is_up_to_date = (requested.last_offset_epoch, requested.last_offset) >= own;
         let is_granted = match &self.state {
             State::Leader(_) | State::Follower { has_fetched: true, .. } => false,

@@ -1,5 +1,7 @@
 //! Fetch: other nodes read the metadata log, and tell the leader how far they have stored it.
 
+use std::cmp::Ordering;
+
 use shore_base::{Duration, Instant};
 use shore_log::Read;
 use shore_wire::error::ErrorCode;
@@ -7,6 +9,7 @@ use shore_wire::fetch::{CurrentLeader, EpochEnd, FetchResponseBuilder, FetchedPa
 use shore_wire::messages::FetchRequest;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 
+use super::snapshot_file::SnapshotId;
 use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, single};
 use crate::api::{from_wire, to_wire};
 use crate::node::NodeAddress;
@@ -90,20 +93,22 @@ impl Quorum {
         }
     }
 
-    /// Checks the epochs in a fetch. Returns the response if the fetching node has to find another leader, or to
-    /// truncate its log.
+    /// Checks the epochs in a fetch. Returns the response if the fetching node has to find another leader, to
+    /// fetch a snapshot or to truncate its log.
     fn fetch_error(&self, max_wait_ms: i32, requested: &FetchPartition) -> Option<FetchedPartition> {
         let (leader_epoch, last_epoch) = (requested.current_leader_epoch, requested.last_fetched_epoch);
         let refuse = |error| Some(FetchedPartition { error, high_watermark: -1, ..self.empty_partition() });
         if max_wait_ms < 0 || requested.fetch_offset < 0 || last_epoch < 0 || last_epoch > leader_epoch {
             return refuse(ErrorCode::InvalidRequest);
         }
-        if leader_epoch != self.epoch() {
-            let is_stale = leader_epoch < self.epoch();
-            return refuse(if is_stale { ErrorCode::FencedLeaderEpoch } else { ErrorCode::UnknownLeaderEpoch });
+        if let Err(error) = self.check_leadership(leader_epoch) {
+            return refuse(error);
         }
-        if !self.is_leader() {
-            return refuse(ErrorCode::NotLeaderOrFollower);
+        if let Some(SnapshotId { end_offset, epoch }) = self.snapshot_to_fetch(requested.fetch_offset, last_epoch) {
+            return Some(FetchedPartition {
+                snapshot_id: Some(EpochEnd { epoch, end_offset }),
+                ..self.empty_partition()
+            });
         }
         if requested.fetch_offset == 0 && last_epoch == 0 {
             return None;
@@ -114,6 +119,16 @@ impl Quorum {
             diverging_epoch: Some(EpochEnd { epoch, end_offset }),
             ..self.empty_partition()
         })
+    }
+
+    /// Checks that this node leads the epoch that a request names.
+    pub(super) fn check_leadership(&self, epoch: i32) -> Result<(), ErrorCode> {
+        match epoch.cmp(&self.epoch()) {
+            Ordering::Less => Err(ErrorCode::FencedLeaderEpoch),
+            Ordering::Greater => Err(ErrorCode::UnknownLeaderEpoch),
+            Ordering::Equal if self.is_leader() => Ok(()),
+            Ordering::Equal => Err(ErrorCode::NotLeaderOrFollower),
+        }
     }
 
     fn empty_partition(&self) -> FetchedPartition {
@@ -130,7 +145,7 @@ impl Quorum {
         let mut partition = self.empty_partition();
         match self.log.read(fetch.from, self.log.durable_end(), fetch.max_bytes, true) {
             Ok(Read::Ready { slices, .. }) => partition.records = slices,
-            // The metadata log is never evicted from memory.
+            // A node that needs records that are not in memory gets a snapshot.
             Ok(Read::Load(_)) => partition.error = ErrorCode::KafkaStorageError,
             Err(error) => partition.error = error.code(),
         }

@@ -1,34 +1,47 @@
 //! A node that does not lead the quorum fetches the metadata log. It fetches from the leader, or from any voter if it
 //! knows no leader.
 
+use bytes::Bytes;
 use shore_base::{Duration, Instant};
 use shore_log::Origin;
+use shore_wire::frame;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use shore_wire::messages::{FetchRequest, FetchResponse};
+use shore_wire::messages::{FetchRequest, FetchResponse, KafkaResponse};
 
 use super::election::State;
-use super::{METADATA_TOPIC_ID, Quorum, RequestState};
+use super::fetch_snapshot::{Download, FETCH_SNAPSHOT_VERSION};
+use super::snapshot_file::SnapshotId;
+use super::snapshots::Snapshots;
+use super::{METADATA_TOPIC_ID, Quorum, RecoveredMetadata, RequestState};
 use crate::api::to_wire;
 
 /// The state of a node's metadata fetches.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Fetcher {
     request_state: RequestState,
     /// Whether the last fetch failed. The next one then goes to another voter, which may know another leader.
     has_failed: bool,
     /// A counter that selects the voters round-robin.
     round_robin: usize,
+    /// While this exists, the node sends FetchSnapshot instead of Fetch.
+    download: Option<Download>,
 }
 
 impl Fetcher {
     pub fn new(now: Instant) -> Self {
-        Self { request_state: RequestState::Waiting { until: now }, has_failed: false, round_robin: 0 }
+        Self { request_state: RequestState::Waiting { until: now }, has_failed: false, round_robin: 0, download: None }
     }
 
     /// Begins to fetch from another leader.
     pub fn restart(&mut self, now: Instant) {
         self.request_state = RequestState::Waiting { until: now };
         self.has_failed = false;
+        // Two nodes can have different bytes for the same snapshot.
+        self.download = None;
+    }
+
+    pub fn is_downloading(&self) -> bool {
+        self.download.is_some()
     }
 
     pub fn is_waiting_for(&self, number: u32) -> bool {
@@ -46,8 +59,12 @@ impl Quorum {
     pub(super) fn next_fetch(&self) -> Option<Instant> {
         let should_fetch = matches!(self.state, State::Unattached { .. } | State::Follower { .. });
         let is_stored = !self.is_voter() || self.log.durable_end() == self.log.end_offset();
+        // A node stores one snapshot at a time.
+        let must_wait = self.truncation.is_some()
+            || self.snapshots.is_storing_fetched()
+            || (self.fetcher.download.is_some() && self.snapshots.is_storing());
         match self.fetcher.request_state {
-            RequestState::Waiting { until } if should_fetch && is_stored && self.truncation.is_none() => Some(until),
+            RequestState::Waiting { until } if should_fetch && is_stored && !must_wait => Some(until),
             _ => None,
         }
     }
@@ -62,7 +79,10 @@ impl Quorum {
         let Some(voter) = leader.or_else(|| others.get(self.fetcher.round_robin % others.len().max(1)).copied()) else {
             return;
         };
-        let number = self.send_request(voter, FETCH_VERSION, &self.fetch_request());
+        let number = match &self.fetcher.download {
+            Some(download) => self.send_request(voter, FETCH_SNAPSHOT_VERSION, &self.fetch_snapshot_request(download)),
+            None => self.send_request(voter, FETCH_VERSION, &self.fetch_request()),
+        };
         self.fetcher.request_state = RequestState::InFlight { number };
     }
 
@@ -71,7 +91,7 @@ impl Quorum {
         let mut partition = FetchPartition::default();
         partition.current_leader_epoch = self.epoch();
         partition.fetch_offset = self.log.end_offset();
-        partition.last_fetched_epoch = self.log.latest_epoch().unwrap_or(0);
+        partition.last_fetched_epoch = self.last_epoch();
         partition.replica_directory_id = self.directory_id;
         partition.high_watermark = Some(self.high_watermark()).filter(|&end| end > 0).unwrap_or(-1);
         let mut topic = FetchTopic::default();
@@ -89,10 +109,25 @@ impl Quorum {
         request
     }
 
+    pub(super) fn handle_fetcher_response(
+        &mut self,
+        voter: i32,
+        version: i16,
+        bytes: Option<Bytes>,
+    ) -> Result<(), String> {
+        fn decode<M: KafkaResponse>(bytes: Option<Bytes>, version: i16) -> Option<M> {
+            frame::decode_response(bytes?, version).ok().map(|(_, response)| response)
+        }
+        self.fetcher.request_state = RequestState::Waiting { until: self.now + self.retry_backoff() };
+        match self.fetcher.download.take() {
+            Some(download) => self.handle_fetch_snapshot_response(download, decode(bytes, version)),
+            None => self.handle_fetch_response(voter, decode(bytes, version)),
+        }
+    }
+
     /// Appends the records of a response. `None` if the request was lost. Fails if the leader does not have records
     /// that this node knows to be committed.
-    pub(super) fn handle_fetch_response(&mut self, voter: i32, response: Option<FetchResponse>) -> Result<(), String> {
-        self.fetcher.request_state = RequestState::Waiting { until: self.now + self.retry_backoff() };
+    fn handle_fetch_response(&mut self, voter: i32, response: Option<FetchResponse>) -> Result<(), String> {
         let before = self.election;
         let fetched =
             response.and_then(|response| response.responses.into_iter().next()?.partitions.into_iter().next());
@@ -110,11 +145,17 @@ impl Quorum {
             }
             return Ok(());
         }
-        if partition.snapshot_id.end_offset >= 0 {
-            return Err(format!(
-                "controller {voter} has a snapshot of its metadata, which this node cannot load. Join a new cluster \
-                 whose controllers have the config metadata.log.max.snapshot.interval.ms=0"
-            ));
+        let snapshot = SnapshotId { end_offset: partition.snapshot_id.end_offset, epoch: partition.snapshot_id.epoch };
+        if snapshot.end_offset >= 0 && snapshot.epoch >= 0 {
+            if snapshot.end_offset <= self.high_watermark() {
+                return Err(format!(
+                    "the controller has lost metadata that this node has: the snapshot of node {voter} ends at offset \
+                     {}, but this node has committed other records",
+                    snapshot.end_offset
+                ));
+            }
+            self.continue_fetching(Some(Download::new(snapshot)));
+            return Ok(());
         }
         if partition.diverging_epoch.end_offset >= 0 {
             self.truncate_to(partition.diverging_epoch.epoch, partition.diverging_epoch.end_offset)?;
@@ -126,13 +167,19 @@ impl Quorum {
             let high_watermark = partition.high_watermark.max(self.high_watermark());
             self.log.set_high_watermark(high_watermark);
         }
+        self.continue_fetching(None);
+        Ok(())
+    }
+
+    /// Sends the next request at once, because the leader has responded.
+    pub(super) fn continue_fetching(&mut self, download: Option<Download>) {
         self.fetcher.restart(self.now);
+        self.fetcher.download = download;
         let timeout = self.fetch_deadline();
         if let State::Follower { until, has_fetched } = &mut self.state {
             *until = timeout;
             *has_fetched = true;
         }
-        Ok(())
     }
 
     /// The time at which a voter starts an election unless its leader responds first.
@@ -165,10 +212,19 @@ impl Quorum {
         self.truncation
     }
 
-    /// Continues with the truncated log.
-    pub fn finish_truncation(&mut self, mut log: shore_log::Log) {
-        log.set_high_watermark(self.high_watermark());
+    /// Continues with the reopened log. Returns a log line.
+    pub fn finish_truncation(
+        &mut self,
+        RecoveredMetadata { mut log, snapshots, ops, .. }: RecoveredMetadata,
+    ) -> String {
+        let (directory, from, to) = (log.directory().clone(), self.log.end_offset(), log.end_offset());
+        self.snapshots = Snapshots::new(snapshots, ops, &self.settings, self.now);
+        log.set_high_watermark(self.high_watermark().max(self.snapshots.latest().id.end_offset));
         self.log = log;
-        self.truncation = None;
+        self.configure_log();
+        match self.truncation.take() {
+            Some(i64::MAX) => format!("{directory}: continuing at offset {to} with a snapshot of the leader"),
+            _ => format!("{directory}: truncating {from} to {to}"),
+        }
     }
 }

@@ -54,8 +54,8 @@ impl Quorum {
         self.fetch_timeout().saturating_mul(3) / 2
     }
 
-    /// Records how far another node has stored the log.
-    pub(super) fn record_fetch(&mut self, replica: i32, directory_id: Uuid, end_offset: i64) {
+    /// Records that another node still follows this leader.
+    pub(super) fn record_contact(&mut self, replica: i32) {
         let check_quorum_at = self.now + self.check_quorum_interval();
         let State::Leader(leader) = &mut self.state else { return };
         if self.voters.contains(&replica) {
@@ -66,6 +66,11 @@ impl Quorum {
                 leader.check_quorum_at = check_quorum_at;
             }
         }
+    }
+
+    /// Records how far another node has stored the log.
+    pub(super) fn record_fetch(&mut self, replica: i32, directory_id: Uuid, end_offset: i64) {
+        self.record_contact(replica);
         if self.replicas.len() >= MAX_REPLICAS && !self.replicas.contains_key(&replica) {
             let observers = self.replicas.iter().filter(|(id, _)| !self.voters.contains(id));
             if let Some((&oldest, _)) = observers.min_by_key(|(_, observer)| observer.fetched_at) {

@@ -3,19 +3,24 @@
 //! The voters elect one of them as the leader of an epoch. The leader appends the records that its controller proposes,
 //! and all other nodes fetch them. Records are committed once a majority of the voters has stored them. Only then are
 //! they applied by brokers, and only then does the controller respond to the requests that proposed them.
+//!
+//! Snapshots of the committed state replace the oldest records. A node that is too far behind fetches the leader's.
 
 mod election;
 mod fetch;
+mod fetch_snapshot;
 mod follow;
 mod leader;
 mod recovery;
+mod snapshot_file;
+mod snapshots;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant, Random, Uuid, WallTime};
-use shore_log::{Log, Origin, Read};
+use shore_log::{Log, LogConfig, Origin, Read};
 use shore_wire::api::ApiKey;
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
 use shore_wire::codec::{DecodeError, Writer};
@@ -38,6 +43,8 @@ use fetch::ParkedFetch;
 use follow::Fetcher;
 pub(crate) use leader::Replica;
 pub(crate) use recovery::{MetadataRecovery, MetadataReplay, RecoveredMetadata, RecoveryStep, apply_batches};
+pub(crate) use snapshot_file::encode_snapshot;
+use snapshots::Snapshots;
 
 /// Kafka's topic id for the metadata log.
 pub(crate) const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
@@ -55,8 +62,10 @@ pub(crate) struct Quorum {
     pub now: Instant,
     pub wall: WallTime,
     pub log: Log,
-    /// The state before the first record of the log.
-    base: MetadataReplay,
+    /// The state at the highest high watermark so far. It is ahead of the log after a failed write, and until the log
+    /// continues a fetched snapshot.
+    committed: MetadataReplay,
+    snapshots: Snapshots,
     /// The ids of the voters.
     voters: Vec<i32>,
     /// The listeners of the voters. Empty if there are no other nodes.
@@ -70,7 +79,8 @@ pub(crate) struct Quorum {
     voter_requests: BTreeMap<i32, RequestState>,
     next_request: u32,
     fetcher: Fetcher,
-    /// The offset at which this log diverges from the leader's, while a truncation is pending.
+    /// While the log has to be reopened: the offset at which it diverges from the leader's, or `i64::MAX` if a fetched
+    /// snapshot replaces it.
     truncation: Option<i64>,
     fetches: Vec<ParkedFetch>,
     /// The other nodes that have fetched the log from this leader.
@@ -106,8 +116,7 @@ impl Quorum {
     /// Joins the quorum. A node that is the only voter leads the next epoch at once.
     pub fn new(
         (node, settings, directory_id): (Arc<NodeConfig>, Arc<Settings>, Uuid),
-        log: Log,
-        base: MetadataReplay,
+        RecoveredMetadata { log, base, snapshots, ops }: RecoveredMetadata,
         election: Election,
         (now, wall): (Instant, WallTime),
     ) -> Self {
@@ -128,13 +137,14 @@ impl Quorum {
         };
         let mut quorum = Self {
             random: Random::stream(node.seed, &format!("elections after epoch {}", election.epoch)),
+            snapshots: Snapshots::new(snapshots, ops, &settings, now),
             node,
             settings,
             directory_id: to_wire(directory_id),
             now,
             wall,
             log,
-            base,
+            committed: base,
             voters,
             addresses,
             election,
@@ -149,14 +159,23 @@ impl Quorum {
             replicas: BTreeMap::new(),
             outputs: VecDeque::new(),
         };
+        quorum.configure_log();
         if quorum.voters == [id] {
             // All stored records are committed.
             quorum.log.set_high_watermark(quorum.log.end_offset());
             quorum.become_prospective();
         } else {
-            quorum.log.set_high_watermark(quorum.base.next_offset);
+            quorum.log.set_high_watermark(quorum.committed.next_offset);
         }
         quorum
+    }
+
+    fn configure_log(&mut self) {
+        self.log.set_config(LogConfig {
+            segment_bytes: self.settings.int("metadata.log.segment.bytes") as u32,
+            segment_ms: self.settings.long("metadata.log.segment.ms"),
+            ..recovery::log_config()
+        });
     }
 
     pub fn is_leader(&self) -> bool {
@@ -221,6 +240,28 @@ impl Quorum {
         self.log.high_watermark()
     }
 
+    /// The epoch of the last record, which may be in a snapshot.
+    fn last_epoch(&self) -> i32 {
+        self.log.latest_epoch().unwrap_or(self.snapshots.latest().id.epoch)
+    }
+
+    /// Applies the newly committed records, and maintains the snapshots. Fails if this release cannot read a record.
+    pub fn apply_committed(&mut self) -> Result<(), String> {
+        self.committed.advance(&self.log, self.log.high_watermark())?;
+        self.maintain_snapshots();
+        Ok(())
+    }
+
+    /// The committed state.
+    pub fn committed(&self) -> &MetadataReplay {
+        &self.committed
+    }
+
+    /// Returns the state in a fetched snapshot, if the log lacks the records from `offset` to it.
+    pub fn snapshot_after(&self, offset: i64) -> Option<&MetadataReplay> {
+        Some(&self.committed).filter(|committed| committed.next_offset > offset.max(self.high_watermark()))
+    }
+
     /// Returns committed records from an offset on, if there are any.
     pub fn committed_from(&self, offset: i64) -> Option<Bytes> {
         if offset >= self.high_watermark() {
@@ -229,7 +270,7 @@ impl Quorum {
         match self.log.read(offset, self.high_watermark(), READ_BYTES, true) {
             Ok(Read::Ready { slices, .. }) if slices.len() == 1 => slices.into_iter().next(),
             Ok(Read::Ready { slices, .. }) => Some(slices.concat().into()),
-            Ok(Read::Load(_)) => panic!("the metadata log is never evicted from memory"),
+            Ok(Read::Load(_)) => panic!("the metadata log is in memory from its latest snapshot on"),
             Err(error) => panic!("the metadata log: {error:?}"),
         }
     }
@@ -237,6 +278,7 @@ impl Quorum {
     /// Marks the log as stored up to `end`.
     pub fn mark_stored(&mut self, end: i64) {
         self.log.mark_stored(end);
+        self.mark_snapshots_stored();
         self.commit();
     }
 
@@ -244,6 +286,7 @@ impl Quorum {
     /// are other voters.
     pub fn roll_back(&mut self) {
         self.log.store_failed();
+        self.roll_back_snapshots();
         // The records of a fetch in flight would leave a gap.
         self.fetcher.restart(self.now);
         self.resign();
@@ -254,7 +297,7 @@ impl Quorum {
 
     /// Returns the state at the end of the log.
     pub fn image(&self) -> MetadataImage {
-        self.base.image_at_end(&self.log)
+        self.committed.image_at_end(&self.log).expect("the voters write only records that they can read")
     }
 
     /// Serves a request of another node.
@@ -262,6 +305,10 @@ impl Quorum {
         let version = to.version;
         match api {
             ApiKey::Fetch => self.fetch(to, frame::decode_request(body, version)?),
+            ApiKey::FetchSnapshot => {
+                let response = self.handle_fetch_snapshot_request(&frame::decode_request(body, version)?);
+                self.respond(to, &response);
+            }
             ApiKey::Vote => {
                 let mut response = self.handle_vote_request(&frame::decode_request(body, version)?);
                 response.node_endpoints.retain(|_| version >= ENDPOINTS_VERSION);
@@ -311,6 +358,7 @@ impl Quorum {
         let tag = RequestTag { voter, number: self.next_request };
         let (lane, wait) = match ApiKey::from_key(M::API_KEY.value()) {
             Some(ApiKey::Fetch) => (Lane::Metadata, follow::MAX_WAIT),
+            Some(ApiKey::FetchSnapshot) => (Lane::Metadata, Duration::ZERO),
             _ => (Lane::Elections, Duration::ZERO),
         };
         let deadline = self.now + wait + self.settings.millis("controller.quorum.request.timeout.ms");
@@ -327,8 +375,7 @@ impl Quorum {
     ) -> Result<(), String> {
         let (version, response) = (completion.request.version, completion.response);
         if self.fetcher.is_waiting_for(number) {
-            let response = response.and_then(|response| frame::decode_response(response, version).ok());
-            return self.handle_fetch_response(voter, response.map(|(_, response)| response));
+            return self.handle_fetcher_response(voter, version, response);
         }
         if self.voter_requests.get(&voter) != Some(&RequestState::InFlight { number }) {
             return Ok(());
@@ -372,7 +419,9 @@ impl Quorum {
         let request = self.voter_requests.values().filter_map(waiting).min().map(|at| (at, "request to another voter"));
         let fetch = self.next_fetch().map(|at| (at, "fetch of the metadata log"));
         let election = self.next_election_step().map(|at| (at, "election of a controller"));
-        [response, request, fetch, election].into_iter().flatten().min()
+        let snapshot = self.next_snapshot().map(|at| (at, "snapshot of the metadata"));
+        let trim = self.next_trim().map(|at| (at, "retention of the metadata log"));
+        [response, request, fetch, election, snapshot, trim].into_iter().flatten().min()
     }
 
     pub fn wake(&mut self) {

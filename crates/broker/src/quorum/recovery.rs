@@ -1,20 +1,28 @@
-//! Recovers the metadata log, loads it into memory, and builds an image of the cluster from it.
+//! Recovers the metadata log, loads it into memory from its latest snapshot on, and builds an image of the cluster.
 
 use bytes::Bytes;
-use shore_base::WallTime;
-use shore_log::storage::{FileEntry, FileName, ReadRange};
+use shore_base::{Instant, WallTime};
+use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use shore_log::{Log, LogConfig, Read, Recovery};
 use shore_wire::batch::batches;
 use shore_wire::records::metadata::MetadataRecord;
 
-use super::METADATA_TOPIC_ID;
+use super::snapshot_file::{SnapshotId, creation_time, decode_snapshot};
+use super::snapshots::Snapshot;
+use super::{METADATA_TOPIC_ID, READ_BYTES};
 use crate::image::MetadataImage;
 
-/// Opens the metadata log in several steps: Recovering (-> Snapshot) -> Replaying.
+/// Opens the metadata log in several steps: (Snapshot ->) Recovering -> Loading.
 #[derive(Clone)]
 pub(crate) struct MetadataRecovery {
-    snapshots: Vec<(i64, FileName)>,
-    base: MetadataReplay,
+    directory: FileName,
+    files: Vec<FileEntry>,
+    /// The records from this offset on are removed.
+    end: i64,
+    wall: WallTime,
+    latest: SnapshotId,
+    /// The contents of the latest snapshot.
+    bytes: Bytes,
     stage: Stage,
 }
 
@@ -22,28 +30,26 @@ pub(crate) struct MetadataRecovery {
 enum Stage {
     #[default]
     Done,
+    /// Loading the latest snapshot.
+    Snapshot(ReadRange),
     Recovering(Box<Recovery>),
-    /// The log no longer has its first records. The snapshot has them.
-    Snapshot {
+    /// Loading the log, which is in memory before `next_offset`. The store is loading `ranges`.
+    Loading {
         log: Box<Log>,
-        file: FileName,
-        end: i64,
-    },
-    Replaying {
-        log: Box<Log>,
-        replay: Box<MetadataReplay>,
-        /// The ranges of the log that the store is loading.
-        loading: Vec<ReadRange>,
+        next_offset: i64,
+        ranges: Vec<ReadRange>,
     },
 }
 
 /// The metadata log after its recovery.
 pub(crate) struct RecoveredMetadata {
     pub log: Log,
-    /// The state at the end of the log.
-    pub image: MetadataImage,
-    /// The state before the first record of the log.
+    /// The state in the latest snapshot.
     pub base: MetadataReplay,
+    /// Oldest first.
+    pub snapshots: Vec<Snapshot>,
+    /// Ops that must precede those of the log.
+    pub ops: Vec<StoreOp>,
 }
 
 /// The result of [`MetadataRecovery::step`].
@@ -52,24 +58,31 @@ pub(crate) enum RecoveryStep {
     Done(Box<RecoveredMetadata>),
 }
 
-/// The read limit for a snapshot. The metadata of a cluster is smaller.
-const SNAPSHOT_BYTES: u64 = 256 << 20;
-
 impl MetadataRecovery {
-    /// Begins to open the log in `dir`, or creates it. `files` are all files of the node. Removes the records from
+    /// Begins to open the log in `directory`, or creates it. `files` are all files of the node. Removes the records from
     /// `end` on.
-    pub fn start(dir: FileName, files: &[FileEntry], end: i64, wall: WallTime) -> Self {
-        let log_files: Vec<FileEntry> = files.iter().filter(|entry| entry.file.is_below(&dir)).cloned().collect();
-        let snapshot = |entry: &FileEntry| Some((snapshot_end(&dir, &entry.file)?, entry.file.clone()));
-        let snapshots = log_files.iter().filter_map(snapshot).collect();
-        let stage = if log_files.iter().any(|entry| entry.file.as_str().ends_with(".log")) {
-            Stage::Recovering(Box::new(Recovery::truncate(dir, log_config(), 0..end, &log_files, wall)))
-        } else {
-            let mut log = Log::create(dir, log_config(), wall);
-            log.set_topic_id(METADATA_TOPIC_ID);
-            Stage::Replaying { log: Box::new(log), replay: Box::default(), loading: Vec::new() }
+    pub fn start(directory: FileName, files: &[FileEntry], end: i64, wall: WallTime) -> Self {
+        let files = files.iter().filter(|entry| entry.file.is_below(&directory)).cloned().collect();
+        let (latest, bytes) = (SnapshotId::INITIAL, Bytes::new());
+        let mut recovery = Self { directory, files, end, wall, latest, bytes, stage: Stage::Done };
+        recovery.stage = match recovery.snapshot_files().max() {
+            Some((id, len)) => {
+                recovery.latest = id;
+                Stage::Snapshot(ReadRange { file: id.file(&recovery.directory), position: 0, len })
+            }
+            None => recovery.recover_log(),
         };
-        Self { snapshots, base: MetadataReplay::default(), stage }
+        recovery
+    }
+
+    /// The ids and sizes of the snapshots, oldest first.
+    fn snapshot_files(&self) -> impl Iterator<Item = (SnapshotId, u64)> + use<'_> {
+        self.files.iter().filter_map(|entry| Some((SnapshotId::parse(entry.file.base_name())?, entry.len)))
+    }
+
+    fn recover_log(&self) -> Stage {
+        let recovery = Recovery::truncate(self.directory.clone(), log_config(), 0..self.end, &self.files, self.wall);
+        Stage::Recovering(Box::new(recovery))
     }
 
     /// Continues until files must be loaded or the log is open. After a disk error, this can be called again. Fails if
@@ -77,28 +90,40 @@ impl MetadataRecovery {
     pub fn step(&mut self) -> Result<RecoveryStep, String> {
         loop {
             self.stage = match std::mem::take(&mut self.stage) {
+                Stage::Snapshot(range) => {
+                    self.stage = Stage::Snapshot(range.clone());
+                    return Ok(RecoveryStep::Load(vec![range]));
+                }
+                Stage::Recovering(_) if !self.files.iter().any(|entry| is_segment(&entry.file)) => {
+                    return self.finish_with_new_log();
+                }
                 Stage::Recovering(recovery) => {
                     let reads = recovery.next_reads();
                     if !reads.is_empty() {
                         self.stage = Stage::Recovering(recovery);
                         return Ok(RecoveryStep::Load(reads));
                     }
-                    self.begin_replay(recovery.finish().0)?
-                }
-                Stage::Snapshot { log, file, end } => {
-                    let reads = vec![ReadRange { file: file.clone(), position: 0, len: SNAPSHOT_BYTES }];
-                    self.stage = Stage::Snapshot { log, file, end };
-                    return Ok(RecoveryStep::Load(reads));
-                }
-                Stage::Replaying { log, mut replay, .. } => match replay.step(&log)? {
-                    Some(reads) => {
-                        self.stage = Stage::Replaying { log, replay, loading: reads.clone() };
-                        return Ok(RecoveryStep::Load(reads));
+                    let log = Box::new(recovery.finish().0);
+                    if !self.continues_snapshot(&log)? {
+                        return self.finish_with_new_log();
                     }
-                    None => {
-                        let (image, base) = (replay.image, std::mem::take(&mut self.base));
-                        return Ok(RecoveryStep::Done(Box::new(RecoveredMetadata { log: *log, image, base })));
+                    // A read begins at an index entry, which can be anywhere before its offset in the same segment.
+                    let bases = log.segments().map(|segment| segment.base_offset);
+                    let next_offset = bases.filter(|&base| base <= self.latest.end_offset).max().unwrap_or(0);
+                    Stage::Loading { log, next_offset, ranges: Vec::new() }
+                }
+                Stage::Loading { log, next_offset, .. } if next_offset >= log.end_offset() => {
+                    return self.finish(*log, Vec::new());
+                }
+                Stage::Loading { log, next_offset: from, .. } => match log.read(from, i64::MAX, READ_BYTES, true) {
+                    Ok(Read::Load(ranges)) => {
+                        self.stage = Stage::Loading { log, next_offset: from, ranges: ranges.clone() };
+                        return Ok(RecoveryStep::Load(ranges));
                     }
+                    Ok(Read::Ready { next_offset, .. }) if next_offset > from => {
+                        Stage::Loading { log, next_offset, ranges: Vec::new() }
+                    }
+                    Ok(Read::Ready { .. }) | Err(_) => return Err(damage(&log, from)),
                 },
                 Stage::Done => panic!("the recovery is done"),
             };
@@ -106,55 +131,84 @@ impl MetadataRecovery {
     }
 
     /// Adds the bytes that [`RecoveryStep::Load`] asked for.
-    pub fn add_loaded(&mut self, loaded: Vec<Bytes>) -> Result<(), String> {
-        self.stage = match std::mem::take(&mut self.stage) {
-            Stage::Recovering(mut recovery) => {
-                recovery.add_loaded(loaded);
-                Stage::Recovering(recovery)
+    pub fn add_loaded(&mut self, loaded: Vec<Bytes>) {
+        match &mut self.stage {
+            Stage::Snapshot(_) => {
+                self.bytes = loaded.into_iter().next().unwrap_or_default();
+                self.stage = self.recover_log();
             }
-            Stage::Snapshot { log, file, end } => {
-                let snapshot = loaded.first().map_or(&[][..], |bytes| bytes);
-                self.base = MetadataReplay::from_snapshot(snapshot, end).map_err(|error| format!("{file}: {error}"))?;
-                self.replay(log)
-            }
-            Stage::Replaying { mut log, replay, loading } => {
-                log.add_loaded(&loading, &loaded);
-                Stage::Replaying { log, replay, loading: Vec::new() }
-            }
-            Stage::Done => Stage::Done,
-        };
-        Ok(())
-    }
-
-    /// Replays the log from its start, or from the newest snapshot that covers the deleted records.
-    fn begin_replay(&self, log: Log) -> Result<Stage, String> {
-        let log = Box::new(log);
-        // A complete log needs no snapshot. But `kafka-storage.sh format` writes the voters to a snapshot at offset 0.
-        let start = log.start_offset();
-        let usable_ends = if start == 0 { 0..=0 } else { start..=log.end_offset() };
-        match self.snapshots.iter().filter(|(end, _)| usable_ends.contains(end)).max() {
-            Some((end, file)) => Ok(Stage::Snapshot { file: file.clone(), end: *end, log }),
-            None if start == 0 => Ok(self.replay(log)),
-            None => Err(format!(
-                "the metadata log starts at offset {start}, but there is no snapshot of the records before it"
-            )),
+            Stage::Recovering(recovery) => recovery.add_loaded(loaded),
+            Stage::Loading { log, ranges, .. } => log.add_loaded(&std::mem::take(ranges), &loaded),
+            Stage::Done => {}
         }
     }
 
-    fn replay(&self, log: Box<Log>) -> Stage {
-        Stage::Replaying { log, replay: Box::new(self.base.clone()), loading: Vec::new() }
+    /// Whether the log begins at the end of the latest snapshot, or has the snapshot's last record. Otherwise the
+    /// snapshot comes from a leader, or a power loss has taken the end of the log.
+    fn continues_snapshot(&self, log: &Log) -> Result<bool, String> {
+        let (SnapshotId { end_offset, epoch }, start) = (self.latest, log.start_offset());
+        if start > end_offset {
+            return Err(format!(
+                "the metadata log starts at offset {start}, but there is no snapshot of the records before it"
+            ));
+        }
+        Ok(end_offset <= log.end_offset() && log.epoch_at(end_offset - 1).is_none_or(|found| found == epoch))
+    }
+
+    /// Replaces the log by an empty one that begins at the end of the latest snapshot.
+    fn finish_with_new_log(&self) -> Result<RecoveryStep, String> {
+        let is_kept =
+            |name: &str| ["quorum-state", "partition.metadata"].contains(&name) || SnapshotId::parse(name).is_some();
+        let old_files = self.files.iter().map(|entry| &entry.file).filter(|file| !is_kept(file.base_name()));
+        let (segments, others): (Vec<_>, Vec<_>) = old_files.partition(|file| is_segment(file));
+        let delete = |file: &FileName| StoreOp::Delete { file: file.clone() };
+        let sync = StoreOp::Sync { directory: self.directory.clone() };
+        // After a power loss, what remains must be a prefix of the old log, which the next recovery replaces too.
+        let mut ops: Vec<StoreOp> = segments.into_iter().rev().flat_map(|file| [delete(file), sync.clone()]).collect();
+        if !others.is_empty() {
+            ops.extend(others.into_iter().map(delete).chain([sync]));
+        }
+        let mut log = Log::create_at(self.directory.clone(), log_config(), self.latest.end_offset, self.wall);
+        log.set_topic_id(METADATA_TOPIC_ID);
+        self.finish(log, ops)
+    }
+
+    fn finish(&self, log: Log, mut ops: Vec<StoreOp>) -> Result<RecoveryStep, String> {
+        let file = self.latest.file(&self.directory);
+        let base = decode_snapshot(self.latest, &self.bytes).map_err(|error| format!("{file}: {error}"))?;
+        let mut found: Vec<(SnapshotId, u64)> = self.snapshot_files().collect();
+        if log.start_offset() == 0 && found.first().is_none_or(|(id, _)| *id != SnapshotId::INITIAL) {
+            found.insert(0, (SnapshotId::INITIAL, 0));
+        }
+        let stale = found.extract_if(.., |(id, _)| id.end_offset < log.start_offset());
+        ops.extend(stale.map(|(id, _)| StoreOp::Delete { file: id.file(&self.directory) }));
+        let snapshot = |(id, size)| Snapshot {
+            id,
+            size,
+            bytes: (id == self.latest).then(|| self.bytes.clone()),
+            // The older snapshots are not read. This is the latest time at which they can have been written.
+            created_at: creation_time(&self.bytes).unwrap_or(self.wall),
+            stored_at: Instant::ZERO,
+            applied_bytes: 0,
+        };
+        let snapshots = found.into_iter().map(snapshot).collect();
+        Ok(RecoveryStep::Done(Box::new(RecoveredMetadata { log, base, snapshots, ops })))
     }
 }
 
-/// The offset before which a snapshot has all records. Its file is `OFFSET-EPOCH.checkpoint`.
-fn snapshot_end(directory: &FileName, file: &FileName) -> Option<i64> {
-    let (end, epoch) = file.base_name().strip_suffix(".checkpoint")?.split_once('-')?;
-    let is_snapshot = file.is_below(directory) && end.len() == 20 && epoch.len() == 10;
-    is_snapshot.then(|| end.parse().ok()).flatten()
+fn is_segment(file: &FileName) -> bool {
+    file.as_str().ends_with(".log")
 }
 
-/// The metadata log is kept forever, because this node writes no snapshots.
-fn log_config() -> LogConfig {
+fn damage(log: &Log, offset: i64) -> String {
+    format!(
+        "{} is damaged at offset {offset}; restore it, or empty the node's directory if other nodes have its data",
+        log.directory()
+    )
+}
+
+/// Snapshots decide which records are deleted, so the log itself has no retention.
+pub(super) fn log_config() -> LogConfig {
     LogConfig {
         retention_ms: -1,
         retention_bytes: -1,
@@ -163,48 +217,47 @@ fn log_config() -> LogConfig {
     }
 }
 
-/// Builds an image from the metadata log.
+/// Builds an image from a snapshot and the log after it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MetadataReplay {
     pub image: MetadataImage,
     /// The image contains all records before this offset.
     pub next_offset: i64,
+    /// The epoch and the timestamp of the last of these records.
+    pub last_epoch: i32,
+    pub last_timestamp: i64,
+    /// The size of the batches that were applied from the log.
+    pub applied_bytes: u64,
 }
 
-const REPLAY_BYTES: usize = 1 << 20;
-
 impl MetadataReplay {
-    /// Starts with a snapshot that contains all records before `end`.
-    fn from_snapshot(bytes: &[u8], end: i64) -> Result<Self, String> {
-        let mut image = MetadataImage::default();
-        apply_batches(&mut image, bytes, |image, record| image.apply(&record))?;
-        Ok(Self { image, next_offset: end })
-    }
-
-    /// Returns the state at the end of a log that is in memory.
-    pub fn image_at_end(&self, log: &Log) -> MetadataImage {
+    /// Returns the state at the end of a log.
+    pub fn image_at_end(&self, log: &Log) -> Result<MetadataImage, String> {
         let mut replay = self.clone();
-        match replay.step(log) {
-            Ok(None) => replay.image,
-            Ok(Some(_)) => panic!("the metadata log is never evicted from memory"),
-            Err(error) => panic!("{error}"),
-        }
+        replay.advance(log, log.end_offset())?;
+        Ok(replay.image)
     }
 
-    /// Applies records until the end of the log. Returns a part of the log that must be loaded first.
-    fn step(&mut self, log: &Log) -> Result<Option<Vec<ReadRange>>, String> {
-        while self.next_offset < log.end_offset() {
-            match log.read(self.next_offset, log.end_offset(), REPLAY_BYTES, true) {
-                Ok(Read::Load(ranges)) => return Ok(Some(ranges)),
-                Ok(Read::Ready { slices, next_offset, .. }) if next_offset > self.next_offset => {
-                    apply_batches(&mut self.image, &slices.concat(), |image, record| image.apply(&record))?;
-                    self.next_offset = next_offset;
+    /// Applies the records before `end`, which are in memory.
+    pub(super) fn advance(&mut self, log: &Log, end: i64) -> Result<(), String> {
+        while self.next_offset < end {
+            let bytes = match log.read(self.next_offset, end, READ_BYTES, true) {
+                Ok(Read::Ready { slices, .. }) if !slices.is_empty() => slices.concat(),
+                Ok(Read::Load(_)) => panic!("the metadata log is in memory from its latest snapshot on"),
+                Ok(Read::Ready { .. }) | Err(_) => return Err(damage(log, self.next_offset)),
+            };
+            for batch in batches(&bytes).map_while(Result::ok) {
+                if batch.base_offset() != self.next_offset {
+                    return Err(damage(log, self.next_offset));
                 }
-                Ok(Read::Ready { .. }) => return Err("the metadata log has a hole".to_owned()),
-                Err(error) => return Err(format!("the metadata log: {error:?}")),
+                self.next_offset = batch.next_offset();
+                self.last_epoch = batch.leader_epoch();
+                self.last_timestamp = batch.max_timestamp();
             }
+            apply_batches(&mut self.image, &bytes, |image, record| image.apply(&record))?;
+            self.applied_bytes += bytes.len() as u64;
         }
-        Ok(None)
+        Ok(())
     }
 }
 

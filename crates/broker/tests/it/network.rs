@@ -35,6 +35,7 @@ pub struct Member {
     pub node: Option<Node>,
     /// Why the node has stopped itself.
     pub failure: Option<String>,
+    pub log: Vec<String>,
     /// The node is killed instead of executing the store op after this many others.
     pub ops_until_kill: Option<usize>,
 }
@@ -56,7 +57,10 @@ impl Network {
         template.static_configs.extend(configs.iter().map(|&(name, value)| (name.into(), value.into())));
         let member = |config: NodeConfig| {
             let store = MemoryStore::default();
-            (config.node_id.0, Member { config, store, node: None, failure: None, ops_until_kill: None })
+            (
+                config.node_id.0,
+                Member { config, store, node: None, failure: None, log: Vec::new(), ops_until_kill: None },
+            )
         };
         let mut network = Self {
             members: template.cluster(&addresses(brokers), &addresses(&CONTROLLERS)).into_iter().map(member).collect(),
@@ -209,7 +213,8 @@ impl Network {
                 self.member(id).failure = Some(reason);
                 self.kill(id);
             }
-            Output::Event(_) | Output::Log(_) | Output::Ready | Output::Stopped => {}
+            Output::Log(line) => self.member(id).log.push(line),
+            Output::Event(_) | Output::Ready | Output::Stopped => {}
         }
     }
 }

@@ -60,13 +60,17 @@ impl Network {
 
     /// Creates a topic, and checks that all nodes get its records.
     pub fn check_progress(&mut self, topic: &str) {
+        self.check_progress_of(topic, &self.members.keys().copied().collect::<Vec<_>>());
+    }
+
+    pub fn check_progress_of(&mut self, topic: &str, nodes: &[i32]) {
         let mut request = CreateTopicsRequest::default();
         request.topics = vec![new_topic(topic)];
         request.timeout_ms = 1_000;
         assert_eq!(self.call(1, 7, &request).topics[0].error_code, 0, "{topic}");
         self.advance(1);
         assert!(self.node(1).knows_partition(topic, 0), "{topic}");
-        let ends: Vec<i64> = self.members.keys().map(|&id| self.node(id).view().controller.end_offset).collect();
+        let ends: Vec<i64> = nodes.iter().map(|&id| self.node(id).view().controller.end_offset).collect();
         assert!(ends.iter().all(|&end| end == ends[0]), "{topic}: {ends:?}");
     }
 }

@@ -58,6 +58,15 @@ impl Setup {
             ("transaction.state.log.num.partitions", "3"),
             ("broker.heartbeat.interval.ms", "1000"),
         ]);
+        // With tiny limits, snapshots of the metadata are written, fetched in chunks and trimmed while nodes crash.
+        let snapshots = &mut Random::stream(seed, "metadata snapshots");
+        if snapshots.percent(40) {
+            configs.extend([
+                ("metadata.log.max.record.bytes.between.snapshots", one_of(snapshots, &["1", "500", "3000"])),
+                ("metadata.max.retention.bytes", one_of(snapshots, &["0", "0", "20000"])),
+                ("controller.quorum.fetch.snapshot.max.bytes", one_of(snapshots, &["500", "1048576"])),
+            ]);
+        }
         Self {
             seed,
             brokers: (1..=brokers).map(NodeId).collect(),
