@@ -166,7 +166,9 @@ impl Broker {
             if let Some(&next) = fetcher.partitions.values().filter(|from| **from > now).min() {
                 self.set_timer(next, Timer::Replication);
             } else if fetcher.partitions.is_empty() {
-                self.fetchers.remove(&leader);
+                // The fetcher stays, so that its next fetch replaces the session. Otherwise the leader would collect
+                // abandoned sessions.
+                fetcher.reset_session();
             }
             return;
         }
