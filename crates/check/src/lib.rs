@@ -5,9 +5,8 @@
 //! flight. Some clients speak old versions of the protocol. After 20 seconds all faults are repaired. Then the cluster
 //! must become idle, and everything in its logs is read and compared with what the clients saw.
 //!
-//! Runs with several brokers (`cluster`) compare the nodes with each other all the time. At the end, all replicas are
-//! equal, every acknowledged record is there once and in order, and a transactional copy of the topic has every record
-//! once.
+//! Runs with several brokers (`cluster`) draw their faults as a swarm. They have the same rules, and also compare the
+//! nodes with each other all the time. At the end, all replicas are in sync and equal.
 //!
 //! `cargo xtask bugs` tests the rules: it injects the bugs of `bugs.txt` one at a time, and expects each to be caught.
 //!
@@ -22,7 +21,7 @@
 //! | 3 | A leader epoch has one leader |
 //! | 4 | Leader epochs never fall |
 //! | 6 | Acknowledged records are kept, and committed ones never change |
-//! | 7 | Records are committed once all in-sync replicas have them |
+//! | 7 | Each in-sync replica and each eligible leader replica holds the committed records |
 //! | 8 | Records that were read never change |
 //! | 10 | `acks=all` waits until the records are committed |
 //! | 11 | An error response tells whether the records are in the log |
@@ -54,7 +53,7 @@
 //! | 45 | Fenced producers are rejected |
 //! | 46 | No transaction stays open |
 //! | 47 | Retention deletes only committed records, oldest first |
-//! | 48 | Compaction keeps the last record of each key |
+//! | 48 | Compaction keeps the last record of each key, and the memory ceiling does too |
 //! | 49 | Deleted records stay deleted, and no fetch returns them |
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
@@ -64,13 +63,18 @@
 //!
 //! # What the rules do not cover
 //!
+//! - All rules end with the one loss that Apache Kafka's design allows in these runs: an unclean election after the
+//!   last leader has lost its files. The run counts it, and then only requires that the replicas become equal.
+//! - Requests between nodes are not checked, only their effects.
 //! - 11 skips transactional requests, which may wait before they append.
 //! - 18 skips partitions that a request takes from its fetch session.
 //! - 24: the broker's own tests cover requests with a stale broker epoch, which never leave the node.
 //! - 32 allows partitions without an owner after a new client replaced a static member of a cooperative group. Apache
 //!   Kafka 4.3.1 has them too, until the next rebalance (see `tests/it/cooperative.rs`). A run that would stay in this
 //!   state adds another member.
-//! - 36 accepts the offsets of aborted transactions.
+//! - 27 and 28 skip a partition that rejected a sequence number after a restart or a truncation.
+//! - 36 accepts the offsets of aborted transactions. 36 and 45 skip coordinators that do not know of their successor.
+//! - 39 and 41 skip topics from which the memory ceiling has deleted records.
 //! - 44 skips logs that were not read completely, and accepts lists that are longer than necessary.
 //! - 45 skips AddPartitionsToTxn and AddOffsetsToTxn. The coordinator's own tests cover them.
 

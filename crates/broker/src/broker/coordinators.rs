@@ -89,6 +89,7 @@ impl Broker {
 
     /// Unloads a partition, because this broker is no longer its leader.
     pub(super) fn stop_leading(&mut self, id: PartitionId) {
+        self.uncommitted_loads.remove(&id);
         if let Some(topic) = self.replicas.get(id).map(|partition| partition.topic.clone()) {
             self.emit(|| Event::StoppedLeading { topic, partition: id.partition });
         }
@@ -115,7 +116,11 @@ impl Broker {
         let (coordinator, partition) = (load.coordinator, load.id.partition);
         let is_still_leader =
             |partition: &&Partition| partition.leadership().is_some() && partition.leader_epoch == load.epoch;
-        if self.replicas.get(load.id).filter(is_still_leader).is_none() {
+        let Some(Partition { log, .. }) = self.replicas.get(load.id).filter(is_still_leader) else { return };
+        // The transaction coordinator acts on loaded state without another write: it admits records to a transaction,
+        // and sends markers. So the next leader must be certain to have that state too.
+        if coordinator == Coordinator::Transactions && log.high_watermark() < load.end.min(log.end_offset()) {
+            self.uncommitted_loads.insert(load.id, load);
             return;
         }
         while let Some(log) = self.replicas.get(load.id).map(|partition| &partition.log) {

@@ -104,6 +104,8 @@ pub(crate) struct Broker {
     cleaner: Cleaner,
     pub groups: GroupCoordinator,
     pub transactions: TxnCoordinator,
+    /// Loads of the transaction coordinator that wait until their records are committed.
+    uncommitted_loads: BTreeMap<PartitionId, coordinators::CoordinatorLoad>,
     /// Partition verifications, batched by transaction coordinator.
     verifications: outgoing::Batcher<Verification>,
     /// Transaction markers, by the leader of their partitions.
@@ -311,6 +313,7 @@ impl Broker {
                 Random::stream(node.seed, &format!("members of epoch {epoch}")),
             ),
             transactions: TxnCoordinator::new(transactions::txn_config(&settings)),
+            uncommitted_loads: BTreeMap::new(),
             verifications: outgoing::Batcher::default(),
             markers: outgoing::Batcher::default(),
             sessions: FetchSessions::new(slots, Random::stream(node.seed, &format!("fetch sessions of epoch {epoch}"))),

@@ -81,6 +81,9 @@ impl Broker {
                 self.advance_fetch(request, readable_bytes, has_lso_advanced);
             }
         }
+        if let Some(load) = self.uncommitted_loads.remove(&id) {
+            self.load_coordinator(load);
+        }
     }
 
     /// Removes everything that is not durable from the logs, because a write failed.

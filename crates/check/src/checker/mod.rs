@@ -230,10 +230,13 @@ impl Checker {
                 self.wire.remove_topic(node, topic, *id);
                 self.node(node).remove_topic(topic);
             }
-            NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, .. }
-                if self.has_reopened_log =>
-            {
-                self.records.record_lost_sequence((topic.to_string(), *partition));
+            NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, message } => {
+                if self.has_reopened_log {
+                    self.records.record_lost_sequence((topic.to_string(), *partition));
+                }
+                if message.contains(": 0 (incoming seq. number)") && self.nodes.len() > 1 {
+                    self.records.record_overtaken_first_batch((topic.to_string(), *partition));
+                }
             }
             NodeEvent::Transaction(event) => {
                 let broken = self.wire.broker(node).transactions.observe(event);

@@ -37,6 +37,8 @@ pub(crate) struct RecordChecker {
     partition_of_key: BTreeMap<(String, Bytes), i32>,
     /// Partitions that rejected a producer's sequence number after a log was reopened.
     lost_sequences: BTreeSet<TopicAndPartition>,
+    /// Partitions that rejected the first batch of a producer, because they had later ones already.
+    overtaken_first_batches: BTreeSet<TopicAndPartition>,
     members: BTreeMap<ActorId, Member>,
     /// The owner of each partition, by group and generation.
     owners: BTreeMap<(String, i32), BTreeMap<TopicAndPartition, ActorId>>,
@@ -84,8 +86,9 @@ impl RecordChecker {
             ActorEvent::Failed { topic, partition, error, numbers } => {
                 self.on_failed(actor, numbers);
                 // A transactional producer cannot send the batch again with a new epoch, and aborts instead.
-                let is_lost = self.lost_sequences.contains(&(topic.clone(), *partition));
-                if is_lost && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER") {
+                let at = (topic.clone(), *partition);
+                let is_lost = self.lost_sequences.contains(&at) && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER");
+                if is_lost || (self.overtaken_first_batches.contains(&at) && error.contains("delivery.timeout.ms")) {
                     return Vec::new();
                 }
                 return self.check_failure(topics, actor, topic, error).into_iter().collect();
@@ -169,6 +172,12 @@ impl RecordChecker {
     /// the batch again with a new epoch, and the partition may get it twice.
     pub fn record_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
         self.lost_sequences.insert(topic_partition);
+    }
+
+    /// As in Apache Kafka, a new leader accepts any sequence number from a producer that it does not know. If the first
+    /// batch was still in flight to the old leader, it can never be written, and times out.
+    pub fn record_overtaken_first_batch(&mut self, topic_partition: TopicAndPartition) {
+        self.overtaken_first_batches.insert(topic_partition);
     }
 
     pub fn unfinished(&self) -> usize {
@@ -458,7 +467,7 @@ impl RecordChecker {
 }
 
 /// Generated values look like `north-17`: the producer's name and the record's number.
-pub(crate) fn producer_and_number(value: &Bytes) -> Option<(&str, u64)> {
+fn producer_and_number(value: &Bytes) -> Option<(&str, u64)> {
     let (producer, number) = core::str::from_utf8(value).ok()?.rsplit_once('-')?;
     Some((producer, number.parse().unwrap_or(0)))
 }

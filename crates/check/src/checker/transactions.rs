@@ -6,7 +6,7 @@ use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, Trans
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokenRule;
-use super::records::{ReadRecords, producer_and_number};
+use super::records::ReadRecords;
 use super::topics::Topics;
 use crate::counts::Counts;
 
@@ -168,7 +168,7 @@ impl TransactionChecker {
         }
         broken.extend(self.find_partial_transactions(&counts, topics));
         broken.extend(self.compare_processed_topics(&counts, topics));
-        broken.extend(self.find_order_violations(committed, &counts));
+        broken.extend(self.find_order_violations(committed));
         broken
     }
 
@@ -225,28 +225,26 @@ impl TransactionChecker {
         broken
     }
 
-    fn find_order_violations(
-        &self,
-        committed: &ReadRecords,
-        counts: &BTreeMap<(&str, &Bytes), u64>,
-    ) -> Vec<BrokenRule> {
+    /// Rule 28: records with the same key keep the order that they have in the processor's source.
+    fn find_order_violations(&self, committed: &ReadRecords) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
-        let written: BTreeSet<&String> = self.processed.iter().map(|(_, to)| to).collect();
-        for ((topic, partition), log) in committed.iter().filter(|((topic, _), _)| written.contains(topic)) {
-            let mut last_numbers: BTreeMap<(&str, &Bytes), u64> = BTreeMap::new();
-            // The processor cannot restore the order of records that its source has twice (see rule 27).
-            let is_once_in_source = |value: &Bytes| {
-                let mut sources = self.processed.iter().filter(|(_, to)| to == topic);
-                sources.all(|(from, _)| counts.get(&(from.as_str(), value)) == Some(&1))
-            };
-            for (offset, value) in log.iter().filter(|(_, value)| is_once_in_source(value)) {
-                let (Some((producer, number)), Some(key)) = (producer_and_number(value), self.keys.get(value)) else {
-                    continue;
-                };
-                if last_numbers.insert((producer, key), number).is_some_and(|before| before >= number) {
-                    let details =
-                        format!("{value:?} at {offset} of {topic}-{partition} follows a later record of its key");
-                    broken.push((ORDER, details));
+        for (from, to) in &self.processed {
+            // `None` for a record that the source has twice, which rule 27 checks.
+            let mut source_offsets: BTreeMap<&Bytes, Option<i64>> = BTreeMap::new();
+            for (offset, value) in committed.iter().filter(|((topic, _), _)| topic == from).flat_map(|(_, log)| log) {
+                source_offsets.entry(value).and_modify(|known| *known = None).or_insert(Some(*offset));
+            }
+            for ((topic, partition), log) in committed.iter().filter(|((topic, _), _)| topic == to) {
+                let mut last_offsets: BTreeMap<&Bytes, i64> = BTreeMap::new();
+                for (offset, value) in log {
+                    let (Some(&Some(source)), Some(key)) = (source_offsets.get(value), self.keys.get(value)) else {
+                        continue;
+                    };
+                    if last_offsets.insert(key, source).is_some_and(|before| before >= source) {
+                        let details =
+                            format!("{value:?} at {offset} of {topic}-{partition} follows a later record of its key");
+                        broken.push((ORDER, details));
+                    }
                 }
             }
         }

@@ -22,7 +22,7 @@ type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
 const KINDS: [Kind; 19] = [
-    ("bursts", 60, 6, |swarm| swarm.burst()),
+    ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
     ("isolated nodes", 25, 3, |swarm| swarm.isolate()),
@@ -96,11 +96,11 @@ impl Swarm<'_> {
         for others in brokers.chain([dedicated]) {
             let from = self.within(start..start + length / 3);
             let until = self.within(start + length * 2 / 3..start + length);
-            if self.random.percent(85) {
+            if self.random.percent(95) {
                 self.cut_links(node, &others, from..until);
             }
         }
-        if self.random.percent(75) {
+        if self.random.percent(85) {
             self.move_leaders(node, start + length / 4..start + length * 3 / 4);
         }
     }

@@ -224,6 +224,17 @@ fn rule_6_topics_exist_until_they_are_deleted() {
     }
 }
 
+#[test]
+fn rule_48_the_memory_ceiling_deletes_no_records_of_internal_and_compacted_topics() {
+    for (topic, expected) in [("t", &[][..]), ("compacted", &["48"]), ("__consumer_offsets", &["48"])] {
+        let mut scenario = Scenario::default();
+        scenario.checker.allow_memory_ceiling();
+        scenario.act("create-topic name=compacted config.cleanup.policy=compact");
+        scenario.observe_node(NodeEvent::LogStartMoved { topic: topic.into(), partition: 0, from: 0, to: 5 });
+        assert_eq!(scenario.broken_rules(), expected, "{topic}");
+    }
+}
+
 /// A member of `g` gets these records of `t-0`.
 fn consume(scenario: &mut Scenario, records: &[(i64, &'static str)]) {
     let (actor, t0) = (ActorId(1), ("t".to_owned(), 0));

@@ -279,6 +279,26 @@ fn a_replica_that_a_reassignment_has_removed_is_not_eligible() {
 }
 
 #[test]
+fn a_new_transaction_coordinator_admits_no_records_before_its_state_is_committed() {
+    let mut cluster = Cluster::with_partition(&[("transaction.state.log.num.partitions", "1")]);
+    cluster.run(&[
+        "order t 1,2",
+        "add-producer name=bank topic=t rate=0.5 limit=5 transactional-id=bank transaction-records=1",
+        "wait 2",
+        "order __transaction_state 1,2,3",
+        "elect",
+        "wait 2",
+    ]);
+    // Broker 3 does not get the record that adds `t-0` to the next transaction, and broker 2 loads it.
+    let before = cluster.ends(1);
+    cluster.run(&["cut 1 3", "cut 2 3", "wait 2", "order __transaction_state 2,1,3", "elect", "wait 2"]);
+    assert_eq!(cluster.state(2, "__transaction_state"), "2:1,2,3");
+    assert_eq!(cluster.ends(1), before, "no marker would end this record's transaction");
+    cluster.run(&["order __transaction_state 3,1,2", "elect", "heal 1 3", "heal 2 3", "wait 15"]);
+    assert_eq!(cluster.ends(1), (11, 11), "each of the five records has a marker");
+}
+
+#[test]
 fn the_static_min_insync_replicas_of_the_first_controller_is_the_default_of_the_cluster() {
     let mut cluster = Cluster::with_partition(&[("min.insync.replicas", "3")]);
     cluster.run(&["stop-node node=3", "send topic=t value=second", "wait 1"]);
