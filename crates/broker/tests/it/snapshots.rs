@@ -8,10 +8,11 @@ use shore_wire::batch::{BatchBuilder, BatchOptions, batches};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use shore_wire::messages::create_topics_request::CreatableReplicaAssignment;
+use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use shore_wire::messages::fetch_snapshot_request::{PartitionSnapshot, TopicSnapshot};
 use shore_wire::messages::update_features_request::FeatureUpdateKey;
 use shore_wire::messages::{
-    AlterClientQuotasRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeClientQuotasRequest,
+    AlterClientQuotasRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeClientQuotasRequest, FetchRequest,
     FetchSnapshotRequest, InitProducerIdRequest, UpdateFeaturesRequest,
 };
 use shore_wire::records::metadata::MetadataRecord;
@@ -201,6 +202,23 @@ fn a_broker_that_fetches_a_snapshot_updates_its_partitions() {
     assert_eq!(network.produce(2, "moved").1, ErrorCode::NotLeaderOrFollower.code());
     assert_eq!(network.produce(1, "recreated"), (0, 0));
     assert_eq!(network.logs(2), "moved:2 new:0 recreated:1");
+}
+
+#[test]
+fn deleted_topics_leave_no_fetch_sessions_behind() {
+    let mut network = Network::start(&[1, 2], &[("max.incremental.fetch.session.cache.slots", "2")]);
+    for _ in 0..3 {
+        network.create_on("t", &[1, 2]);
+        network.delete("t");
+        network.advance(2);
+    }
+    let mut topic = FetchTopic::default();
+    topic.topic = "t".into();
+    topic.partitions = vec![FetchPartition::default()];
+    let mut request = FetchRequest::default();
+    request.session_epoch = 0;
+    request.topics = vec![topic];
+    assert_ne!(network.call(1, 12, &request).session_id, 0, "a consumer finds a free slot");
 }
 
 /// The old leader fetches a snapshot, writes its own and trims its log.
