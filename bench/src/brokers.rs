@@ -22,6 +22,8 @@ pub enum Kind {
     Files,
     Tansu,
     Kafka,
+    /// No broker: plain writes to files.
+    Disk,
 }
 
 impl Kind {
@@ -32,6 +34,7 @@ impl Kind {
             Self::Files => "shore with files",
             Self::Tansu => "tansu",
             Self::Kafka => "Apache Kafka",
+            Self::Disk => "plain writes of three copies",
         }
     }
 }
@@ -316,7 +319,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("bench/ is in the repository")
 }
 
-fn scratch(name: &str) -> PathBuf {
+pub fn scratch(name: &str) -> PathBuf {
     let unique = Instant::now().elapsed().as_nanos() as u64 ^ u64::from(free_port());
     let path = std::env::temp_dir().join(format!("shore-bench-{name}-{}-{unique}", std::process::id()));
     fs::create_dir_all(&path).expect("the temporary directory is writable");

@@ -6,6 +6,7 @@
 
 mod brokers;
 mod client;
+mod disk;
 mod java;
 mod report;
 mod scale;
@@ -31,15 +32,14 @@ fn main() {
     if args.first().is_some_and(|arg| arg == "mock") {
         return client::serve_mock();
     }
-    let mut number = |name: &str, default: usize| match args.iter().position(|arg| arg == name) {
-        Some(at) => {
-            let value = args.get(at + 1).and_then(|text| text.parse().ok()).filter(|&value| value > 0);
-            args.drain(at..(at + 2).min(args.len()));
-            value.unwrap_or_else(|| exit(&format!("{name} takes a number above 0")))
-        }
-        None => default,
+    let mut number = |name: &str| {
+        let at = args.iter().position(|arg| arg == name)?;
+        let value = args.get(at + 1).and_then(|text| text.parse().ok()).filter(|&value| value > 0);
+        args.drain(at..(at + 2).min(args.len()));
+        Some(value.unwrap_or_else(|| exit(&format!("{name} takes a number above 0"))))
     };
-    let options = Options { rounds: number("--rounds", 7), megabytes: number("--megabytes", 200) };
+    let (rounds, megabytes) = (number("--rounds"), number("--megabytes"));
+    let options = Options { rounds: rounds.unwrap_or(7), megabytes: megabytes.unwrap_or(200) };
     for what in &args {
         match what.as_str() {
             "start" => start(),
@@ -47,7 +47,8 @@ fn main() {
             "consume" => consume(&options),
             "send" => send(&options),
             "java" => java::bench(&options).unwrap_or_else(|error| exit(&error)),
-            "cluster" => cluster(&options),
+            // With less data, the page cache hides the disk.
+            "cluster" => cluster(&Options { rounds: rounds.unwrap_or(3), megabytes: megabytes.unwrap_or(2_000) }),
             "scale" => scale::bench().unwrap_or_else(|error| exit(&error)),
             unknown => exit(&format!(
                 "there is no benchmark `{unknown}`; there are start, produce, consume, send, java, cluster and scale"
@@ -99,8 +100,11 @@ fn cluster(options: &Options) {
     let start = || brokers::clusters().unwrap_or_else(|error| exit(&error));
     let clusters = start();
     for record in RECORDS {
-        let case = compare_producing(options, &clusters, (record, BATCHES[0]), " to three replicas");
-        case.print(&[(Kind::Files, Kind::Kafka, ">= 2x")]);
+        let mut case = compare_producing(options, &clusters, (record, BATCHES[1]), " to three replicas");
+        if record == RECORDS[1] {
+            case.add_reference(Kind::Disk, (0..options.rounds).map(|_| disk::write_rate(options.megabytes)).collect());
+        }
+        case.print(&[(Kind::Files, Kind::Kafka, ">= 2x"), (Kind::Files, Kind::Disk, "")]);
     }
     let mut case = Case::new("leader failover time after a broker is killed".to_owned(), "ms", &clusters);
     drop(clusters);
@@ -126,6 +130,7 @@ fn compare_producing(options: &Options, brokers: &[Broker], (record, batch): (us
         for (index, broker) in rotated(brokers, round) {
             let topic = format!("produce-{batch}-{record}-{round}");
             broker.create_topic(&topic);
+            disk::settle();
             let time = client::produce(&broker.bootstrap, &topic, record, batch, count);
             broker.delete_topic(&topic);
             let rate = (count * record) as f64 / time.as_secs_f64() / 1e6;

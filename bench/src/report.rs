@@ -18,6 +18,11 @@ impl Case {
         self.brokers[broker].1.push(value);
     }
 
+    /// Adds the measurements of something that is not one of the brokers.
+    pub fn add_reference(&mut self, kind: Kind, values: Vec<f64>) {
+        self.brokers.push((kind, values));
+    }
+
     /// Prints a row for each pair of brokers, if both ran: ours and the reference.
     pub fn print(mut self, pairs: &[(Kind, Kind, &str)]) {
         let medians: Vec<(Kind, f64)> = self.brokers.iter_mut().map(|(kind, rates)| (*kind, median(rates))).collect();
