@@ -114,10 +114,38 @@ impl FileThread {
 #[cfg(test)]
 pub mod tests {
     use std::sync::Mutex;
+    use std::time::Duration;
 
-    use shore_log::storage::StoreError;
+    use shore_log::storage::{StoreError, Token};
 
     use super::*;
+
+    #[test]
+    fn a_node_that_waits_for_its_disk_delays_no_other_node() {
+        let mut poll = mio::Poll::new().unwrap();
+        let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
+        let (slow, fast) = (NodeId(1), NodeId(2));
+        let (release, released) = channel::<()>();
+        let wait = move |call| released.recv().map(|()| MemoryStore::new().execute(call)).unwrap();
+        let mut store = Store::Files(BTreeMap::from([
+            (slow, FileThread::start(slow, wait, waker.clone()).unwrap()),
+            (fast, FileThread::start(fast, |call| MemoryStore::new().execute(call), waker).unwrap()),
+        ]));
+        for node in [slow, fast] {
+            store.start(node, StoreCall::Store { token: Token(0), ops: Vec::new() }, &mut Vec::new());
+        }
+        let mut next_replies = || {
+            let mut replies = Vec::new();
+            while replies.is_empty() {
+                store.flush(&mut replies);
+                poll.poll(&mut mio::Events::with_capacity(1), Some(Duration::from_millis(10))).unwrap();
+            }
+            replies.into_iter().map(|(node, _)| node).collect::<Vec<_>>()
+        };
+        assert_eq!(next_replies(), [fast]);
+        release.send(()).unwrap();
+        assert_eq!(next_replies(), [slow]);
+    }
 
     /// How a store behaves in a test.
     #[derive(Clone, Copy, Debug, Default, PartialEq)]

@@ -7,7 +7,7 @@ use shore_broker::event::Event;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreCall, StoreOp, Token};
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
-use shore_wire::messages::ApiVersionsRequest;
+use shore_wire::messages::{ApiVersionsRequest, DeleteTopicsRequest};
 use shore_wire::records::metadata::MetadataRecord;
 
 use crate::fetch::fetch_values;
@@ -32,6 +32,24 @@ fn topics_and_records_survive_restarts_and_kills() {
         assert_eq!(view.controller.epoch, epoch + round as i32);
         assert_eq!(view.topics[0].configs["retention.ms"], "123456789");
     }
+}
+
+#[test]
+fn replaying_the_deletion_of_a_topic_spares_its_successor() {
+    let mut server = Server::start();
+    server.create_topic("t", 1, &[]);
+    // The broker applies a megabyte of the metadata log at a time, so it sees the first topic before its deletion.
+    let replicas = vec!["0:1"; 8_000].join(",");
+    for index in 0..40 {
+        server.create_topic(&format!("large-{index}"), 1, &[("leader.replication.throttled.replicas", &replicas)]);
+    }
+    let mut request = DeleteTopicsRequest::default();
+    request.topic_names = vec!["t".into()];
+    request.timeout_ms = 1_000;
+    assert_eq!(server.call(5, &request).responses[0].error_code, 0);
+    server.create_topic("t", 1, &[]);
+    server.produce("t", 0, &["kept"]);
+    assert_eq!(fetch_values(&mut server.restart(), "t", 0, 0), ["kept"]);
 }
 
 #[test]

@@ -1,11 +1,13 @@
 //! Clusters with several brokers: replication, failover and truncation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use shore_base::NodeId;
 use shore_broker::view::PartitionView;
 use shore_broker::{CONTROLLERS, Durability};
+use shore_log::memory::MemoryStore;
+use shore_log::storage::{StoreCall, StoreOp};
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
 use shore_wire::frame::encode_request;
@@ -344,6 +346,58 @@ fn a_follower_with_a_slow_disk_reports_only_stored_records_to_a_new_leader() {
             follower_side.durable_end
         );
     }
+}
+
+#[test]
+fn the_lag_of_a_follower_counts_from_its_last_fetch_of_an_idle_partition() {
+    // What happens to broker 3 before the partition is idle for a minute, and after that. The ISR 18 seconds later.
+    for (before, after, expected) in [
+        ("heal-disk node=3", "slow-disk node=3 latency=25s", "1:1,2,3"),
+        ("cut-link from=1 to=3", "heal-disk node=3", "1:1,2"),
+    ] {
+        let mut cluster = Cluster::with_configs(1, &[("leader.imbalance.check.interval.seconds", "1")]);
+        cluster.act("create-topic name=t partitions=1");
+        cluster.advance(1);
+        cluster.act("reassign topic=t partition=0 replicas=1,2,3");
+        cluster.advance(5);
+        cluster.act(before);
+        cluster.advance(60);
+        cluster.act(after);
+        cluster.act("send topic=t value=first");
+        cluster.advance(18);
+        assert_eq!(cluster.state(1, "t"), expected, "{before}, {after}");
+    }
+}
+
+#[test]
+fn changes_of_the_metadata_sync_only_the_metadata_logs() {
+    let (mut world, mut store) = (World::new(7), MemoryStore::new());
+    for config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..1]) {
+        world.boot(config, Disk::External);
+    }
+    // Applies an action, and returns the directories that were synced in the next two seconds.
+    let mut synced_by = |action: &str| {
+        world.act(action.parse().unwrap()).unwrap();
+        let mut synced = BTreeSet::new();
+        for _ in 0..200 {
+            world.advance(world.now() + Duration::from_millis(10));
+            while let Some(output) = world.poll() {
+                let WorldOutput::Store { node, call } = output else { continue };
+                if let StoreCall::Store { ops, .. } = &call {
+                    synced.extend(ops.iter().filter_map(|op| match op {
+                        StoreOp::Sync { directory } => Some(directory.base_name().to_owned()),
+                        _ => None,
+                    }));
+                }
+                world.store_reply(node, store.execute(call));
+            }
+        }
+        Vec::from_iter(synced)
+    };
+    synced_by("heal-disk node=1");
+    assert_eq!(synced_by("create-topic name=t partitions=20"), ["__cluster_metadata-0"]);
+    synced_by("add-producer name=shop topic=t rate=100");
+    assert_eq!(synced_by("alter-configs topic=t config.retention.ms=1000000"), ["__cluster_metadata-0"]);
 }
 
 #[test]
