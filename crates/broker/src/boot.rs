@@ -158,7 +158,9 @@ impl Boot {
 
     fn recover_metadata(&self, wall: WallTime) -> Stage {
         let directory = self.node.directory.join(METADATA_DIR);
-        Stage::Recovering(Box::new(MetadataRecovery::start(directory, &self.files, i64::MAX, wall)))
+        let mut recovery = MetadataRecovery::start(directory, &self.files, i64::MAX, wall);
+        recovery.was_closed = self.state_files.clean_epoch.is_some();
+        Stage::Recovering(Box::new(recovery))
     }
 
     fn finish(&self, metadata: RecoveredMetadata, wall: WallTime) -> Result<Booted, String> {

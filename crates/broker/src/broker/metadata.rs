@@ -270,6 +270,11 @@ impl Broker {
     }
 
     fn remove_topic(&mut self, id: Uuid, name: &Arc<str>, partitions: i32) {
+        if !self.has_caught_up
+            && (0..partitions).any(|number| self.unopened.contains_key(&directory_name(name, number)))
+        {
+            self.deleted_topics.insert(name.clone());
+        }
         for partition in 0..partitions {
             self.delete_partition(PartitionId { topic: id, partition }, name);
         }
@@ -335,19 +340,27 @@ impl Broker {
         }
     }
 
-    /// Deletes the directories of partitions without a topic. Leaves all other directories alone.
+    /// Deletes the directories of partitions that were deleted or moved away while the broker was down.
     pub(super) fn delete_stray_directories(&mut self) {
-        for name in std::mem::take(&mut self.unopened).into_keys() {
-            let number = name.rsplit_once('-').map_or("", |(_, number)| number);
+        let deleted_topics = std::mem::take(&mut self.deleted_topics);
+        for (name, files) in std::mem::take(&mut self.unopened) {
+            let (topic, number) = name.rsplit_once('-').unwrap_or_default();
             // Apache Kafka leaves a directory `TOPIC-NUMBER.ID-delete` if it stops during a deletion.
             if number != "delete" && number.parse::<u32>().is_err() {
                 self.log_line(format!("ignoring the directory {name}: it is not a partition"));
-                continue;
+            } else if number == "delete" || deleted_topics.contains(topic) || self.image.topic_id(topic).is_some() {
+                self.log_line(format!("deleting the directory {name}: its partition was deleted or moved"));
+                self.replicas.record_high_watermark(&name, None);
+                let directory = self.node.directory.join(&name);
+                self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
+            } else {
+                // If the metadata log has been damaged, these can be the only copies of the records.
+                self.log_line(format!(
+                    "ignoring the directory {name}: the metadata log has no topic {topic}; restore the metadata log, \
+                     or delete the directory"
+                ));
+                self.unopened.insert(name, files);
             }
-            self.log_line(format!("deleting the directory {name}: it belongs to no topic"));
-            self.replicas.record_high_watermark(&name, None);
-            let directory = self.node.directory.join(&name);
-            self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         }
     }
 

@@ -85,6 +85,8 @@ pub(crate) struct Broker {
     repairs: repair::Repairs,
     /// The files of partition directories that existed at the start, until their partitions are opened.
     unopened: BTreeMap<String, Vec<FileEntry>>,
+    /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
+    deleted_topics: BTreeSet<Arc<str>>,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Partitions whose logs will be truncated to these offsets, once the store has listed their files.
@@ -299,6 +301,7 @@ impl Broker {
             has_caught_up: false,
             repairs: repair::Repairs::default(),
             unopened: partition_files,
+            deleted_topics: BTreeSet::new(),
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),
             fetchers: BTreeMap::new(),

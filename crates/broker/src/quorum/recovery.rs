@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use shore_base::{Instant, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
-use shore_log::{Log, LogConfig, Read, Recovery};
+use shore_log::{Expected, Log, LogConfig, Read, Recovery};
 use shore_wire::batch::batches;
 use shore_wire::records::metadata::MetadataRecord;
 
@@ -20,6 +20,8 @@ pub(crate) struct MetadataRecovery {
     /// The records from this offset on are removed.
     end: i64,
     wall: WallTime,
+    /// Whether the node was shut down cleanly, so that a short log means damage.
+    pub was_closed: bool,
     latest: SnapshotId,
     /// The contents of the latest snapshot.
     bytes: Bytes,
@@ -64,7 +66,7 @@ impl MetadataRecovery {
     pub fn start(directory: FileName, files: &[FileEntry], end: i64, wall: WallTime) -> Self {
         let files = files.iter().filter(|entry| entry.file.is_below(&directory)).cloned().collect();
         let (latest, bytes) = (SnapshotId::INITIAL, Bytes::new());
-        let mut recovery = Self { directory, files, end, wall, latest, bytes, stage: Stage::Done };
+        let mut recovery = Self { directory, files, end, wall, was_closed: false, latest, bytes, stage: Stage::Done };
         recovery.stage = match recovery.snapshot_files().max() {
             Some((id, len)) => {
                 recovery.latest = id;
@@ -103,7 +105,8 @@ impl MetadataRecovery {
                         self.stage = Stage::Recovering(recovery);
                         return Ok(RecoveryStep::Load(reads));
                     }
-                    let log = Box::new(recovery.finish().0);
+                    let expected = Expected { was_closed: self.was_closed, ..Expected::default() };
+                    let log = Box::new(recovery.expecting(expected).finish().0);
                     if !self.continues_snapshot(&log)? {
                         return self.finish_with_new_log();
                     }

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use shore_base::{Duration, NodeId, Uuid};
-use shore_broker::NodeConfig;
 use shore_broker::event::Event;
+use shore_broker::{Input, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreCall, StoreOp, Token};
 use shore_wire::batch::{BatchBuilder, BatchOptions, ControlKind};
@@ -179,6 +179,28 @@ fn a_node_refuses_partitions_of_another_log_directory() {
     replace_file(&mut store, META_PROPERTIES, Bytes::from_static(other.as_bytes()));
     let reason = boot_failure(config(), store);
     assert!(reason.starts_with("t-0 is in the log directory"), "{reason}");
+}
+
+#[test]
+fn damage_to_the_metadata_log_deletes_no_records() {
+    let segment = FileName::new("n1/d0/__cluster_metadata-0/00000000000000000000.log");
+    let mut server = Server::start();
+    let before_the_topic = server.store.len_of(&segment);
+    server.create_topic("t", 1, &[]);
+    server.produce("t", 0, &["a"]);
+    let damage = |mut store: MemoryStore| {
+        store.apply(StoreOp::Truncate { file: segment.clone(), len: before_the_topic }).unwrap();
+        store
+    };
+    // After a kill, the node cannot know that records are missing.
+    let restarted = Server::on(config(), damage(server.store.clone()));
+    assert!(restarted.store.len_of(&"n1/d0/t-0/00000000000000000000.log".into()) > 0);
+    assert!(restarted.log.iter().any(|line| line.contains("the metadata log has no topic t")), "{:?}", restarted.log);
+
+    server.input(Input::Stop);
+    server.run();
+    let reason = boot_failure(config(), damage(server.store));
+    assert!(reason.starts_with("n1/d0/__cluster_metadata-0 is damaged at offset"), "{reason}");
 }
 
 /// Returns the level of `kraft.version` from ApiVersions.
