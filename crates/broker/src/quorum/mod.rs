@@ -306,7 +306,8 @@ impl Quorum {
         match api {
             ApiKey::Fetch => self.fetch(to, frame::decode_request(body, version)?),
             ApiKey::FetchSnapshot => {
-                let response = self.handle_fetch_snapshot_request(&frame::decode_request(body, version)?);
+                let mut response = self.handle_fetch_snapshot_request(&frame::decode_request(body, version)?);
+                response.node_endpoints.retain(|_| version >= ENDPOINTS_VERSION);
                 self.respond(to, &response);
             }
             ApiKey::Vote => {
@@ -453,7 +454,7 @@ impl Quorum {
 
 const VOTE_VERSION: i16 = 2;
 const EPOCH_VERSION: i16 = 1;
-/// From this version on, the responses to all three requests have the leader's address.
+/// From this version on, responses about elections and snapshots have the leader's address.
 const ENDPOINTS_VERSION: i16 = 1;
 
 fn is_metadata(topic: &StrBytes) -> bool {
