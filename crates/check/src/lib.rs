@@ -74,7 +74,7 @@
 //!   state adds another member.
 //! - 27 and 28 skip a partition that rejected a sequence number after a restart or a truncation.
 //! - 36 accepts the offsets of aborted transactions. 36 and 45 skip coordinators that do not know of their successor.
-//! - 39 and 41 skip topics from which the memory ceiling has deleted records.
+//! - 28, 39 and 41 skip the transactions and processors of topics from which the memory ceiling has deleted records.
 //! - 44 skips logs that were not read completely, and accepts lists that are longer than necessary.
 //! - 45 skips AddPartitionsToTxn and AddOffsetsToTxn. The coordinator's own tests cover them.
 

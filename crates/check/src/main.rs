@@ -1,9 +1,8 @@
 //! `cargo xtask sim`: runs seeds from the command line.
 //!
-//! `seed N` runs one seed and `seeds COUNT [FROM]` many, `cluster` and `clusters` do so with several brokers. `trace N`,
-//! `events N` and `cluster-events N` print one run line by line.
-//! `hunt COUNT` runs seeds of both kinds until one fails. `hashes` prints
-//! the table that the replay tests compare with.
+//! `seed N` runs one seed and `seeds COUNT [FROM]` many, `cluster` and `clusters` do so with several brokers.
+//! `trace N`, `events N` and `cluster-events N` print one run line by line. `hunt COUNT` runs seeds of both kinds until
+//! one fails. `hashes` prints the table that the replay tests compare with.
 
 #![expect(clippy::disallowed_macros, reason = "a command prints")]
 

@@ -168,8 +168,8 @@ impl RecordChecker {
     }
 
     /// Records that a partition rejected a sequence number after a log was reopened. As in Apache Kafka, a snapshot has
-    /// only the last batch of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours then sends
-    /// the batch again with a new epoch, and the partition may get it twice.
+    /// only the last batch of each producer, so the retry of an earlier batch is rejected. Like Java's producer, ours
+    /// then sends the batch again with a new epoch, and the partition may get it twice.
     pub fn record_lost_sequence(&mut self, topic_partition: TopicAndPartition) {
         self.lost_sequences.insert(topic_partition);
     }

@@ -168,7 +168,7 @@ impl TransactionChecker {
         }
         broken.extend(self.find_partial_transactions(&counts, topics));
         broken.extend(self.compare_processed_topics(&counts, topics));
-        broken.extend(self.find_order_violations(committed));
+        broken.extend(self.find_order_violations(committed, topics));
         broken
     }
 
@@ -226,9 +226,9 @@ impl TransactionChecker {
     }
 
     /// Rule 28: records with the same key keep the order that they have in the processor's source.
-    fn find_order_violations(&self, committed: &ReadRecords) -> Vec<BrokenRule> {
+    fn find_order_violations(&self, committed: &ReadRecords, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
-        for (from, to) in &self.processed {
+        for (from, to) in self.processed.iter().filter(|(from, _)| !topics.changes(from).trimmed) {
             // `None` for a record that the source has twice, which rule 27 checks.
             let mut source_offsets: BTreeMap<&Bytes, Option<i64>> = BTreeMap::new();
             for (offset, value) in committed.iter().filter(|((topic, _), _)| topic == from).flat_map(|(_, log)| log) {

@@ -31,7 +31,7 @@ pub(super) struct InSyncChecker {
     /// Brokers that have lost files, and are not ready again. The controller may not know of the loss yet.
     unreported_losses: BTreeSet<NodeId>,
     /// Whether records were lost in the one way that Apache Kafka's design allows here. If no replica is known to be
-    /// complete, the election is unclean. Only the last leader is certain to have all records, unless it lost its files.
+    /// complete, the election is unclean. Only the last leader surely has all records, unless it lost its files.
     pub has_allowed_loss: bool,
 }
 
@@ -47,6 +47,9 @@ struct State {
     damaged: BTreeSet<NodeId>,
     /// Compaction has begun to rewrite batches.
     is_cleaned: bool,
+    /// A replica has deleted the records before this offset. If it leads, its followers cannot compare theirs, and
+    /// delete them with the next response.
+    deleted_before: i64,
 }
 
 /// The records of a log before `end`. Logs whose last record has the same leader epoch agree in all earlier ones.
@@ -112,6 +115,10 @@ impl InSyncChecker {
             NodeEvent::CleaningBegan { topic, partition, .. } => {
                 self.partitions.get_mut(&(*self.topics.get(topic)?, *partition))?.is_cleaned = true;
             }
+            NodeEvent::LogStartMoved { topic, partition, to, .. } => {
+                let state = self.partitions.get_mut(&(*self.topics.get(topic)?, *partition))?;
+                state.deleted_before = state.deleted_before.max(*to);
+            }
             NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
                 return self.check_commit(world, node, (*self.topics.get(topic)?, *partition), *to);
             }
@@ -160,7 +167,10 @@ impl InSyncChecker {
             }
             state.record.clone_from(record);
         }
-        let committed = state.committed?;
+        let mut committed = state.committed?;
+        if committed.end <= state.deleted_before {
+            committed = Prefix { end: committed.end, epoch: None, batch: None };
+        }
         let PartitionRecord { leader, isr, eligible_leader_replicas: eligible, .. } = &state.record;
         for node in isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)) {
             let found = match world.node(node).and_then(|running| running.log(key.0, key.1)) {
