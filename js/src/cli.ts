@@ -19,7 +19,8 @@ Usage: kafka-shore [OPTION]...
                           process) or synced (a power loss)
                           [default: written with --data, memory without]
   --memory-ceiling BYTES  Without --data, the size of all logs; above it, the oldest segments are
-                          deleted. With --data, the size of the cache. K, M and G are units
+                          deleted. Those of internal and compacted topics stay; if they alone exceed
+                          it, Produce fails. With --data, the size of the cache. K, M and G are units
                           [default: 1G; with --data 256M]
   --topic NAME:PARTITIONS Create this topic if it does not exist; can be repeated
   --config KEY=VALUE      Set a broker config, as in server.properties; can be repeated

@@ -26,6 +26,13 @@ export const EXPLAINED = [
     when: (kafka, ours) => ours === kafka.replace(/registered\.$/, 'registered or some brokers have all their log directories cordoned.'),
   },
   {
+    name: 'a removed replica is not eligible',
+    fidelity: 'A replica that a reassignment removes is no longer an eligible leader replica',
+    request: /^DescribeTopicPartitions/,
+    path: /\.eligibleLeaderReplicas$/,
+    when: (kafka, ours) => line(kafka) === line([1, 3]) && line(ours) === line([3]),
+  },
+  {
     name: 'zstd for consumers of message sets',
     fidelity: 'A batch that cannot be converted from zstd gives an empty message set',
     request: /^Fetch [0-3]/,

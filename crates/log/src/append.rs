@@ -11,7 +11,7 @@ use crate::index::Entry;
 use crate::log::{Log, Undo};
 use crate::producers::EndMarker;
 use crate::roll::CHECKPOINT_BYTES;
-use crate::segment::FileKind;
+use crate::segment::{FileKind, Segment};
 use crate::storage::StoreOp;
 use crate::txn_index::AbortedTransaction;
 use crate::validate;
@@ -136,7 +136,15 @@ impl Log {
     }
 
     fn append_as_follower(&mut self, records: &[u8], now: WallTime) -> Result<Appended, AppendError> {
-        let batches = validate::check_replica_batches(records, self.end_offset)?;
+        // DeleteRecords can leave the leader's start offset within a batch. An empty log then gets all of that batch.
+        let is_empty = self.segments.len() == 1 && self.active().size == 0;
+        let first = records.first_chunk().and_then(BatchHeader::parse).filter(|_| is_empty);
+        let first = first.filter(|first| (first.base_offset..=first.last_offset).contains(&self.end_offset));
+        let from = first.map_or(self.end_offset, |first| first.base_offset);
+        let batches = validate::check_replica_batches(records, from)?;
+        if !batches.is_empty() && from < self.active().base_offset {
+            self.move_empty_segment(from, now);
+        }
         let size: usize = batches.iter().map(|(batch, _)| batch.size as usize).sum();
         let (base_offset, last_offset) = match (batches.first(), batches.last()) {
             (Some((first, _)), Some((last, _))) => (first.base_offset, last.last_offset),
@@ -151,6 +159,15 @@ impl Log {
             duplicate: false,
             bytes: size,
         })
+    }
+
+    /// Gives the only segment, which is empty, a lower base offset. The start offset of the log stays.
+    fn move_empty_segment(&mut self, base_offset: i64, now: WallTime) {
+        let old = self.active().base_offset;
+        self.snapshots.remove(&old);
+        self.ops.extend(FileKind::ALL.map(|kind| StoreOp::Delete { file: kind.file(&self.dir, old) }));
+        *self.active_mut() = Segment::new(&self.dir, base_offset, now);
+        self.flushed_entries = None;
     }
 
     /// Appends valid batches whose offsets are already assigned. `batches` are their headers. `bytes` must be an

@@ -98,6 +98,7 @@ impl Log {
         if from >= end || (max_bytes == 0 && !whole_first_batch) {
             return Ok(empty);
         }
+        let max_epoch = self.latest_epoch().unwrap_or(i32::MAX);
         for segment in &self.segments[self.segment_at(from)..] {
             let found =
                 segment.seek(&self.dir, from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
@@ -108,7 +109,7 @@ impl Log {
             }
             return self
                 .find_read_end(segment, position, end, position.saturating_add(limit))
-                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset))
+                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset, max_epoch))
                 .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
         Ok(empty)

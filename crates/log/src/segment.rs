@@ -261,7 +261,8 @@ impl Segment {
         let bytes =
             self.cache.gather::<BATCH_HEADER>(position).map_err(|missing| self.load(missing, position + READ_AHEAD))?;
         BatchHeader::parse(&bytes)
-            .filter(|header| header.base_offset >= self.base_offset && position + u64::from(header.size) <= self.size)
+            .filter(|header| header.base_offset >= self.base_offset && header.last_offset < self.end_offset)
+            .filter(|header| position + u64::from(header.size) <= self.size)
             .ok_or_else(|| Blocked::Corrupt { file: self.log.clone(), position })
     }
 
@@ -309,15 +310,23 @@ impl Segment {
     }
 
     /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
-    /// store are checked, and the result ends before the first one with a wrong checksum.
-    pub fn checked_slices(&self, from: u64, to: u64, next_offset: i64) -> Result<(Vec<Bytes>, i64), Blocked> {
+    /// store are checked, and the result ends before the first one with a wrong checksum, or with a leader epoch above
+    /// `max_epoch`.
+    pub fn checked_slices(
+        &self,
+        from: u64,
+        to: u64,
+        next_offset: i64,
+        max_epoch: i32,
+    ) -> Result<(Vec<Bytes>, i64), Blocked> {
         let slices = self.slices(from, to)?;
         if !self.cache.has_loaded(from, to) {
             return Ok((slices, next_offset));
         }
         let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };
         let (mut valid, mut next) = (0, self.base_offset);
-        for batch in batches(&bytes).map_while(Result::ok).take_while(BatchView::crc_matches) {
+        let is_valid = |batch: &BatchView<'_>| batch.crc_matches() && batch.leader_epoch() <= max_epoch;
+        for batch in batches(&bytes).map_while(Result::ok).take_while(is_valid) {
             // The checksum does not cover the base offset. If two offsets are out of order, either can be the wrong one.
             if batch.base_offset() < next || batch.last_offset() >= self.end_offset {
                 valid = 0;

@@ -86,7 +86,7 @@ pub enum StoreOp {
     /// Truncates a file to `len` bytes. A no-op if the file is missing or not longer than that.
     Truncate { file: FileName, len: u64 },
     /// Replaces the content of a file, or creates it. Atomic: after a crash, the file has either the old or the new
-    /// content.
+    /// content. Only a file that did not exist before can be incomplete, after a power loss.
     Replace { file: FileName, bytes: Bytes },
     /// Renames a file and replaces `to` if it exists. A no-op if `from` is missing.
     Rename { from: FileName, to: FileName },

@@ -365,7 +365,12 @@ impl Broker {
     fn send_fetch_response(&mut self, parked: &ParkedFetch, mut results: Vec<FetchedPartition>) {
         let requested = parked.session.requested();
         if parked.ctx.api_version < RECORD_BATCH_VERSION {
+            // A conversion can decompress megabytes, so a request must not multiply it by repeating a partition.
+            let mut seen = BTreeSet::new();
             for (result, requested) in results.iter_mut().zip(requested) {
+                if !seen.insert((&requested.topic.name, requested.partition)) {
+                    result.records.clear();
+                }
                 convert_to_message_set(result, requested, parked.ctx.api_version);
             }
         }

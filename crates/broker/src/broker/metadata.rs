@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::{FileName, StoreOp};
-use shore_log::{Expected, LogConfig, Recovery};
+use shore_log::{Expected, Log, LogConfig, Recovery};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
@@ -104,6 +104,7 @@ impl Broker {
             }
             self.lead_or_follow(id, min_isr);
         }
+        self.recover();
         if config.cleanup_policy.compact {
             self.wake_cleaner();
         }
@@ -187,7 +188,6 @@ impl Broker {
                 let start_offset = self.replicas.recorded_start_offset(&name);
                 self.opening
                     .insert(id, Recovery::start(dir, config, start_offset, &files, self.wall).expecting(expected));
-                self.recover();
                 false
             }
         }
@@ -247,14 +247,11 @@ impl Broker {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
             self.log_line(format!("{directory}: removed {bytes} bytes of an incomplete or damaged write"));
         }
-        if log.topic_id().is_some_and(|found| found != id.topic) {
-            // The files belong to a deleted topic of the same name.
-            let dir = log.directory().clone();
-            self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory: dir.clone() }));
-            let config = log.config().clone();
-            self.replicas.record_high_watermark(dir.base_name(), None);
-            self.reset_cleaning(id, &dir);
-            self.replicas.insert(Partition::create(name.clone(), id, dir, config, self.wall));
+        if let Some(found) = log.topic_id().filter(|found| *found != id.topic) {
+            self.remove_foreign_log(&name, &log, found);
+            if !self.open(id, &name, log.config().clone()) {
+                return;
+            }
         } else {
             let high_watermark = self.replicas.recorded_high_watermark(log.directory().base_name());
             let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
@@ -262,11 +259,33 @@ impl Broker {
             let problems: Vec<String> = gaps.chain(batch).collect();
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
             problems.iter().for_each(|problem| self.log_damage(id, problem));
+            self.check_epochs(id);
         }
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {
             self.wake_cleaner();
         }
         self.lead_or_follow(id, self.min_insync_replicas(&name));
+    }
+
+    /// Removes a log that has the id of another topic. Unless that topic is known to be deleted, `partition.metadata` may
+    /// just be damaged, so the segments move to a directory that Apache Kafka would call stray.
+    fn remove_foreign_log(&mut self, topic: &str, log: &Log, found: Uuid) {
+        let directory = log.directory().clone();
+        if self.deleted_topics.contains(topic) {
+            self.replicas.record_high_watermark(directory.base_name(), None);
+        } else if log.size_bytes() > 0 {
+            let stray = FileName::new(format!("{directory}.{found}-stray"));
+            for segment in log.segments() {
+                let name = format!("{:020}.log", segment.base_offset);
+                let (from, to) = (directory.join(&name), stray.join(&name));
+                self.outputs.push_back(BrokerOutput::Store(StoreOp::Rename { from, to }));
+            }
+            self.log_line(format!(
+                "{directory}/partition.metadata has the unknown topic id {found}, so the segments are now in {stray}; \
+                 delete them, or stop the broker and move them back if they belong to the topic {topic}"
+            ));
+        }
+        self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
     }
 
     fn remove_topic(&mut self, id: Uuid, name: &Arc<str>, partitions: i32) {

@@ -50,6 +50,15 @@ impl Broker {
         }
     }
 
+    /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
+    pub(super) fn check_epochs(&mut self, id: PartitionId) {
+        let Some(record) = self.image.partition(id.topic, id.partition) else { return };
+        let epochs = self.replicas.get(id).map_or(&[][..], |partition| partition.log.epochs());
+        if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch) {
+            self.report_damage(id, offset);
+        }
+    }
+
     pub(super) fn log_damage(&mut self, id: PartitionId, problem: &str) {
         let Some(partition) = self.replicas.get(id) else { return };
         let way_out = if self.image.partition(id.topic, id.partition).is_some_and(|record| record.replicas.len() > 1) {

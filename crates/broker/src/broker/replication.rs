@@ -271,7 +271,7 @@ impl Broker {
         };
         match ErrorCode::from_code(fetched.error_code) {
             Some(ErrorCode::None) if fetched.diverging_epoch.end_offset >= 0 => {
-                self.truncate_to_leader(id, fetched.diverging_epoch.epoch, fetched.diverging_epoch.end_offset);
+                self.truncate_to_leader(leader, id, fetched.diverging_epoch.epoch, fetched.diverging_epoch.end_offset);
             }
             Some(ErrorCode::None) => self.append_fetched(leader, id, &fetched),
             Some(OffsetOutOfRange) => self.request_leader_offset(leader, id, LATEST),
@@ -323,7 +323,7 @@ impl Broker {
 
     /// Truncates the log to the point where it diverges from the leader's. In the leader's log, `epoch` ends at offset
     /// `end`.
-    fn truncate_to_leader(&mut self, id: PartitionId, epoch: i32, end: i64) {
+    fn truncate_to_leader(&mut self, leader: i32, id: PartitionId, epoch: i32, end: i64) {
         let Some(partition) = self.replicas.get_mut(id) else { return };
         let log = &mut partition.log;
         let common_end = match log.end_offset_for_epoch(epoch) {
@@ -333,7 +333,12 @@ impl Broker {
             (_, local_end) => local_end,
         };
         if common_end >= log.end_offset() {
+            let before = log.latest_epoch();
             log.remove_empty_epochs();
+            if log.latest_epoch() == before {
+                // The same fetch would get the same response at once.
+                self.delay_fetch(leader, id, self.replication.backoff);
+            }
         } else {
             let offsets = log.start_offset().min(common_end)..common_end;
             self.reopen(id, offsets);
@@ -376,7 +381,8 @@ impl Broker {
             LATEST if found.offset < end => self.reopen(id, start.min(found.offset)..found.offset),
             LATEST => return self.request_leader_offset(leader, id, EARLIEST),
             _ if found.offset > end => self.reopen(id, found.offset..i64::MAX),
-            _ => {}
+            // The offsets are in range, so the leader does not know the log's epoch. The fetch keeps its backoff.
+            _ => return self.check_epochs(id),
         }
         self.delay_fetch(leader, id, Duration::ZERO);
         self.fetch_from(leader);

@@ -86,8 +86,9 @@ impl Node {
         let (election, election_op) = quorum.unstored_election().unzip();
         let mut metadata_ops = quorum.take_ops();
         metadata_ops.extend(election_op);
-        // Other nodes rely on this node's votes and metadata records, so these must survive a power loss.
-        if quorum.has_other_nodes() && !metadata_ops.is_empty() {
+        // Other nodes rely on this node's votes and metadata records, and its own logs on their topics and leader
+        // epochs. So these must survive a power loss.
+        if !metadata_ops.is_empty() {
             metadata_ops.push(StoreOp::Sync { directory: quorum.log.directory().clone() });
         }
         ops.append(&mut metadata_ops);

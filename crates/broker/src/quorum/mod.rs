@@ -186,11 +186,6 @@ impl Quorum {
         self.voters.contains(&self.id())
     }
 
-    /// Whether the cluster has more than one node.
-    pub fn has_other_nodes(&self) -> bool {
-        !self.addresses.is_empty()
-    }
-
     pub fn leader(&self) -> Option<i32> {
         self.election.leader
     }

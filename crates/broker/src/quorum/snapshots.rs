@@ -145,7 +145,10 @@ impl Quorum {
             pending.is_in_flight = true;
             let directory = self.log.directory().clone();
             let (file, bytes) = (pending.snapshot.id.file(&directory), pending.snapshot.bytes.clone());
-            ops.extend([StoreOp::Replace { file, bytes: bytes.unwrap_or_default() }, StoreOp::Sync { directory }]);
+            // A power loss can leave a new file incomplete, so the file gets its name only when it is synced.
+            let (unsynced, sync) = (directory.join("snapshot.unsynced"), StoreOp::Sync { directory });
+            let write = StoreOp::Replace { file: unsynced.clone(), bytes: bytes.unwrap_or_default() };
+            ops.extend([write, sync.clone(), StoreOp::Rename { from: unsynced, to: file }, sync]);
         }
         ops
     }

@@ -202,6 +202,19 @@ fn down_converted_messages_have_the_log_append_time() {
 }
 
 #[test]
+fn a_repeated_partition_is_converted_once() {
+    let mut server = Server::start();
+    server.create_topic("t", 1, &[]);
+    server.produce("t", 0, &["marker"]);
+    // A consumer without a wait, and the topic `t` with 50 entries for offset 0 of partition 0.
+    let mut body = [[0xff; 4], [0; 4], [0; 4], [0, 0, 0, 1]].concat();
+    body.extend([0, 1, b't', 0, 0, 0, 50]);
+    body.extend([[0; 4], [0; 4], [0; 4], [0, 1, 0, 0]].concat().repeat(50));
+    let response = call(&mut server, 1, 2, &body);
+    assert_eq!(response.windows(6).filter(|bytes| bytes == b"marker").count(), 1);
+}
+
+#[test]
 fn before_version_3_the_first_batch_must_fit_the_limits() {
     let mut server = Server::start();
     server.create_topic("t", 1, &[]);

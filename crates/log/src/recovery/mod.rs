@@ -252,8 +252,10 @@ impl Recovery {
     /// Returns the opened log. All of its records are durable. Its ops repair the files if necessary.
     pub fn finish(mut self) -> (Log, RecoveryReport) {
         debug_assert!(self.next_reads().is_empty(), "there is more to load");
-        if self.start_offset > self.log.active().end_offset || self.limit < self.log.segments[0].base_offset {
+        let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
+        if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();
+            self.report.damaged_batch = None;
         }
         self.log.end_offset = self.log.active().end_offset;
         self.log.start_offset = self.expected_start();

@@ -53,13 +53,18 @@ impl Client {
     }
 
     pub fn send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) {
-        self.try_send_request(version, request).unwrap();
+        let frame = self.encode(version, request);
+        self.send(&frame);
     }
 
     fn try_send_request<M: KafkaRequest>(&mut self, version: i16, request: &M) -> std::io::Result<()> {
+        let frame = self.encode(version, request);
+        self.socket.write_all(&frame)
+    }
+
+    fn encode<M: KafkaRequest>(&mut self, version: i16, request: &M) -> Bytes {
         self.correlation_id += 1;
-        let frame = frame::encode_request(self.correlation_id, Some("it"), version, request).unwrap();
-        self.socket.write_all(&frame.into_bytes())
+        frame::encode_request(self.correlation_id, Some("it"), version, request).unwrap().into_bytes()
     }
 
     pub fn call<M: KafkaRequest, R: KafkaResponse>(&mut self, version: i16, request: &M) -> R {

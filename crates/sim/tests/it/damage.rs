@@ -3,6 +3,7 @@
 use shore_base::NodeId;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreOp};
+use shore_wire::batch::batches;
 
 use crate::replication::Cluster;
 
@@ -10,14 +11,22 @@ use crate::replication::Cluster;
 type Damage = fn(&MemoryStore, &[FileName]) -> StoreOp;
 
 /// What happens to the files, and a part of the line that the broker logs about it.
-const CASES: [(&str, Damage, &str); 9] = [
+const CASES: [(&str, Damage, &str); 13] = [
     ("no first segment", |_, segments| delete(&segments[0]), "the offsets 0 to"),
     ("no second segment", |_, segments| delete(&segments[1]), "are missing"),
     ("no last segment", |_, segments| delete(&segments[2]), "to 299 are missing"),
     ("a short segment", |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 5_000 }, "are missing"),
     ("a changed record", |files, segments| flip(files, &segments[1], |_| 5_500), "has a wrong checksum"),
     ("a changed header", |files, segments| flip(files, &segments[0], |_| 16), "has a wrong checksum or header"),
-    ("a changed last record", |files, segments| flip(files, &segments[2], |len| len - 9), "to 299 are missing"),
+    ("a changed offset", |files, segments| flip(files, &segments[0], |_| 2), "has a wrong checksum or header"),
+    ("a changed epoch", |files, segments| flip(files, &segments[1], |_| 12), "has a wrong checksum or header"),
+    ("a changed last epoch", |files, segments| flip(files, &segments[2], last_epoch), "has a wrong checksum or header"),
+    ("another topic id", |_, segments| replace_topic_id(&segments[0]), "the offsets 0 to 299 are missing"),
+    (
+        "a changed last record",
+        |files, segments| flip(files, &segments[2], |bytes| bytes.len() - 9),
+        "to 299 are missing",
+    ),
     ("no partition", |_, segments| delete_ancestor(&segments[0], 3), "the offsets 0 to 299 are missing"),
     ("a new disk", |_, segments| delete_ancestor(&segments[0], 1), ""),
 ];
@@ -42,6 +51,38 @@ fn a_damaged_replica_is_fetched_again() {
             assert!(logged.is_empty() || reports.any(|line| line.contains(logged)), "{context}");
         }
     }
+}
+
+#[test]
+fn a_replica_is_fetched_again_after_records_were_deleted() {
+    let new_disk: Damage = |_, segments| delete_ancestor(&segments[0], 1);
+    let changed_record: Damage = |files, segments| flip(files, &segments[0], |_| 70);
+    // Each batch has five records, so the log starts between two batches or within one.
+    for (start, damage) in [(10, changed_record), (12, new_disk)] {
+        let mut cluster = Cluster::with_configs(1, &[]);
+        cluster.act("create-topic name=t partitions=1");
+        cluster.advance(1);
+        for _ in 0..4 {
+            (0..5).for_each(|_| cluster.act("send topic=t value=x"));
+            cluster.advance(1);
+        }
+        cluster.act(&format!("delete-records topic=t partition=0 offset={start}"));
+        cluster.advance(2);
+        restart_with_damage(&mut cluster, &[1], damage);
+        cluster.advance(10);
+        assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{start}: {:#?}", &cluster.log[..cluster.log.len().min(9)]);
+        assert_eq!(records(&cluster, 1), records(&cluster, 2)[records(&cluster, 2).len() / 2..], "{start}");
+    }
+}
+
+#[test]
+fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
+    let mut cluster = cluster_with_records(&[1]);
+    let size = records(&cluster, 1).len() as u64;
+    restart_with_damage(&mut cluster, &[1], |_, segments| replace_topic_id(&segments[0]));
+    let stray = cluster.world.files_of(NodeId(1)).unwrap().list(&format!("n1/d0/t-0.{OTHER_ID}-stray").as_str().into());
+    assert_eq!(stray.iter().map(|entry| entry.len).sum::<u64>(), size);
+    assert!(cluster.log.iter().any(|line| line.contains("has the unknown topic id")), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -109,10 +150,22 @@ fn delete_ancestor(file: &FileName, parts: usize) -> StoreOp {
     }
 }
 
-/// Flips a bit of the byte whose position `at` computes from the size of the file.
-fn flip(files: &MemoryStore, file: &FileName, at: fn(usize) -> usize) -> StoreOp {
+const OTHER_ID: &str = "BQUFBQUFBQUFBQUFBQUFBQ";
+
+fn replace_topic_id(segment: &FileName) -> StoreOp {
+    let file = FileName::new(segment.as_str().replace(segment.base_name(), "partition.metadata"));
+    StoreOp::Replace { file, bytes: format!("version: 0\ntopic_id: {OTHER_ID}").into() }
+}
+
+/// The position of the leader epoch of a segment's last batch.
+fn last_epoch(segment: &[u8]) -> usize {
+    segment.len() - batches(segment).last().unwrap().unwrap().size() + 12
+}
+
+/// Flips a bit of the byte whose position `at` computes from the contents of the file.
+fn flip(files: &MemoryStore, file: &FileName, at: fn(&[u8]) -> usize) -> StoreOp {
     let mut bytes = read(files, file);
-    let position = at(bytes.len());
+    let position = at(&bytes);
     bytes[position] ^= 1;
     StoreOp::Replace { file: file.clone(), bytes: bytes.into() }
 }

@@ -11,14 +11,13 @@ use shore_wire::records::transaction::TransactionRecord;
 use crate::vectors::{Content, check_named_values, vectors};
 
 /// Metadata records that are not supported because they belong to security features or to ZooKeeper.
-const UNSUPPORTED: [&str; 9] = [
+const UNSUPPORTED: [&str; 8] = [
     "FenceBrokerRecord",
     "UnfenceBrokerRecord",
     "DelegationTokenRecord",
     "UserScramCredentialRecord",
     "AccessControlEntryRecord",
     "RemoveAccessControlEntryRecord",
-    "ZkMigrationStateRecord",
     "RemoveUserScramCredentialRecord",
     "RemoveDelegationTokenRecord",
 ];
@@ -44,6 +43,10 @@ fn metadata_records_match_apache_kafkas_encoding() {
                 continue;
             };
             assert!((0..value.len()).all(|end| MetadataRecord::decode(&value[..end]).is_err()), "{label} truncated");
+            if name == "ZkMigrationStateRecord" {
+                assert_eq!(record, MetadataRecord::NoOp, "{label} is ignored");
+                continue;
+            }
             let encoded = record.encode();
             assert_eq!(MetadataRecord::decode(&encoded).as_ref(), Ok(&record), "{label}");
             if content != Content::Default {
