@@ -112,11 +112,9 @@ fn a_broker_whose_directory_is_replaced_stores_the_records_again() {
     assert_eq!(client.produce("orders", 0, b"before"), 0);
     let follower = leader % 3 + 1;
     let segment = |node: i32| std::fs::read(directory.path().join(format!("n{node}/d0/orders-0/{:020}.log", 0))).ok();
-    assert_eq!(cluster.act(&format!("stop-node node={follower}")), "ok");
-    let node_directory = directory.path().join(format!("n{follower}"));
-    wait_until(|| node_directory.join("d0/.kafka_cleanshutdown").exists());
-    std::fs::remove_dir_all(&node_directory).unwrap();
-    wait_until(|| cluster.act(&format!("start-node node={follower}")) == "ok");
+    assert_eq!(cluster.act(format!("stop-node node={follower}")), "ok");
+    std::fs::remove_dir_all(directory.path().join(format!("n{follower}"))).unwrap();
+    assert_eq!(cluster.act(format!("start-node node={follower}")), "ok");
     assert_eq!(client.produce("orders", 0, b"after"), 1);
     wait_until(|| segment(follower) == segment(leader));
     assert_eq!(cluster.stop().0, Some(0));
