@@ -247,6 +247,12 @@ impl Broker {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
             self.log_line(format!("{directory}: removed {bytes} bytes of an incomplete or damaged write"));
         }
+        if let Some(offset) = report.ignored_start_offset {
+            let directory = log.directory();
+            self.log_line(format!(
+                "{directory}: ignoring the checkpointed start offset {offset}: the log ends before it"
+            ));
+        }
         if let Some(found) = log.topic_id().filter(|found| *found != id.topic) {
             self.remove_foreign_log(&name, &log, found);
             if !self.open(id, &name, log.config().clone()) {

@@ -86,6 +86,8 @@ pub struct RecoveryReport {
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum and was kept.
     pub damaged_batch: Option<i64>,
+    /// A checkpointed start offset that lies beyond the end of the log.
+    pub ignored_start_offset: Option<i64>,
 }
 
 /// The sizes of the files of a segment, or `None` if a file is missing.
@@ -252,6 +254,10 @@ impl Recovery {
     /// Returns the opened log. All of its records are durable. Its ops repair the files if necessary.
     pub fn finish(mut self) -> (Log, RecoveryReport) {
         debug_assert!(self.next_reads().is_empty(), "there is more to load");
+        // Only a power loss can take the records before a start offset that was stored. Otherwise the offset is wrong.
+        if self.expected.was_closed && self.start_offset > self.log.active().end_offset && self.log.size_bytes() > 0 {
+            self.report.ignored_start_offset = Some(std::mem::take(&mut self.start_offset));
+        }
         let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();

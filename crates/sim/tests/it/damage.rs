@@ -86,6 +86,19 @@ fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
 }
 
 #[test]
+fn a_start_offset_beyond_the_end_of_a_closed_log_deletes_nothing() {
+    let mut cluster = cluster_with_records(&[1]);
+    let complete = records(&cluster, 1);
+    let file = |_: &MemoryStore, _: &[FileName]| StoreOp::Replace {
+        file: "n1/d0/log-start-offset-checkpoint".into(),
+        bytes: "0\n1\nt 0 900\n".into(),
+    };
+    restart_with_damage(&mut cluster, &[1], file);
+    assert!(records(&cluster, 1) == complete, "{:#?}", cluster.log);
+    assert!(cluster.log.iter().any(|line| line.contains("ignoring the checkpointed start offset 900")));
+}
+
+#[test]
 fn the_only_replica_reports_a_gap_and_serves_the_other_records() {
     let mut cluster = cluster_with_records(&[1]);
     restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[1]));
