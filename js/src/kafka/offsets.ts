@@ -6,9 +6,12 @@ import type { Offsets, TopicPartition, TopicPartitionOffsetAndMetadata } from '.
 /** Kafka's sentinel offsets and timestamps for the end and the beginning of a partition. */
 export const END = -1;
 export const BEGINNING = -2;
+/** A broker closes the connection of a request with a longer string, and a consumer would retry its commit for ever. */
+const MAX_STRING_BYTES = 32_767;
 
 export function readOffsetEntry({ topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata, min = 0): OffsetEntry {
   check(metadata == null || typeof metadata === 'string', 'metadata', metadata, 'a string or null');
+  check(new TextEncoder().encode(metadata ?? '').length <= MAX_STRING_BYTES, 'metadata', metadata, `at most ${MAX_STRING_BYTES} bytes`);
   return { topic: readName('topic', topic), partition: readNumber('partition', partition), offset: readOffset(offset, min), metadata };
 }
 
