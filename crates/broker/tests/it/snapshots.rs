@@ -20,6 +20,8 @@ use shore_wire::records::metadata::MetadataRecord;
 use crate::harness::{Disk, Server, WALL, batch, config, new_topic, produce_request, produced};
 use crate::network::Network;
 
+type Configs<'a> = &'a [(&'a str, &'a str)];
+
 const BYTES_BETWEEN: &str = "metadata.log.max.record.bytes.between.snapshots";
 const INTERVAL: &str = "metadata.log.max.snapshot.interval.ms";
 const RETENTION_BYTES: &str = "metadata.max.retention.bytes";
@@ -48,7 +50,7 @@ fn is_trimmed(store: &MemoryStore, node: i32) -> bool {
 #[test]
 fn the_configs_decide_which_snapshots_and_segments_exist() {
     // Configs, then the numbers of snapshots and segments after 10 topics in 100 seconds.
-    let cases: [(&[(&str, &str)], (usize, usize)); 7] = [
+    let cases: [(Configs<'_>, (usize, usize)); 7] = [
         (&[], (0, 1)),
         (&[("metadata.log.segment.ms", "25000")], (0, 4)),
         (&[(BYTES_BETWEEN, "800")], (3, 3)),
