@@ -91,20 +91,24 @@ async function nativeHolder(root: string): Promise<number | undefined> {
 
 /** Removes the lock file if its holder has ended. Throws if the holder is running. */
 async function removeIfStale(uri: string, file: string, temporary: string): Promise<void> {
-  const text = await fs.readFile(file, 'utf8').catch(() => '');
-  if (text === '') return;
+  const read = (): Promise<string | undefined> => fs.readFile(file, 'utf8').catch(() => undefined);
+  const text = await read();
+  if (text === undefined) return;
   const owner = parseOwner(text);
   if (owner && isAlive(owner)) throw new StoreLockedError(uri, holderOf(owner));
-  // Two processes may remove the same stale lock file. The slower one may then move the faster one's new lock file by
-  // mistake, and must restore it.
-  const staleFile = `${temporary}.abandoned`;
+  // Only one process at a time may remove a stale lock file. A slower one would remove the faster one's new file.
+  const guard = `${file}.takeover`;
   try {
-    await fs.rename(file, staleFile);
-  } catch {
-    return;
+    await fs.link(temporary, guard);
+  } catch (error) {
+    if ((error as { code?: unknown }).code !== 'EEXIST') throw error;
+    return removeIfStale(uri, guard, temporary);
   }
-  if ((await fs.readFile(staleFile, 'utf8')) !== text) await fs.link(staleFile, file).catch(() => undefined);
-  await fs.rm(staleFile, { force: true });
+  try {
+    if ((await read()) === text) await fs.rm(file, { force: true });
+  } finally {
+    await fs.rm(guard, { force: true });
+  }
 }
 
 function parseOwner(text: string): LockOwner | undefined {
