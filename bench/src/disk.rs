@@ -1,4 +1,4 @@
-//! What the disk and the page cache can take without any broker.
+//! Measures the write throughput of the disk and the page cache, without a broker.
 
 use std::fs::{self, File};
 use std::io::Write;

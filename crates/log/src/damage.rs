@@ -1,4 +1,4 @@
-//! What a log knows about missing and damaged records.
+//! Tracks the missing and damaged records of a log.
 
 use std::ops::Range;
 

@@ -266,7 +266,7 @@ impl Log {
                 let len = segment.size.saturating_sub(range.position).min(range.len) as usize;
                 segment.cache.insert(range.position, &bytes.slice(..len.min(bytes.len())));
                 if bytes.len() < len {
-                    // Somebody has truncated the file. Without these zeros, the read would ask for the range for ever.
+                    // The file was truncated. Zeros make the read fail instead of requesting the range again.
                     segment.cache.insert(range.position + bytes.len() as u64, &vec![0; len - bytes.len()].into());
                 }
             } else {

@@ -106,7 +106,7 @@ impl FetchContext {
     }
 }
 
-/// What a follower's session knows about a partition.
+/// The state of a partition in a follower's fetch session.
 pub(crate) struct Followed<'a> {
     pub follower: i32,
     pub requested: &'a RequestedPartition,

@@ -8,7 +8,7 @@ use crate::header::BatchHeader;
 use crate::index::OffsetEntry;
 use crate::storage::ReadRange;
 
-/// What the other files of the disk say about a log.
+/// The state that a log should have, according to the node's checkpoints and its clean shutdown file.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Expected {
     /// Whether the node was shut down cleanly, so that no write can have been lost.
@@ -90,7 +90,7 @@ impl Recovery {
     }
 
     /// Returns the offset at which the log should start. Retention updates the leader epochs before it deletes
-    /// segments, so an epoch before the first segment means that somebody else has deleted some.
+    /// segments, so an epoch before the first segment means that another program has deleted segments.
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
         let is_known = self.expected.was_closed && !self.log.config.cleanup_policy.compact;

@@ -1,4 +1,4 @@
-//! What the rules know about one broker. Brokers learn of changes at different times, so a response is compared with
+//! The tracked state of one broker. Brokers learn of changes at different times, so a response is compared with
 //! the state of the broker that sent it.
 
 use shore_base::Uuid;
