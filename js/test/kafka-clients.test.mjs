@@ -140,6 +140,8 @@ test('invalid arguments are refused, and the cluster survives them', async (t) =
   ]) {
     await assert.rejects(async () => call(), { name: /^KafkaJS/ }, String(call));
   }
+  const configEntries = [{ name: 'cleanup.policy', value: long }];
+  await assert.rejects(admin.createTopics({ topics: [{ topic: 'long', configEntries }] }), /exceeds a limit of Kafka's protocol/);
   await send(producer, 'after');
   await until(() => values.length === 2);
   assert.deepEqual(values, ['before', 'after']);

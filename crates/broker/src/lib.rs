@@ -11,6 +11,7 @@ pub mod event;
 mod features;
 pub mod group;
 mod image;
+mod log_ends;
 pub mod node;
 mod quorum;
 mod replica;

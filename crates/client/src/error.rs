@@ -15,6 +15,8 @@ pub enum ClientError {
     Timeout(&'static str),
     /// Client and broker support no common version of this API.
     Unsupported(&'static str),
+    /// The protocol cannot carry the request, such as one with a string above 32,767 bytes.
+    BadRequest(String),
     /// The response is malformed.
     BadResponse(String),
     /// The owner aborted the transaction.
@@ -42,6 +44,7 @@ impl fmt::Display for ClientError {
             Self::UnknownCode(code) => write!(f, "error code {code}"),
             Self::Timeout(what) => write!(f, "timed out: {what}"),
             Self::Unsupported(api) => write!(f, "the client and the broker support no common version of {api}"),
+            Self::BadRequest(reason) => write!(f, "the request exceeds a limit of Kafka's protocol: {reason}"),
             Self::BadResponse(reason) => write!(f, "malformed response: {reason}"),
             Self::Aborted => f.write_str("the transaction was aborted"),
         }

@@ -338,6 +338,8 @@ impl Log {
 
     /// Records the epoch of a batch, and writes the epochs if the batch is the first one of its epoch.
     pub(crate) fn assign_epoch(&mut self, epoch: i32, base_offset: i64) {
+        // A follower's log can start within its first batch.
+        let base_offset = base_offset.max(self.start_offset);
         if self.epochs.assign(epoch, base_offset) || self.epochs.entries().last() == Some(&(epoch, base_offset)) {
             self.write_epochs();
         }

@@ -1,4 +1,4 @@
-//! The directory of `--data`. It is locked, and stores the ids of its cluster and its node. It can also be a log
+//! The directory of `--data`. It is locked, and stores the ids of its cluster and its brokers. It can also be a log
 //! directory of Apache Kafka.
 
 use std::fs::{self, File, TryLockError};
@@ -10,6 +10,9 @@ use shore_broker::node_directory;
 use shore_log::storage::FileName;
 
 use crate::serve::Failure;
+
+const CLUSTER_ID: &str = "cluster.id";
+const BROKERS: &str = "broker.ids";
 
 /// A data directory, which stays locked until this value is dropped.
 pub struct Directory {
@@ -90,6 +93,32 @@ impl Directory {
         Ok(nodes)
     }
 
+    /// The brokers of the last start. A broker whose folder is lost still belongs to the cluster.
+    pub fn last_brokers(&self) -> Vec<NodeId> {
+        let text = fs::read_to_string(self.path.join(BROKERS)).unwrap_or_default();
+        text.lines().filter_map(|line| line.trim().parse().ok()).filter(|&id| id >= 0).map(NodeId).collect()
+    }
+
+    pub fn save_brokers(&self, brokers: &[NodeId]) -> Result<(), Failure> {
+        // A single broker needs no list, and its directory may be one of Apache Kafka.
+        let last = self.last_brokers();
+        if last == brokers || (last.is_empty() && brokers.len() == 1) {
+            return Ok(());
+        }
+        self.replace_file(BROKERS, &brokers.iter().map(|id| format!("{id}\n")).collect::<String>())
+    }
+
+    fn replace_file(&self, name: &str, text: &str) -> Result<(), Failure> {
+        let (file, temporary) = (self.path.join(name), self.path.join(format!("{name}.tmp")));
+        let replace = || {
+            let mut temporary_file = File::create(&temporary)?;
+            temporary_file.write_all(text.as_bytes())?;
+            temporary_file.sync_all()?;
+            fs::rename(&temporary, &file)
+        };
+        replace().map_err(|error| directory_error(&file, &error))
+    }
+
     /// Returns the node of a log directory of Apache Kafka, which corresponds to our `n1/d0`.
     fn apache_kafka_owner(&self, properties: &str) -> Result<Owner, Failure> {
         let fail = |reason: &str| Failure::Directory(format!("{}: {reason}", self.path.display()));
@@ -120,16 +149,12 @@ impl Directory {
     }
 
     fn cluster_id(&self, new_id: Uuid) -> Result<Uuid, Failure> {
-        let file = self.path.join("cluster.id");
+        let file = self.path.join(CLUSTER_ID);
         match fs::read_to_string(&file) {
             Ok(text) => Uuid::parse(text.trim())
                 .ok_or_else(|| Failure::Directory(format!("{} has no valid cluster id", file.display()))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let directory_error = |error: io::Error| directory_error(&file, &error);
-                let temporary = file.with_extension("id.tmp");
-                let mut temp_file = File::create(&temporary).map_err(directory_error)?;
-                writeln!(temp_file, "{new_id}").and_then(|()| temp_file.sync_all()).map_err(directory_error)?;
-                fs::rename(&temporary, &file).map_err(directory_error)?;
+                self.replace_file(CLUSTER_ID, &format!("{new_id}\n"))?;
                 Ok(new_id)
             }
             Err(error) => Err(directory_error(&file, &error)),

@@ -169,6 +169,9 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
     for node in &nodes {
         Node::new(node.clone(), Instant::ZERO, clock::wall()).map_err(Failure::Usage)?;
     }
+    if let Some(directory) = &directory {
+        directory.save_brokers(&addresses.iter().map(|address| address.id).collect::<Vec<_>>())?;
+    }
     let data = directory.as_ref().map_or("memory".to_owned(), |directory| directory.path().display().to_string());
     let mut ready_line = format!("shore ready: {} cluster={cluster_id} data={data}", join_addresses(&addresses));
     if serve.controller_port.is_some() {
@@ -207,6 +210,16 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
     }
     if !serve.brokers.is_empty() {
         return Ok(serve.brokers.clone());
+    }
+    for id in directory.filter(|_| configured.is_none()).map(Directory::last_brokers).unwrap_or_default() {
+        if let Err(index) = stored.binary_search(&id) {
+            log_line(format_args!(
+                "{}/n{id} is missing, so broker {id} starts with an empty disk; to leave it out, list the other \
+                     brokers with --broker",
+                path()
+            ));
+            stored.insert(index, id);
+        }
     }
     if stored.is_empty() {
         stored.push(configured.unwrap_or(NODE));

@@ -12,6 +12,8 @@ use super::{Broker, BrokerOutput, Purpose, Timer};
 use crate::api::{text, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::features::FEATURES;
+use crate::log_ends::{self, LogEnd, LogEnds};
+use crate::replica::Partition;
 
 /// Starting -> Registering -> CatchingUp -> Running -> ShuttingDown. A broker with a stale epoch returns to
 /// Registering.
@@ -146,10 +148,22 @@ impl Broker {
         let can_be_replaced = self.image.live_brokers().any(|(id, _)| id != self.id());
         request.want_fence = is_behind || (self.is_store_failing && can_be_replaced);
         request.want_shut_down = matches!(self.lifecycle, Lifecycle::ShuttingDown { .. });
+        request.unknown_tagged_fields = log_ends::encode(&self.leaderless_log_ends());
         self.timers.retain(|(_, timer)| *timer != Timer::Heartbeat);
         self.set_timer(self.now + self.settings.millis("broker.heartbeat.interval.ms"), Timer::Heartbeat);
         let to = (Destination::Controller, Lane::Lifecycle);
         self.send(to, HEARTBEAT_VERSION, &request, Purpose::Heartbeat);
+    }
+
+    fn leaderless_log_ends(&self) -> LogEnds {
+        let leaderless = self.replicas.iter().filter(|partition| partition.is_replicated && partition.leader_id < 0);
+        let log_end = |partition: &Partition| {
+            let offset = partition.log.durable_end();
+            let last_epoch = partition.log.epoch_at(offset - 1).unwrap_or(-1);
+            let is_damaged = partition.log.damaged_from().is_some();
+            (partition.id, LogEnd { leader_epoch: partition.leader_epoch, last_epoch, offset, is_damaged })
+        };
+        leaderless.map(log_end).collect()
     }
 
     /// Gives up the leadership of partitions while the store fails.

@@ -150,6 +150,10 @@ impl Broker {
             }
             self.fail_waiting_requests(id, waiters);
             self.start_following(id);
+            if record.leader < 0 && is_replicated && self.is_running() {
+                // The election may be waiting for this log's end, which the heartbeat reports.
+                self.set_timer(now, Timer::Heartbeat);
+            }
         }
         if is_replicated {
             self.schedule_high_watermarks();
@@ -245,12 +249,16 @@ impl Broker {
         let (log, report) = recovery.finish();
         if report.truncated_bytes > 0 && !is_truncation {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
-            self.log_line(format!("{directory}: removed {bytes} bytes of an incomplete or damaged write"));
+            let kept = report.kept_damaged_bytes.then_some("; the files that end with .damaged have these bytes");
+            self.log_line(format!(
+                "{directory}: removed {bytes} bytes of an incomplete or damaged write{}",
+                kept.unwrap_or_default()
+            ));
         }
         if let Some(offset) = report.ignored_start_offset {
             let directory = log.directory();
             self.log_line(format!(
-                "{directory}: ignoring the checkpointed start offset {offset}: the log ends before it"
+                "{directory}: ignoring the checkpointed start offset {offset}: leader-epoch-checkpoint contradicts it"
             ));
         }
         if let Some(found) = log.topic_id().filter(|found| *found != id.topic) {

@@ -10,15 +10,18 @@ use shore_wire::messages::{
     UnregisterBrokerRequest, UnregisterBrokerResponse,
 };
 use shore_wire::records::metadata::{
-    BrokerRegistrationChangeRecord, EndPoint, MetadataRecord, RegisterBrokerRecord, SupportedFeature,
+    BrokerRegistrationChangeRecord, EndPoint, MetadataRecord, PartitionRecord, RegisterBrokerRecord, SupportedFeature,
 };
 
 use super::batches::check_size;
+use super::best_replica::{Candidate, Report, best_replica};
 use super::partition_change::{Election, PartitionChange};
 use super::{Controller, STORAGE_ERROR};
 use crate::api::{from_wire, text};
 use crate::features::METADATA_VERSION;
 use crate::image::{LOST_DIRECTORY, assigned_directory, is_reserved_directory};
+use crate::log_ends::{self, LogEnds};
+use crate::replica::PartitionId;
 use crate::reply::ReplyTo;
 
 /// What the controller knows from the heartbeats of a broker. It is not replicated, so a new active controller starts
@@ -32,11 +35,19 @@ pub(super) struct Session {
     metadata_offset: i64,
     /// During a controlled shutdown: the broker can stop once all others have applied the log up to this offset.
     shutdown_offset: Option<i64>,
+    /// The report in the last heartbeat. `None` if the broker sends no reports.
+    log_ends: Option<LogEnds>,
 }
 
 impl Session {
     pub fn new(now: Instant) -> Self {
-        Self { last_contact: now, is_confirmed: false, metadata_offset: -1, shutdown_offset: None }
+        Self {
+            last_contact: now,
+            is_confirmed: false,
+            metadata_offset: -1,
+            shutdown_offset: None,
+            log_ends: Some(LogEnds::new()),
+        }
     }
 }
 
@@ -57,6 +68,8 @@ enum State {
 enum Change {
     /// The broker can lead again. With `None`, only the brokers that are active already can.
     Joins(Option<i32>),
+    /// Elections may have waited for this report.
+    ReportsLogEnds,
     Leaves(i32),
     /// The broker was killed and may have lost records.
     LosesRecords(i32),
@@ -80,13 +93,13 @@ impl Controller {
             None => {
                 let is_clean = existing.is_some_and(|existing| existing.epoch == request.previous_broker_epoch);
                 let change = if is_clean || !self.has_elr() { Change::Leaves(id) } else { Change::LosesRecords(id) };
+                self.sessions.insert(id, Session::new(self.now));
                 let mut records = self.leadership_records(change);
                 // The broker's epoch is the offset of its registration record. That record comes last, so that the
                 // broker has to register again if a failover loses some of the records.
                 let epoch = self.end + records.len() as i64;
                 records.push(MetadataRecord::RegisterBroker(registration(&request, epoch)));
                 self.propose(&records);
-                self.sessions.remove(&id);
                 epoch
             }
         };
@@ -157,6 +170,8 @@ impl Controller {
         session.last_contact = now;
         session.is_confirmed = true;
         session.metadata_offset = request.current_metadata_offset;
+        session.log_ends = log_ends::decode(&request.unknown_tagged_fields);
+        let has_leaderless_replicas = session.log_ends.as_ref().is_some_and(|ends| !ends.is_empty());
         let state = match session.shutdown_offset {
             _ if is_fenced => State::Fenced,
             Some(_) => State::ShuttingDown,
@@ -169,6 +184,8 @@ impl Controller {
                 State::Unfenced => self.unfence(id, epoch),
                 State::ShuttingDown => self.begin_shutdown(id, epoch),
             }
+        } else if has_leaderless_replicas {
+            self.propose(&self.leadership_records(Change::ReportsLogEnds));
         }
         if next == State::Stopped {
             // A restarted broker need not wait until the session expires.
@@ -278,15 +295,16 @@ impl Controller {
     }
 
     /// Returns the records that change the leaders and in-sync replicas of partitions because a broker joins or leaves.
-    fn leadership_records(&self, change: Change) -> Vec<MetadataRecord> {
-        let (leaving, unclean, joining) = match change {
+    fn leadership_records(&self, cause: Change) -> Vec<MetadataRecord> {
+        let (leaving, unclean, joining) = match cause {
             Change::Joins(id) => (None, None, id),
+            Change::ReportsLogEnds => (None, None, None),
             Change::Leaves(id) => (Some(id), None, None),
             Change::LosesRecords(id) => (Some(id), Some(id), None),
         };
         let is_live = |id: i32| leaving != Some(id) && (joining == Some(id) || self.image.is_active(id));
-        let is_affected = |isr: &[i32], eligible: Option<&Vec<i32>>, leader: i32| match change {
-            Change::Joins(_) => leader < 0,
+        let is_affected = |isr: &[i32], eligible: Option<&Vec<i32>>, leader: i32| match cause {
+            Change::Joins(_) | Change::ReportsLogEnds => leader < 0,
             Change::Leaves(id) => isr.contains(&id),
             Change::LosesRecords(id) => isr.contains(&id) || eligible.is_some_and(|eligible| eligible.contains(&id)),
         };
@@ -298,7 +316,7 @@ impl Controller {
                 let mut change = self.partition_change(topic, old);
                 change.isr.retain(|&replica| leaving != Some(replica));
                 change.unclean_replica = unclean;
-                if self.allows_unclean_elections(&topic.name) {
+                if cause != Change::ReportsLogEnds && self.allows_unclean_elections(&topic.name) {
                     change.election = Election::Unclean;
                 }
                 records.extend(self.change_record(change, &is_live));
@@ -319,11 +337,28 @@ impl Controller {
             _ => assigned_directory(old, id),
         };
         let is_lost = |id: i32| directory(id) == Some(LOST_DIRECTORY);
-        let is_replaced = |id: i32| !is_lost(id) && directory(id).is_some_and(|old| !self.image.has_directory(id, old));
-        change.replaced_replicas = old.replicas.iter().copied().filter(|&id| is_replaced(id)).collect();
-        change
-            .record(&|id| is_live(id) && !is_lost(id), &|id| self.image.directory_of(id))
-            .map(MetadataRecord::PartitionChange)
+        let is_live = |id: i32| is_live(id) && !is_lost(id);
+        if let Some(&[last_leader]) = old.last_known_elr.as_deref() {
+            let candidate = |&broker: &i32| Candidate {
+                broker,
+                is_live: is_live(broker),
+                is_replaced: !is_lost(broker)
+                    && directory(broker).is_some_and(|old| !self.image.has_directory(broker, old)),
+                report: self.report_of(broker, old),
+            };
+            let candidates: Vec<Candidate> = change.replicas.iter().map(candidate).collect();
+            change.best_replica = best_replica(&candidates, last_leader, change.election != Election::Unclean);
+        }
+        change.record(&is_live, &|id| self.image.directory_of(id)).map(MetadataRecord::PartitionChange)
+    }
+
+    /// What a broker has reported about its replica of a leaderless partition.
+    fn report_of(&self, broker: i32, partition: &PartitionRecord) -> Report {
+        let session =
+            self.sessions.get(&broker).filter(|session| self.now < session.last_contact + self.session_timeout);
+        let Some(ends) = session.and_then(|session| session.log_ends.as_ref()) else { return Report::Unavailable };
+        let end = ends.get(&PartitionId { topic: partition.topic_id, partition: partition.partition });
+        end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(Report::Pending, |end| Report::Known(*end))
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {

@@ -7,6 +7,7 @@
 mod alter_configs;
 mod alter_partition;
 mod batches;
+mod best_replica;
 mod bootstrap;
 mod brokers;
 mod create_partitions;

@@ -32,8 +32,8 @@ pub(super) struct PartitionChange<'a> {
     pub election: Election,
     /// A broker that was not shut down cleanly, and may have lost records.
     pub unclean_replica: Option<i32>,
-    /// Replicas whose brokers have a new disk, so that they have no records at all.
-    pub replaced_replicas: Vec<i32>,
+    /// The replica to elect if none is known to be complete.
+    pub best_replica: Option<i32>,
     /// A replica and its new log directory.
     pub new_directory: Option<(i32, Uuid)>,
     /// `min.insync.replicas`, but at most the replication factor.
@@ -53,7 +53,7 @@ impl<'a> PartitionChange<'a> {
             recovery_state: old.leader_recovery_state,
             election: Election::Clean,
             unclean_replica: None,
-            replaced_replicas: Vec::new(),
+            best_replica: None,
             new_directory: None,
             min_isr,
             has_elr,
@@ -165,17 +165,9 @@ impl<'a> PartitionChange<'a> {
         if self.has_elr
             && self.isr.is_empty()
             && eligible.is_empty()
-            && let Some(&[last]) = self.old.last_known_elr.as_deref()
+            && let Some(leader) = self.best_replica
         {
-            // No replica is known to be complete. The last leader has the most records, unless its disk is new. Then
-            // every replica with an old disk is better, and the election waits for one. Apache Kafka would elect the
-            // empty replica, and the others would delete their records.
-            let with_old_disk = without(&self.replicas, &self.replaced_replicas);
-            let is_last_best = with_old_disk.is_empty() || !self.replaced_replicas.contains(&last);
-            let candidates = if is_last_best { vec![last] } else { with_old_disk };
-            if let Some(leader) = candidates.into_iter().find(|&replica| is_live(replica)) {
-                return (leader, true);
-            }
+            return (leader, true);
         }
         let any = self.replicas.iter().find(|&&replica| is_live(replica));
         match any.filter(|_| self.election == Election::Unclean) {
@@ -264,6 +256,7 @@ mod tests {
             let mut change = PartitionChange::new(&old, 2, true);
             change.isr = new_isr.to_vec();
             change.election = election;
+            change.best_replica = last.first().copied().filter(|last| live.contains(last));
             let record = change.record(&|id| live.contains(&id), &|_| Uuid::ZERO);
             assert_eq!(describe(record), expected, "{leader} {isr:?} {eligible:?} -> {new_isr:?}, live {live:?}");
         }

@@ -189,9 +189,7 @@ impl Leadership {
 
     /// Whether an in-sync replica is no longer caught up.
     pub fn has_lagging_replica(&self, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
-        self.followers
-            .iter()
-            .any(|(id, follower)| self.isr.contains(id) && !follower.is_caught_up(leader_end, conditions))
+        self.isr.iter().any(|&id| self.is_lagging(id, leader_end, conditions))
     }
 
     /// Records a follower's log start offset. Returns whether that has changed.
@@ -236,13 +234,16 @@ impl Leadership {
     /// Removes the followers that are no longer caught up from the in-sync replicas. Returns whether the controller has
     /// to confirm a change.
     pub fn maybe_shrink_isr(&mut self, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
-        let is_lagging =
-            |id: &i32| self.followers.get(id).is_some_and(|follower| !follower.is_caught_up(leader_end, conditions));
-        if self.pending.is_some() || !self.isr.iter().any(is_lagging) {
+        if self.pending.is_some() || !self.has_lagging_replica(leader_end, conditions) {
             return false;
         }
-        self.pending = Some(self.with_broker_epochs(self.isr.iter().copied().filter(|id| !is_lagging(id))));
+        let remaining = self.isr.iter().copied().filter(|&id| !self.is_lagging(id, leader_end, conditions));
+        self.pending = Some(self.with_broker_epochs(remaining));
         true
+    }
+
+    fn is_lagging(&self, replica: i32, leader_end: i64, conditions: &IsrContext<'_>) -> bool {
+        self.followers.get(&replica).is_some_and(|follower| !follower.is_caught_up(leader_end, conditions))
     }
 
     fn with_broker_epochs(&self, replicas: impl Iterator<Item = i32>) -> BTreeMap<i32, i64> {

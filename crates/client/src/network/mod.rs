@@ -9,8 +9,11 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use core::time::Duration;
 use shore_base::{ConnId, Instant, Random};
-use shore_wire::frame::{Frame, decode_response, encode_request, response_correlation_id};
-use shore_wire::messages::{KafkaRequest, KafkaResponse};
+use shore_wire::frame::{
+    Frame, MAX_STRING_BYTES, decode_request, decode_request_head, decode_response, encode_request,
+    response_correlation_id,
+};
+use shore_wire::messages::{KafkaRequest, KafkaResponse, ProduceRequest};
 
 use crate::cluster::Cluster;
 use crate::config::{Backoff, ClientConfig};
@@ -194,6 +197,7 @@ impl<T> Network<T> {
         timeout: Duration,
     ) -> Result<(), ClientError> {
         let frame = self.encode(version, request)?;
+        check_limits::<M>(&frame, version)?;
         self.enqueue::<M>(now, target, version, frame, RequestKind::Client(purpose), timeout);
         Ok(())
     }
@@ -296,7 +300,7 @@ impl<T> Network<T> {
 
     fn encode<M: KafkaRequest>(&self, version: i16, request: &M) -> Result<Frame, ClientError> {
         encode_request(self.next_correlation, Some(&self.config.client_id), version, request)
-            .map_err(|error| ClientError::BadResponse(format!("cannot encode a request: {error}")))
+            .map_err(|error| ClientError::BadRequest(error.to_string()))
     }
 
     fn enqueue<M: KafkaRequest>(
@@ -460,6 +464,16 @@ impl<T> Connection<T> {
     fn is_ready(&self) -> bool {
         matches!(self.state, ConnState::Ready { .. })
     }
+}
+
+/// Fails if a broker could not read the request. It would close the connection, and the client would retry for ever.
+fn check_limits<M: KafkaRequest>(frame: &Frame, version: i16) -> Result<(), ClientError> {
+    // The size of a Produce request comes from its records, which are too many to read twice.
+    if frame.len() <= MAX_STRING_BYTES || M::API_KEY == ProduceRequest::API_KEY {
+        return Ok(());
+    }
+    let decoded = decode_request_head(&frame.body()).and_then(|(_, body)| decode_request::<M>(body, version));
+    decoded.map(drop).map_err(|error| ClientError::BadRequest(error.to_string()))
 }
 
 /// Decodes the body of a response.

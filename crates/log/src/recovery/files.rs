@@ -136,8 +136,9 @@ impl Recovery {
             }
         }
         let last = self.log.segments.len() - 1;
+        let is_compacted = self.log.config.cleanup_policy.compact;
         for (index, segment) in self.log.segments[..last].iter().enumerate() {
-            if self.log.config.cleanup_policy.compact && segment.size > 0 {
+            if is_compacted && segment.size > 0 {
                 let file = FileKind::Log.file(dir, segment.base_offset);
                 reads.push((
                     SmallRead::FirstHeader { segment: index },
@@ -146,7 +147,7 @@ impl Recovery {
             }
             if let Indexes::OnDisk { offsets_len, times_len } = segment.indexes {
                 let len = OffsetEntry::LEN as u64;
-                if let Some(position) = offsets_len.checked_sub(len) {
+                if let Some(position) = offsets_len.checked_sub(len).filter(|_| !is_compacted) {
                     let file = FileKind::Index.file(dir, segment.base_offset);
                     reads.push((SmallRead::LastOffsetEntry { segment: index }, ReadRange { file, position, len }));
                 }

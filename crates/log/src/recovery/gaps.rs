@@ -89,11 +89,20 @@ impl Recovery {
         None
     }
 
+    /// Ignores a checkpointed start offset that would hide records. A deletion updates the leader epochs before the
+    /// checkpoint, so no epoch begins before a correct start offset.
+    pub(super) fn check_start_offset(&mut self) {
+        let first_epoch = self.log.epochs.entries().first().filter(|_| self.is_start_checkpointed);
+        if let Some(&(_, start)) = first_epoch.filter(|(_, start)| *start < self.start_offset) {
+            self.report.ignored_start_offset = Some(std::mem::replace(&mut self.start_offset, start));
+        }
+    }
+
     /// Returns the offset at which the log should start. Retention updates the leader epochs before it deletes
     /// segments, so an epoch before the first segment means that another program has deleted segments.
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
-        let is_known = self.expected.was_closed && !self.log.config.cleanup_policy.compact;
+        let is_known = self.is_start_checkpointed && !self.log.config.cleanup_policy.compact;
         let first_epoch = self.log.epochs.entries().first().filter(|_| is_known);
         let start = first_epoch.map_or(first, |&(_, start)| start.min(first)).max(self.start_offset);
         if start < first {

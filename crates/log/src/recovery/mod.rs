@@ -41,6 +41,8 @@ pub struct Recovery {
     stage: Stage,
     /// Records before this offset were deleted.
     start_offset: i64,
+    /// Whether `start_offset` comes from a file, which may be wrong.
+    is_start_checkpointed: bool,
     /// Recovery truncates the log at the first batch that contains this offset or a later one.
     limit: i64,
     /// Files that the ops of this recovery will rename, as a map from final name to current name.
@@ -86,7 +88,9 @@ pub struct RecoveryReport {
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum and was kept.
     pub damaged_batch: Option<i64>,
-    /// A checkpointed start offset that lies beyond the end of the log.
+    /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
+    pub kept_damaged_bytes: bool,
+    /// A checkpointed start offset that the leader epochs contradict.
     pub ignored_start_offset: Option<i64>,
 }
 
@@ -115,6 +119,12 @@ enum Stage {
         position: u64,
         len: u64,
     },
+    /// Loading the rest of a segment, from an unreadable batch on.
+    Remainder {
+        segment: usize,
+        position: u64,
+        len: u64,
+    },
     Done,
 }
 
@@ -122,7 +132,7 @@ impl Recovery {
     /// Starts the recovery of the log in `dir`, which contains `files`. `start_offset` comes from the
     /// `log-start-offset-checkpoint` of the disk.
     pub fn start(dir: FileName, config: LogConfig, start_offset: i64, files: &[FileEntry], now: WallTime) -> Self {
-        Self::truncate(dir, config, start_offset..i64::MAX, files, now)
+        Self { is_start_checkpointed: true, ..Self::truncate(dir, config, start_offset..i64::MAX, files, now) }
     }
 
     /// Like [`Recovery::start`], but also removes all batches that reach the end of `offsets`. If the log begins after
@@ -135,6 +145,7 @@ impl Recovery {
             now,
             stage: Stage::Swaps(Box::new(Swaps::new(&log_files))),
             start_offset: offsets.start,
+            is_start_checkpointed: false,
             limit: offsets.end,
             current_names: BTreeMap::new(),
             snapshots: Vec::new(),
@@ -204,7 +215,7 @@ impl Recovery {
             Stage::SmallReads(reads) => reads.iter().map(|(_, range)| range.clone()).collect(),
             Stage::Tails(tails) => tails.iter().map(|tail| self.tail_read(tail)).collect(),
             Stage::Snapshot(range) => vec![range.clone()],
-            Stage::Scan { segment, position, len } => {
+            Stage::Scan { segment, position, len } | Stage::Remainder { segment, position, len } => {
                 let file = self.log.segments[*segment].log.clone();
                 vec![ReadRange { file, position: *position, len: *len }]
             }
@@ -227,6 +238,7 @@ impl Recovery {
                 if !self.has_valid_epochs {
                     self.rescan_from = i64::MIN;
                 }
+                self.check_start_offset();
                 self.search_tails(self.start_tails());
             }
             Stage::Tails(tails) => {
@@ -247,6 +259,9 @@ impl Recovery {
             Stage::Scan { segment, position, len } => {
                 self.scan(segment, position, len, bytes.into_iter().next().unwrap_or_default());
             }
+            Stage::Remainder { segment, position, .. } => {
+                self.remove_remainder(segment, position, bytes.into_iter().next().unwrap_or_default());
+            }
             Stage::Done => {}
         }
     }
@@ -254,10 +269,6 @@ impl Recovery {
     /// Returns the opened log. All of its records are durable. Its ops repair the files if necessary.
     pub fn finish(mut self) -> (Log, RecoveryReport) {
         debug_assert!(self.next_reads().is_empty(), "there is more to load");
-        // Only a power loss can take the records before a start offset that was stored. Otherwise the offset is wrong.
-        if self.expected.was_closed && self.start_offset > self.log.active().end_offset && self.log.size_bytes() > 0 {
-            self.report.ignored_start_offset = Some(std::mem::take(&mut self.start_offset));
-        }
         let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();

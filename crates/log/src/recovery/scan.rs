@@ -126,7 +126,7 @@ impl Recovery {
             let Some((batch, after)) = rest.split_at_checked(size) else {
                 // The loaded bytes end within the batch. Load the whole batch if the file has it.
                 if (bytes.len() as u64) < len || position + size as u64 > self.log_len(index) {
-                    return self.truncate_at(index, position);
+                    return self.load_remainder(index, position);
                 }
                 self.report.scanned_bytes += bytes.len() as u64 - (end - position);
                 self.stage = Stage::Scan { segment: index, position, len: (size as u64).max(SCAN_BYTES) };
@@ -183,6 +183,33 @@ impl Recovery {
 
     fn truncate_at_invalid_batch(&mut self, index: usize, position: u64) {
         self.has_invalid_tail = true;
+        self.load_remainder(index, position);
+    }
+
+    /// Prepares to end the log at an unreadable batch.
+    fn load_remainder(&mut self, index: usize, position: u64) {
+        if self.is_truncation() {
+            return self.truncate_at(index, position);
+        }
+        self.stage = Stage::Remainder { segment: index, position, len: self.log_len(index) - position };
+    }
+
+    /// Ends the log at the unreadable batch with which `bytes` begin. If valid batches follow it, the cause is damage
+    /// rather than an interrupted write. They may be the only copy of their records, so they move to other files.
+    pub(super) fn remove_remainder(&mut self, index: usize, position: u64, bytes: Bytes) {
+        let end_offset = self.log.segments[index].end_offset;
+        let damaged = |offset: i64| self.log.dir.join(&format!("{offset:020}.damaged"));
+        let later = self.log.segments[index + 1..].iter().filter(|later| self.sizes[&later.base_offset].log > Some(0));
+        let mut ops: Vec<StoreOp> =
+            later.map(|later| StoreOp::Rename { from: later.log.clone(), to: damaged(later.base_offset) }).collect();
+        if (1..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], end_offset)) {
+            ops.push(StoreOp::Replace { file: damaged(end_offset), bytes });
+        }
+        if !ops.is_empty() {
+            self.has_invalid_tail = true;
+            self.report.kept_damaged_bytes = true;
+            self.log.ops.append(&mut ops);
+        }
         self.truncate_at(index, position);
     }
 
@@ -250,4 +277,12 @@ impl Recovery {
         self.log.bytes_since_checkpoint = self.report.scanned_bytes;
         self.stage = Stage::Done;
     }
+}
+
+fn starts_with_valid_batch(bytes: &[u8], min_offset: i64) -> bool {
+    let header = bytes.first_chunk().and_then(BatchHeader::parse);
+    // Offsets within a segment differ by less than 2^31. This rules out most positions without a checksum.
+    let header = header.filter(|header| header.base_offset - min_offset <= i32::MAX.into());
+    let batch = header.and_then(|header| bytes.get(..header.size as usize));
+    batch.is_some_and(|batch| validate::read_stored_batch(batch, min_offset).is_some())
 }

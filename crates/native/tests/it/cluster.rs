@@ -60,6 +60,8 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
     assert_eq!(client.produce("orders", 0, b"after"), 1);
     assert_eq!(cluster.stop().0, Some(0));
 
+    // A broker whose folder is lost still belongs to the cluster.
+    std::fs::remove_dir_all(format!("{}/n{leader}", directory.as_str())).unwrap();
     let cluster = Broker::start(&["--data", directory.as_str()]);
     assert_eq!(brokers(&cluster), [1, 2, 3]);
     let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);

@@ -11,7 +11,7 @@ use crate::replication::Cluster;
 type Damage = fn(&MemoryStore, &[FileName]) -> StoreOp;
 
 /// What happens to the files, and a part of the line that the broker logs about it.
-const CASES: [(&str, Damage, &str); 13] = [
+const CASES: [(&str, Damage, &str); 15] = [
     ("no first segment", |_, segments| delete(&segments[0]), "the offsets 0 to"),
     ("no second segment", |_, segments| delete(&segments[1]), "are missing"),
     ("no last segment", |_, segments| delete(&segments[2]), "to 299 are missing"),
@@ -27,6 +27,8 @@ const CASES: [(&str, Damage, &str); 13] = [
         |files, segments| flip(files, &segments[2], |bytes| bytes.len() - 9),
         "to 299 are missing",
     ),
+    ("a changed length", |files, segments| flip(files, &segments[2], |_| 8), "has a wrong checksum or header"),
+    ("a wrong start offset", |_, _| replace_start_offset(100), ""),
     ("no partition", |_, segments| delete_ancestor(&segments[0], 3), "the offsets 0 to 299 are missing"),
     ("a new disk", |_, segments| delete_ancestor(&segments[0], 1), ""),
 ];
@@ -51,6 +53,45 @@ fn a_damaged_replica_is_fetched_again() {
             assert!(logged.is_empty() || reports.any(|line| line.contains(logged)), "{context}");
         }
     }
+}
+
+/// No replica is known to be complete after this crash, and a missing end looks like a power loss.
+#[test]
+fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {
+    // The broker that registers last becomes the last known leader.
+    for started in [[1, 2, 3], [3, 2, 1]] {
+        for (name, damage, _) in CASES {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            let complete = records(&cluster, 1);
+            [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+            change_files(&mut cluster, damage);
+            cluster.act("start-node node=101");
+            for node in started {
+                cluster.act(&format!("start-node node={node}"));
+                cluster.advance(1);
+            }
+            cluster.advance(15);
+            cluster.act("add-consumer name=books group=readers topics=t");
+            cluster.advance(15);
+            let context = format!("{name}, started {started:?}: {}", cluster.log.join("\n"));
+            assert_eq!(cluster.consumed().len(), 300, "{context}");
+            assert!((1..=3).all(|node| records(&cluster, node) == complete), "{context}");
+        }
+    }
+}
+
+#[test]
+fn the_only_replica_keeps_the_batches_after_a_damaged_length() {
+    let mut cluster = cluster_with_records(&[1]);
+    cluster.act("kill-node node=1");
+    let size = records(&cluster, 1).len();
+    change_files(&mut cluster, |files, segments| flip(files, &segments[2], |_| 8));
+    cluster.act("start-node node=1");
+    cluster.advance(15);
+    let files = cluster.world.files_of(NodeId(1)).unwrap().list(&"n1/d0/t-0".into());
+    let kept = files.iter().find(|entry| entry.file.as_str().ends_with(".damaged")).expect("a copy");
+    assert_eq!(records(&cluster, 1).len() + kept.len as usize, size);
+    assert!(cluster.log.iter().any(|line| line.contains("end with .damaged")), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -86,14 +127,10 @@ fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
 }
 
 #[test]
-fn a_start_offset_beyond_the_end_of_a_closed_log_deletes_nothing() {
+fn a_start_offset_beyond_the_end_of_a_log_deletes_nothing() {
     let mut cluster = cluster_with_records(&[1]);
     let complete = records(&cluster, 1);
-    let file = |_: &MemoryStore, _: &[FileName]| StoreOp::Replace {
-        file: "n1/d0/log-start-offset-checkpoint".into(),
-        bytes: "0\n1\nt 0 900\n".into(),
-    };
-    restart_with_damage(&mut cluster, &[1], file);
+    restart_with_damage(&mut cluster, &[1], |_, _| replace_start_offset(900));
     assert!(records(&cluster, 1) == complete, "{:#?}", cluster.log);
     assert!(cluster.log.iter().any(|line| line.contains("ignoring the checkpointed start offset 900")));
 }
@@ -130,11 +167,15 @@ fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
         cluster.act(&format!("stop-node node={node}"));
         cluster.advance(3);
     }
-    let files = cluster.world.files_of(NodeId(1)).unwrap();
-    cluster.world.change_files(NodeId(1), damage(files, &segments(files, 1))).unwrap();
+    change_files(cluster, damage);
     cluster.act("start-node node=1");
     cluster.advance(3);
     stopped.iter().filter(|&&node| node != 1).for_each(|node| cluster.act(&format!("start-node node={node}")));
+}
+
+fn change_files(cluster: &mut Cluster, damage: Damage) {
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    cluster.world.change_files(NodeId(1), damage(files, &segments(files, 1))).unwrap();
 }
 
 fn segments(files: &MemoryStore, node: i32) -> Vec<FileName> {
@@ -161,6 +202,10 @@ fn delete_ancestor(file: &FileName, parts: usize) -> StoreOp {
     StoreOp::DeleteDirectory {
         directory: FileName::new(file.as_str().split('/').take(parts).collect::<Vec<_>>().join("/")),
     }
+}
+
+fn replace_start_offset(offset: i64) -> StoreOp {
+    StoreOp::Replace { file: "n1/d0/log-start-offset-checkpoint".into(), bytes: format!("0\n1\nt 0 {offset}\n").into() }
 }
 
 const OTHER_ID: &str = "BQUFBQUFBQUFBQUFBQUFBQ";

@@ -1,0 +1,113 @@
+//! Chooses a leader when no replica is known to have all committed records, as after a crash of all brokers.
+//!
+//! Apache Kafka elects the last leader. If that one has lost records, the other replicas delete them too. This
+//! controller also waits for the last leader, but then compares the logs of all running replicas, as KIP-966 proposes.
+
+use std::cmp::Reverse;
+
+use crate::log_ends::LogEnd;
+
+/// What the controller knows about a replica.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate {
+    pub broker: i32,
+    pub is_live: bool,
+    /// The broker has a new disk, so the replica has no records.
+    pub is_replaced: bool,
+    pub report: Report,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Report {
+    Known(LogEnd),
+    /// The broker runs, and will report when it has opened the log.
+    Pending,
+    /// The broker is down, or it is a broker of Apache Kafka.
+    Unavailable,
+}
+
+/// Returns the replica to elect, or `None` if the election has to wait. `candidates` are in order of preference. An
+/// unclean election does not wait for better replicas, so it passes `can_wait = false`.
+pub(super) fn best_replica(candidates: &[Candidate], last_leader: i32, can_wait: bool) -> Option<i32> {
+    let baseline = baseline(candidates, last_leader)?;
+    if candidates.len() == 1 || baseline.report == Report::Unavailable {
+        return Some(baseline.broker);
+    }
+    let is_pending = |candidate: &Candidate| candidate.report == Report::Pending;
+    let best = longest_log(candidates).filter(|best| best.is_live && !candidates.iter().any(is_pending));
+    best.or((!can_wait).then_some(baseline)).map(|candidate| candidate.broker)
+}
+
+/// The live replica that the others are compared with. Unless it has lost records, the last leader has the most. If its
+/// disk is new, any replica with an old disk is better.
+fn baseline(candidates: &[Candidate], last_leader: i32) -> Option<&Candidate> {
+    let has_old_disks = candidates.iter().any(|candidate| !candidate.is_replaced);
+    let mut useful = candidates.iter().filter(|candidate| !(candidate.is_replaced && has_old_disks));
+    match useful.clone().find(|candidate| candidate.broker == last_leader) {
+        Some(last) => Some(last).filter(|last| last.is_live),
+        None => useful.find(|candidate| candidate.is_live),
+    }
+}
+
+/// As in Raft, a log with a later leader epoch has all committed records of a log with an earlier one.
+fn longest_log(candidates: &[Candidate]) -> Option<&Candidate> {
+    let reported = candidates.iter().enumerate().filter_map(|(index, candidate)| match candidate.report {
+        Report::Known(end) => Some((index, end)),
+        Report::Pending | Report::Unavailable => None,
+    });
+    let latest_epoch = reported.clone().map(|(_, end)| end.last_epoch).max()?;
+    let (index, _) = reported.max_by_key(|&(index, end)| {
+        // Retention may have deleted all records of a complete log.
+        let epoch = if end.last_epoch < 0 { latest_epoch } else { end.last_epoch };
+        (epoch, end.offset, !end.is_damaged, candidates[index].is_live, Reverse(index))
+    })?;
+    Some(&candidates[index])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Parses `EPOCH:OFFSET`, `pending`, `kafka` or `down`, followed by any of `damaged`, `fenced` and `replaced`.
+    fn candidate(broker: i32, text: &str) -> Candidate {
+        let first = text.split(' ').next().unwrap();
+        let report = match first.split_once(':') {
+            Some((epoch, offset)) => Report::Known(LogEnd {
+                leader_epoch: 9,
+                last_epoch: epoch.parse().unwrap(),
+                offset: offset.parse().unwrap(),
+                is_damaged: text.contains("damaged"),
+            }),
+            None if first == "pending" => Report::Pending,
+            None => Report::Unavailable,
+        };
+        let is_live = first != "down" && !text.contains("fenced");
+        Candidate { broker, is_live, is_replaced: text.contains("replaced"), report }
+    }
+
+    #[test]
+    fn the_longest_log_of_the_latest_epoch_is_elected() {
+        // Brokers 1 to 3, of which 3 was the last leader; the result of a clean and of an unclean election.
+        let cases = [
+            (["2:50", "2:50", "2:50"], Some(1), Some(1)),
+            (["2:40", "2:50", "2:45"], Some(2), Some(2)),
+            (["1:60", "1:60", "2:50"], Some(3), Some(3)),
+            (["2:40", "-1:50", "2:45"], Some(2), Some(2)),
+            (["2:50 damaged", "2:50", "2:50"], Some(2), Some(2)),
+            (["2:50 fenced", "2:50", "2:50"], Some(2), Some(2)),
+            (["2:60 fenced", "2:50", "2:50"], None, Some(3)),
+            (["pending fenced", "2:50", "2:40"], None, Some(3)),
+            (["down", "kafka", "2:40"], Some(3), Some(3)),
+            (["2:50", "pending", "kafka"], Some(3), Some(3)),
+            (["2:50", "2:50", "down"], None, None),
+            (["down", "down", "-1:0 replaced"], None, None),
+            (["down", "2:40", "down replaced"], Some(2), Some(2)),
+            (["down replaced", "down replaced", "-1:0 replaced"], Some(3), Some(3)),
+        ];
+        for (texts, clean, unclean) in cases {
+            let candidates: Vec<Candidate> = (1..).zip(texts).map(|(broker, text)| candidate(broker, text)).collect();
+            let elected = [true, false].map(|can_wait| best_replica(&candidates, 3, can_wait));
+            assert_eq!(elected, [clean, unclean], "{texts:?}");
+        }
+    }
+}
