@@ -10,6 +10,8 @@ pub(crate) struct Damage {
     from: Option<i64>,
     /// Offsets whose records were missing when the log was opened.
     gaps: Vec<Range<i64>>,
+    /// From this offset on, the offsets or the leader epochs of the batches may be wrong. No checksum covers them.
+    untrusted_from: Option<i64>,
 }
 
 impl Log {
@@ -21,6 +23,21 @@ impl Log {
     /// The offsets whose records are missing, although nothing has deleted them. Reads skip them.
     pub fn gaps(&self) -> &[Range<i64>] {
         &self.damage.gaps
+    }
+
+    /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
+    pub fn trusted_end(&self) -> i64 {
+        self.damage.untrusted_from.map_or(self.durable_end, |from| from.min(self.durable_end))
+    }
+
+    /// Records that the offsets or the leader epochs from `offset` on may be wrong. Returns whether this is new.
+    pub fn mark_untrusted(&mut self, offset: i64) -> bool {
+        let is_new = self.damage.untrusted_from.is_none_or(|from| offset < from);
+        if is_new {
+            self.damage.untrusted_from = Some(offset);
+            self.mark_damaged(offset);
+        }
+        is_new
     }
 
     /// Records that a read at `offset` has found an invalid batch. Returns whether this damage is new.

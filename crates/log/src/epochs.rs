@@ -36,8 +36,13 @@ impl EpochCache {
     }
 
     pub fn epoch_at(&self, offset: i64) -> Option<i32> {
+        self.entry_at(offset).map(|(epoch, _)| epoch)
+    }
+
+    /// The epoch of an offset, and the offset at which it began.
+    pub fn entry_at(&self, offset: i64) -> Option<(i32, i64)> {
         let after = self.entries.partition_point(|&(_, start)| start <= offset);
-        after.checked_sub(1).map(|index| self.entries[index].0)
+        after.checked_sub(1).map(|index| self.entries[index])
     }
 
     /// Returns the largest known epoch that is not above `epoch`, and its end offset. `log_end` is the end offset of

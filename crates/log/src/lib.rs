@@ -30,7 +30,7 @@ pub use clean::{CleanError, CleanStep, CleanableRange, Cleaned, Cleaning, MapLim
 pub use config::{CleanupPolicy, Compression, LogConfig};
 pub use epochs::{EpochCache, UNDEFINED_EPOCH};
 pub use header::BatchHeader;
-pub use log::Log;
+pub use log::{EPOCHS_FILE, Log};
 pub use producers::{BatchMetadata, EndMarker, ProducerEntry, ProducerError, ProducerStates};
 pub use read::{Lookup, Read, ReadError, SegmentInfo, TimestampOffset};
 pub use recovery::{Expected, Recovery, RecoveryReport};

@@ -86,7 +86,7 @@ impl Undo {
     }
 }
 
-pub(crate) const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
+pub const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 pub(crate) const METADATA_FILE: &str = "partition.metadata";
 pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 

@@ -158,7 +158,7 @@ impl Broker {
     fn leaderless_log_ends(&self) -> LogEnds {
         let leaderless = self.replicas.iter().filter(|partition| partition.is_replicated && partition.leader_id < 0);
         let log_end = |partition: &Partition| {
-            let offset = partition.log.durable_end();
+            let offset = partition.log.trusted_end();
             let last_epoch = partition.log.epoch_at(offset - 1).unwrap_or(-1);
             let is_damaged = partition.log.damaged_from().is_some();
             (partition.id, LogEnd { leader_epoch: partition.leader_epoch, last_epoch, offset, is_damaged })

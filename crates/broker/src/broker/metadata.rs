@@ -11,6 +11,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
 
+use super::repair::untrusted_batches;
 use super::{Broker, BrokerOutput, LoadFor, Parked, Timer};
 use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{log_config, topic_config, topic_value};
@@ -270,7 +271,7 @@ impl Broker {
             let high_watermark = self.replicas.recorded_high_watermark(log.directory().base_name());
             let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
             let batch = report.damaged_batch.map(|offset| format!("the batch at offset {offset} has a wrong checksum"));
-            let problems: Vec<String> = gaps.chain(batch).collect();
+            let problems: Vec<String> = gaps.chain(batch).chain(report.untrusted_from.map(untrusted_batches)).collect();
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
             problems.iter().for_each(|problem| self.log_damage(id, problem));
             self.check_epochs(id);

@@ -54,8 +54,11 @@ impl Broker {
     pub(super) fn check_epochs(&mut self, id: PartitionId) {
         let Some(record) = self.image.partition(id.topic, id.partition) else { return };
         let epochs = self.replicas.get(id).map_or(&[][..], |partition| partition.log.epochs());
-        if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch) {
-            self.report_damage(id, offset);
+        if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch)
+            && self.replicas.get_mut_in_memory(id).is_some_and(|partition| partition.log.mark_untrusted(offset))
+        {
+            self.log_damage(id, &untrusted_batches(offset));
+            self.check_replica(id);
         }
     }
 
@@ -136,6 +139,10 @@ impl Broker {
         self.repairs.is_assigning = false;
         self.set_timer(self.now + BACKOFF, Timer::Repair);
     }
+}
+
+pub(super) fn untrusted_batches(offset: i64) -> String {
+    format!("from offset {offset} on, a batch header or leader-epoch-checkpoint has a wrong offset or leader epoch")
 }
 
 /// Adds a partition to the request. The partitions of a topic must be added one after the other.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use shore_base::{Instant, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
-use shore_log::{Expected, Log, LogConfig, Read, Recovery};
+use shore_log::{EPOCHS_FILE, Expected, Log, LogConfig, Read, Recovery};
 use shore_wire::batch::batches;
 use shore_wire::records::metadata::MetadataRecord;
 
@@ -83,7 +83,10 @@ impl MetadataRecovery {
     }
 
     fn recover_log(&self) -> Stage {
-        let recovery = Recovery::truncate(self.directory.clone(), log_config(), 0..self.end, &self.files, self.wall);
+        // A wrong epoch could win an election. The checkpoint cannot be verified, so it is rebuilt from the batches.
+        let files: Vec<FileEntry> =
+            self.files.iter().filter(|entry| entry.file.base_name() != EPOCHS_FILE).cloned().collect();
+        let recovery = Recovery::truncate(self.directory.clone(), log_config(), 0..self.end, &files, self.wall);
         Stage::Recovering(Box::new(recovery))
     }
 
@@ -205,7 +208,7 @@ fn is_segment(file: &FileName) -> bool {
 
 fn damage(log: &Log, offset: i64) -> String {
     format!(
-        "{} is damaged at offset {offset}; restore it, or empty the node's directory if other nodes have its data",
+        "{} is damaged at offset {offset}; restore this directory, or delete it if a majority of the controllers has an intact copy",
         log.directory()
     )
 }
@@ -250,7 +253,11 @@ impl MetadataReplay {
                 Ok(Read::Ready { .. }) | Err(_) => return Err(damage(log, self.next_offset)),
             };
             for batch in batches(&bytes).map_while(Result::ok) {
-                if batch.base_offset() != self.next_offset {
+                // The checksum covers neither the offset nor the epoch. Each epoch begins with a control batch.
+                let may_begin_epoch = self.next_offset == 0 || batch.is_control();
+                let has_valid_epoch = batch.leader_epoch() == self.last_epoch
+                    || (may_begin_epoch && batch.leader_epoch() > self.last_epoch);
+                if batch.base_offset() != self.next_offset || !has_valid_epoch {
                     return Err(damage(log, self.next_offset));
                 }
                 self.next_offset = batch.next_offset();

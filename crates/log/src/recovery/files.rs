@@ -147,7 +147,7 @@ impl Recovery {
             }
             if let Indexes::OnDisk { offsets_len, times_len } = segment.indexes {
                 let len = OffsetEntry::LEN as u64;
-                if let Some(position) = offsets_len.checked_sub(len).filter(|_| !is_compacted) {
+                if let Some(position) = offsets_len.checked_sub(len) {
                     let file = FileKind::Index.file(dir, segment.base_offset);
                     reads.push((SmallRead::LastOffsetEntry { segment: index }, ReadRange { file, position, len }));
                 }
@@ -174,10 +174,8 @@ impl Recovery {
     pub(super) fn add_small_read(&mut self, kind: SmallRead, bytes: Bytes) {
         match kind {
             SmallRead::Epochs => {
-                if let Some(epochs) = EpochCache::decode(&bytes) {
-                    self.log.epochs = epochs;
-                    self.has_valid_epochs = true;
-                }
+                self.checkpointed_epochs = EpochCache::decode(&bytes);
+                self.log.epochs = self.checkpointed_epochs.clone().unwrap_or_default();
             }
             SmallRead::Metadata => self.log.topic_id = parse_topic_id(&bytes),
             SmallRead::LastTimeEntry { segment } => {

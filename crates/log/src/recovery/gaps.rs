@@ -1,4 +1,5 @@
-//! Finds records that are missing from a log: between its segments, before the first one, and after the last one.
+//! Finds records that are missing from a log: between its segments, before the first one, and after the last one. Also
+//! finds wrong offsets and leader epochs.
 
 use bytes::Bytes;
 use shore_wire::batch::BATCH_HEADER;
@@ -89,6 +90,20 @@ impl Recovery {
         None
     }
 
+    /// Checks the header fields that the checksum does not cover. If they were too high, this log would look more
+    /// complete than the other replicas.
+    pub(super) fn check_offset_and_epoch(&mut self, header: &BatchHeader, expected_offset: i64) {
+        let may_jump = self.log.config.cleanup_policy.compact || header.base_offset <= self.expected.cleaned_to;
+        let entry = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.entry_at(header.base_offset));
+        let from = match entry {
+            Some((epoch, start)) if (0..epoch).contains(&header.leader_epoch) => start,
+            Some((epoch, _)) if header.leader_epoch > epoch => expected_offset,
+            _ if header.base_offset > expected_offset && !may_jump => expected_offset,
+            _ => return,
+        };
+        self.report.untrusted_from = Some(self.report.untrusted_from.map_or(from, |known| known.min(from)));
+    }
+
     /// Ignores a checkpointed start offset that would hide records. A deletion updates the leader epochs before the
     /// checkpoint, so no epoch begins before a correct start offset.
     pub(super) fn check_start_offset(&mut self) {
@@ -102,11 +117,10 @@ impl Recovery {
     /// segments, so an epoch before the first segment means that another program has deleted segments.
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
-        let is_known = self.is_start_checkpointed && !self.log.config.cleanup_policy.compact;
-        let first_epoch = self.log.epochs.entries().first().filter(|_| is_known);
+        let first_epoch = self.log.epochs.entries().first().filter(|_| self.is_start_checkpointed);
         let start = first_epoch.map_or(first, |&(_, start)| start.min(first)).max(self.start_offset);
         if start < first {
-            self.gaps.push(start..first);
+            self.log.add_gap(start..first);
         }
         start
     }
@@ -129,6 +143,15 @@ impl Recovery {
 
     /// Passes the gaps that compaction and deletions do not explain to the log.
     pub(super) fn report_gaps(&mut self) {
+        if self.log.config.cleanup_policy.compact {
+            // Only its index shows that a compacted segment was longer.
+            let closed = self.log.segments.iter().enumerate().take(self.log.segments.len() - 1);
+            let short = closed.filter(|(index, segment)| {
+                self.last_index_entries.get(index).is_some_and(|entry| u64::from(entry.position) >= segment.size.max(1))
+            });
+            let gaps: Vec<_> = short.map(|(_, segment)| segment.base_offset..segment.end_offset).collect();
+            gaps.into_iter().for_each(|gap| self.log.add_gap(gap));
+        }
         let (from, end) = (self.log.start_offset.max(self.expected.cleaned_to), self.log.end_offset);
         for gap in self.gaps.drain(..).filter(|gap| from < gap.end && gap.end <= end) {
             self.log.add_gap(gap);

@@ -21,6 +21,7 @@ use bytes::Bytes;
 use shore_base::WallTime;
 
 use crate::config::LogConfig;
+use crate::epochs::EpochCache;
 use crate::index::OffsetEntry;
 use crate::log::Log;
 use crate::producers::ProducerStates;
@@ -58,7 +59,8 @@ pub struct Recovery {
     replay_from: i64,
     /// The transaction index files by base offset: their bytes and their valid entries.
     aborted: BTreeMap<i64, (Bytes, TxnIndex)>,
-    has_valid_epochs: bool,
+    /// The contents of `leader-epoch-checkpoint`, if it is valid.
+    checkpointed_epochs: Option<EpochCache>,
     /// The index files of the active segment and the header of its first batch.
     active_offset_index: Option<Bytes>,
     active_time_index: Option<Bytes>,
@@ -88,6 +90,8 @@ pub struct RecoveryReport {
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum and was kept.
     pub damaged_batch: Option<i64>,
+    /// From this offset on, the offsets of the batches jump, or their leader epochs contradict the checkpoint.
+    pub untrusted_from: Option<i64>,
     /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
     pub kept_damaged_bytes: bool,
     /// A checkpointed start offset that the leader epochs contradict.
@@ -153,7 +157,7 @@ impl Recovery {
             rescan_from: i64::MAX,
             replay_from: offsets.end,
             aborted: BTreeMap::new(),
-            has_valid_epochs: false,
+            checkpointed_epochs: None,
             active_offset_index: None,
             active_time_index: None,
             active_first_header: None,
@@ -235,7 +239,7 @@ impl Recovery {
                 for ((kind, _), bytes) in reads.into_iter().zip(bytes) {
                     self.add_small_read(kind, bytes);
                 }
-                if !self.has_valid_epochs {
+                if self.checkpointed_epochs.is_none() {
                     self.rescan_from = i64::MIN;
                 }
                 self.check_start_offset();
@@ -273,6 +277,7 @@ impl Recovery {
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();
             self.report.damaged_batch = None;
+            self.report.untrusted_from = None;
         }
         self.log.end_offset = self.log.active().end_offset;
         self.log.start_offset = self.expected_start();
@@ -281,13 +286,17 @@ impl Recovery {
         if let Some(offset) = self.report.damaged_batch {
             self.log.mark_damaged(offset);
         }
+        self.report.untrusted_from.take_if(|offset| *offset >= self.log.end_offset);
+        if let Some(offset) = self.report.untrusted_from {
+            self.log.mark_untrusted(offset);
+        }
         self.restore_end();
         let log = &mut self.log;
         log.durable_end = log.end_offset;
         log.high_watermark = log.start_offset;
         let end_changed = log.epochs.truncate_from_end(log.end_offset);
         let start_changed = log.epochs.truncate_from_start(log.start_offset);
-        if end_changed || start_changed || (!self.has_valid_epochs && log.latest_epoch().is_some()) {
+        if end_changed || start_changed || (self.checkpointed_epochs.is_none() && log.latest_epoch().is_some()) {
             log.write_epochs();
         }
         log.producers.expire(self.now.as_millis(), log.config.producer_id_expiration_ms);

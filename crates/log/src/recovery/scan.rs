@@ -154,6 +154,9 @@ impl Recovery {
         let Some((header, marker)) = stored.filter(|(header, _)| segment.relative(header.last_offset).is_some()) else {
             return false;
         };
+        // If the scan began at an index entry, the end of the previous batch is unknown.
+        let is_first = self.scan_start.is_some_and(|(position, _)| position == segment.size);
+        let expected_offset = if is_first { header.base_offset } else { segment.end_offset };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         if self.log.epochs.latest().is_none_or(|latest| latest < header.leader_epoch) {
             self.log.epochs.assign(header.leader_epoch, header.base_offset);
@@ -162,6 +165,7 @@ impl Recovery {
             let (_, aborted) = self.log.producers.append(&header, marker);
             aborted.into_iter().for_each(|aborted| segment.aborted.push(aborted));
         }
+        self.check_offset_and_epoch(&header, expected_offset);
         true
     }
 

@@ -20,7 +20,7 @@ const CASES: [(&str, Damage, &str); 15] = [
     ("a changed header", |files, segments| flip(files, &segments[0], |_| 16), "has a wrong checksum or header"),
     ("a changed offset", |files, segments| flip(files, &segments[0], |_| 2), "has a wrong checksum or header"),
     ("a changed epoch", |files, segments| flip(files, &segments[1], |_| 12), "has a wrong checksum or header"),
-    ("a changed last epoch", |files, segments| flip(files, &segments[2], last_epoch), "has a wrong checksum or header"),
+    ("a changed last epoch", |files, segments| flip(files, &segments[2], last_epoch), "wrong offset or leader epoch"),
     ("another topic id", |_, segments| replace_topic_id(&segments[0]), "the offsets 0 to 299 are missing"),
     (
         "a changed last record",
@@ -77,6 +77,48 @@ fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {
             assert_eq!(cluster.consumed().len(), 300, "{context}");
             assert!((1..=3).all(|node| records(&cluster, node) == complete), "{context}");
         }
+    }
+}
+
+/// No checksum covers offsets and leader epochs, and the election compares them.
+#[test]
+fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
+    let cases: [(&str, Damage); 4] = [
+        ("the last epoch", |files, segments| flip(files, &segments[2], |bytes| last_epoch(bytes) + 2)),
+        ("an earlier epoch", |files, segments| flip(files, &segments[2], |_| 14)),
+        ("the last offset", |files, segments| flip(files, &segments[2], |bytes| last_epoch(bytes) - 7)),
+        ("the checkpoint", |_, _| StoreOp::Replace {
+            file: "n1/d0/t-0/leader-epoch-checkpoint".into(),
+            bytes: "0\n1\n8 0\n".into(),
+        }),
+    ];
+    for (name, damage) in cases {
+        let mut cluster = cluster_with_records(&[2, 3, 1]);
+        cluster.act("kill-node node=1");
+        cluster.advance(15);
+        cluster.act("add-producer name=late topic=t rate=100 limit=100");
+        cluster.advance(5);
+        let complete = records(&cluster, 2);
+        [101, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+        change_files(&mut cluster, damage);
+        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("start-node node={node}")));
+        cluster.advance(30);
+        assert!((1..=3).all(|node| records(&cluster, node) == complete), "{name}: {}", cluster.log.join("\n"));
+    }
+}
+
+#[test]
+fn a_compacted_replica_with_a_missing_or_short_segment_is_fetched_again() {
+    let cases: [Damage; 2] =
+        [|_, segments| delete(&segments[0]), |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 0 }];
+    for damage in cases {
+        let mut cluster = cluster_with_records(&[1, 2, 3]);
+        cluster.act("alter-configs topic=t config.cleanup.policy=compact config.min.compaction.lag.ms=3600000");
+        cluster.advance(2);
+        let complete = records(&cluster, 1);
+        restart_with_damage(&mut cluster, &[1], damage);
+        cluster.advance(15);
+        assert!(records(&cluster, 1) == complete, "{}", cluster.log.join("\n"));
     }
 }
 
