@@ -4,6 +4,7 @@ import { Kafka } from '@upstash/kafka'
 const kafka = new Kafka({ url: 'https://shore', username: 'me', password: '' })
 const consumer = kafka.consumer()
 
+// Run the Upstash writer first. It creates the topic and sends five lines.
 for (let read = 0; read < 5; ) {
   const records = await consumer.consume({
     consumerGroupId: 'group_1',

@@ -1,4 +1,5 @@
 import { Kafka } from '@upstash/kafka'
+import { Kafka as KafkaJS } from 'kafkajs'
 
 // Every address and password lead to the cluster on the stage.
 const kafka = new Kafka({ url: 'https://shore', username: 'me', password: '' })
@@ -12,7 +13,14 @@ const lines = [
   'was sustained gently behind him on the mild morning air.',
 ]
 
-// The service creates no topics. Create ulysses with "New topic" first.
+// The service's client creates no topics, so create it here if it is missing.
+const admin = new KafkaJS({ brokers: ['localhost:9092'] }).admin()
+await admin.connect()
+if (!(await admin.listTopics()).includes('ulysses')) {
+  await admin.createTopics({ topics: [{ topic: 'ulysses' }] })
+}
+await admin.disconnect()
+
 for (const line of lines) {
   const sent = await producer.produce('ulysses', line, { key: 'James Joyce' })
   console.log(`partition ${sent.partition}, offset ${sent.offset}`)

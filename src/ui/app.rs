@@ -27,6 +27,7 @@ use super::stage::Stage;
 use super::time::TimeBar;
 use super::topics::topics;
 use super::url_query::use_selection_in_url;
+use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
 
 /// The name of the cluster's database. All tabs of this site use the same one.
@@ -56,7 +57,7 @@ pub struct PageProps {
 #[component]
 pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(PageState::default);
-    let link = use_memo((), |()| WorkerLink::new(STORE));
+    let link = use_memo((), |()| WorkerLink::for_cluster(STORE, &props.start));
     let motion = use_memo((), |()| Motion::new());
     let navigator = use_navigator().expect("the site has a router");
     let ui = Ui { dispatch: state.dispatcher(), link: (*link).clone() };
@@ -69,7 +70,7 @@ pub fn Page(props: &PageProps) -> Html {
             }
             let link = ui.link.clone();
             start_worker(ui, motion, start.clone(), navigator);
-            move || link.shut_down()
+            move || link.leave()
         });
     }
     {
@@ -99,8 +100,17 @@ pub fn Page(props: &PageProps) -> Html {
         // A new worker starts with internal topics hidden, so send the setting again.
         move |&(show_internal, _)| link.send(&ToWorker::ShowInternal(show_internal))
     });
+    use_effect_with((app.filter.shows_node_requests, app.worker_state == WorkerState::Running), {
+        let link = ui.link.clone();
+        move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
+    });
     let screen = &app.screen;
-    let important = app.events.iter().rev().filter(|event| event.is_important).take(MAX_ANNOUNCED);
+    let welcome = html! {
+        if props.start == Start::Stored && app.worker_state == WorkerState::Running {
+            <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
+        }
+    };
+    let important = app.events.iter().rev().filter(|event| event.is_important()).take(MAX_ANNOUNCED);
     let topics_view = match &props.view {
         PageView::Cluster => None,
         PageView::Topics => Some(None),
@@ -108,18 +118,18 @@ pub fn Page(props: &PageProps) -> Html {
     };
     html! {
         <ContextProvider<Ui> context={ui}>
-            <div class={classes!(screen.clock.paused.then_some("paused"))}>
+            <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored}
                     storage={lesson.is_none().then(|| screen.storage.clone())} />
                 <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
-                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"))} tabindex="-1">
+                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"), (app.tab == Tab::Metrics && topics_view.is_none()).then_some("with-metrics"))} tabindex="-1">
                         if let Some(name) = topics_view {
                             <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, name) }</section>
                         } else {
                             <section key="cluster" class="stage-region" aria-label="Cluster">
                                 <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
-                                    motion={(*motion).clone()} running={app.worker_state == WorkerState::Running && screen.is_ready()} />
+                                    tapes={app.tapes.clone()} jumps={app.jumps} motion={(*motion).clone()} running={app.worker_state == WorkerState::Running && screen.is_ready()} />
                             </section>
                         }
                         if app.worker_state == WorkerState::Running {
@@ -128,7 +138,7 @@ pub fn Page(props: &PageProps) -> Html {
                             <div class="time"></div>
                         }
                         if topics_view.is_none() {
-                            { drawer(app, lesson.clone()) }
+                            { drawer(app, lesson.clone(), welcome) }
                         }
                         <Panel app={Rc::new(app.clone())}>
                             if let (Some(name), Some(text)) = (&lesson, &app.lesson) {
@@ -137,7 +147,7 @@ pub fn Page(props: &PageProps) -> Html {
                         </Panel>
                     </main>
                 } else {
-                    <NotRunning worker_state={app.worker_state.clone()} />
+                    <NotRunning worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored} />
                 }
             </div>
             { dialogs(app) }
@@ -159,6 +169,9 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
     let (link, dispatch) = (ui.link.clone(), ui.dispatch.clone());
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
+    if !ui.link.is_suspended() {
+        report_storage_estimate(Rc::downgrade(&ui.link));
+    }
     ui.link.start(
         start,
         defer_during_clicks(move |mut message| {
@@ -166,6 +179,9 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
             let needs_next_frame = match &mut message {
                 Msg::FromWorker(FromWorker::Delta(delta)) => {
                     motion.update(delta);
+                    if delta.has_jumped {
+                        pending_exchanges.borrow_mut().clear();
+                    }
                     pending_exchanges.borrow_mut().append(&mut delta.exchanges);
                     updates.set(updates.get() + 1);
                     let is_due = delta.clock.paused || updates.get().is_multiple_of(UPDATES_PER_LIST_REFRESH);
@@ -202,7 +218,6 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
             }
         }),
     );
-    report_storage_estimate(Rc::downgrade(&ui.link));
 }
 
 const ESTIMATE_INTERVAL_MILLIS: u32 = 5_000;

@@ -51,7 +51,7 @@ impl Ui {
         let query = match &dialog {
             Dialog::NewTopic => Some(Query::Configs { topic: None }),
             Dialog::AlterConfigs { topic } => Some(Query::Configs { topic: Some(topic.clone()) }),
-            Dialog::Share => Some(Query::Script),
+            Dialog::Share => Some(Query::Share),
             _ => None,
         };
         if let Some(query) = query {

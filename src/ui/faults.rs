@@ -15,6 +15,7 @@ const SLOW_LINKS: Duration = Duration::from_millis(100);
 const NORMAL_LINKS: Duration = Duration::from_millis(1);
 
 const DISK_ICON: &str = "M4 7c0-4 16-4 16 0v10c0 4-16 4-16 0zM4 7c0 4 16 4 16 0";
+const ISOLATION_ICON: &str = "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16zM6.500 6.500l11 11";
 const LINKS_ICON: &str = "M9 15l6-6M10.5 6.5l2-2a4.2 4.2 0 0 1 6 6l-2 2M13.5 17.5l-2 2a4.2 4.2 0 0 1-6-6l2-2";
 
 #[derive(Clone, PartialEq, Properties)]
@@ -59,24 +60,47 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
         ),
     ];
     html! {
-        { for menus.into_iter().map(|(kind, path, title, state, content)| {
-            let target = format!("{kind}-{id}");
-            let has_fault = !matches!(&*state, "normal" | "all up");
-            if !is_collapsed {
-                return html! { <fieldset class="faults"><legend>{ title }</legend>{ content }</fieldset> };
+        <>
+            if !props.others.is_empty() {
+                { isolation(&ui, props) }
             }
-            html! {
-                <>
-                    <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()}
-                        style={format!("anchor-name:--{target}")} aria-label={format!("{title}: {state}")} title={format!("{title}: {state}")}>
-                        { icon(path) }
-                    </button>
-                    <fieldset class="faults" popover="auto" id={target.clone()} style={format!("position-anchor:--{target}")}>
-                        <legend>{ title }</legend>{ content }
-                    </fieldset>
-                </>
-            }
-        }) }
+            { for menus.into_iter().map(|(kind, path, title, state, content)| {
+                let target = format!("{kind}-{id}");
+                let has_fault = !matches!(&*state, "normal" | "all up");
+                if !is_collapsed {
+                    return html! { <fieldset class="faults"><legend>{ title }</legend>{ content }</fieldset> };
+                }
+                html! {
+                    <>
+                        <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()}
+                            style={format!("anchor-name:--{target}")} aria-label={format!("{title}: {state}")} title={format!("{title}: {state}")}>
+                            { icon(path) }
+                        </button>
+                        <fieldset class="faults" popover="auto" id={target.clone()} style={format!("position-anchor:--{target}")}>
+                            <legend>{ title }</legend>{ content }
+                        </fieldset>
+                    </>
+                }
+            }) }
+        </>
+    }
+}
+
+/// Cuts or heals the links to all other nodes.
+fn isolation(ui: &Ui, props: &FaultProps) -> Html {
+    let (of, is_isolated) = (LinkEnd::Node(NodeId(props.id)), props.faults.is_isolated);
+    let (verb, action) =
+        if is_isolated { ("Reconnect", LinkAction::Reconnect { of }) } else { ("Isolate", LinkAction::Isolate { of }) };
+    let (label, onclick) = (format!("{verb} {}", props.name), ui.on_command(Action::Link(action)));
+    let title =
+        if is_isolated { label.clone() } else { format!("{label} from all other nodes. Clients can still reach it.") };
+    match props.is_collapsed {
+        true => html! {
+            <button class={classes!("button", "plain", "slim", "icon", is_isolated.then_some("set"))} aria-label={label} {title} {onclick}>
+                { icon(ISOLATION_ICON) }
+            </button>
+        },
+        false => html! { <div class="actions"><button class="button" {title} {onclick}>{ verb }</button></div> },
     }
 }
 

@@ -16,11 +16,13 @@ mod motion;
 mod not_running;
 mod notices;
 mod panel;
+mod record_text;
 mod site;
 mod stage;
 mod time;
 mod topics;
 mod url_query;
+mod welcome;
 mod worker_link;
 
 /// Replaces the static content of index.html with the page.

@@ -7,13 +7,17 @@ use shore_view::message::{Start, StartError};
 use shore_view::state::WorkerState;
 use shore_view::text;
 use yew::prelude::*;
+use yew_router::components::Link;
 
 use super::context::use_ui;
 use super::notices::save_or_reset;
+use super::site::Route;
 
 #[derive(PartialEq, Properties)]
 pub struct NotRunningProps {
     pub worker_state: WorkerState,
+    /// The cluster is that of a lesson or of a link, so nothing here may touch the stored one.
+    pub is_temporary: bool,
 }
 
 #[component]
@@ -31,7 +35,21 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
     let save_or_reset = save_or_reset(&ui);
     let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
+    let to_sandbox =
+        html! { <Link<Route> classes="button primary" to={Route::Sandbox}>{ "Go to your sandbox" }</Link<Route>> };
     let (title, advice, details, actions) = match &props.worker_state {
+        WorkerState::StartFailed(StartError::Failed { reason }) if props.is_temporary => (
+            "This cluster could not start",
+            "If you have followed a link, check that it is complete. Your own cluster is unchanged.",
+            format_reason(reason),
+            to_sandbox,
+        ),
+        WorkerState::CrashLoop if props.is_temporary => (
+            "This cluster keeps crashing",
+            "The page has stopped restarting it. Your own cluster is unchanged.",
+            None,
+            to_sandbox,
+        ),
         WorkerState::StartFailed(StartError::Locked { since_millis }) => (
             "The cluster is open in another tab",
             "Only one tab or window at a time can run it. Close the other one, then try again.",

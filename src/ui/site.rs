@@ -1,5 +1,7 @@
 //! The routes of the site. Each has a URL, so the back button and bookmarks work.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use gloo::utils::window;
@@ -35,6 +37,13 @@ pub enum Route {
     SharedTopics { brokers: i32, script: String },
     #[at("/shared/:brokers/:script/topics/:topic")]
     SharedTopic { brokers: i32, script: String, topic: String },
+    /// A recorded run in URL-safe base64, or the name of one that was opened from a file.
+    #[at("/run/:run")]
+    Run { run: String },
+    #[at("/run/:run/topics")]
+    RunTopics { run: String },
+    #[at("/run/:run/topics/:topic")]
+    RunTopic { run: String, topic: String },
 }
 
 impl Route {
@@ -46,6 +55,7 @@ impl Route {
             Self::SharedTopics { brokers, script } | Self::SharedTopic { brokers, script, .. } => {
                 Self::Shared { brokers, script }
             }
+            Self::RunTopics { run } | Self::RunTopic { run, .. } => Self::Run { run },
             route => route,
         }
     }
@@ -55,6 +65,7 @@ impl Route {
         match self.cluster() {
             Self::Lesson { name } => Self::LessonTopics { name },
             Self::Shared { brokers, script } => Self::SharedTopics { brokers, script },
+            Self::Run { run } => Self::RunTopics { run },
             _ => Self::Topics,
         }
     }
@@ -65,35 +76,62 @@ impl Route {
         match self.cluster() {
             Self::Lesson { name } => Self::LessonTopic { name, topic },
             Self::Shared { brokers, script } => Self::SharedTopic { brokers, script, topic },
+            Self::Run { run } => Self::RunTopic { run, topic },
             _ => Self::Topic { topic },
         }
     }
 
     fn view(&self) -> PageView {
         match self {
-            Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } => PageView::Topics,
-            Self::Topic { topic } | Self::LessonTopic { topic, .. } | Self::SharedTopic { topic, .. } => {
-                PageView::Topic(topic.clone().into())
+            Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } | Self::RunTopics { .. } => {
+                PageView::Topics
             }
+            Self::Topic { topic }
+            | Self::LessonTopic { topic, .. }
+            | Self::SharedTopic { topic, .. }
+            | Self::RunTopic { topic, .. } => PageView::Topic(topic.clone().into()),
             _ => PageView::Cluster,
         }
     }
 
-    /// The URL that starts a cluster with this script.
-    pub fn shared(brokers: i32, script: &str) -> String {
-        let bytes: String = script.bytes().map(char::from).collect();
-        let text = window().btoa(&bytes).unwrap_or_default();
-        let text = text.replace('+', "-").replace('/', "_").replace('=', "");
+    /// The route that starts a cluster with this script.
+    pub fn shared(brokers: i32, script: &str) -> Self {
+        Self::Shared { brokers, script: to_base64(script.as_bytes()) }
+    }
+
+    /// The route that replays a recording.
+    pub fn run(recording: &[u8]) -> Self {
+        Self::Run { run: to_base64(recording) }
+    }
+
+    /// Like [`Self::run`], for a recording that is too long for a URL. The route works until the page is reloaded.
+    pub fn run_from_file(recording: Vec<u8>) -> Self {
+        OPENED_FILES.with_borrow_mut(|files| {
+            let run = format!("file-{}", files.len() + 1);
+            files.insert(run.clone(), recording.into());
+            Self::Run { run }
+        })
+    }
+
+    pub fn url(&self) -> String {
         let page = window().location().href().unwrap_or_default();
-        let route = Self::Shared { brokers, script: text }.to_path();
-        format!("{}#{route}", page.split('#').next().unwrap_or_default())
+        format!("{}#{}", page.split('#').next().unwrap_or_default(), self.to_path())
     }
 }
 
-/// Decodes the script of a shared link. Returns an empty script if it is malformed, which the worker then reports.
-fn decode_script(text: &str) -> Rc<str> {
+thread_local! {
+    static OPENED_FILES: RefCell<BTreeMap<String, Rc<[u8]>>> = RefCell::default();
+}
+
+fn to_base64(bytes: &[u8]) -> String {
+    let text = window().btoa(&bytes.iter().copied().map(char::from).collect::<String>()).unwrap_or_default();
+    text.replace('+', "-").replace('/', "_").replace('=', "")
+}
+
+/// Returns no bytes for malformed text, which the worker then reports.
+fn from_base64(text: &str) -> Vec<u8> {
     let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
-    String::from_utf8(text.chars().map(|byte| byte as u8).collect()).unwrap_or_default().into()
+    text.chars().map(|byte| byte as u8).collect()
 }
 
 #[hook]
@@ -103,14 +141,19 @@ pub fn use_current_route() -> Route {
 
 #[component]
 pub fn Site() -> Html {
-    // Only one cluster runs at a time. A lesson starts a new one, and the sandbox resumes from its stored data.
+    // Only one cluster runs at a time. A lesson starts a new one, and the sandbox waits.
     let render = |route: Route| {
         let view = route.view();
         let (key, start) = match route.cluster() {
             Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
             Route::Shared { brokers, script } => {
-                let start = Start::Shared { brokers, script: decode_script(&script) };
-                (script, start)
+                let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
+                (script, Start::Shared { brokers, script: text.into() })
+            }
+            Route::Run { run } => {
+                let file = OPENED_FILES.with_borrow(|files| files.get(&run).cloned());
+                let start = Start::Recorded(file.unwrap_or_else(|| from_base64(&run).into()));
+                (run, start)
             }
             Route::Lesson { name } if shore_lesson::find(&name).is_some() => {
                 let start = Start::Lesson(name.as_str().into());

@@ -15,6 +15,11 @@ use super::drawer::code;
 /// After this many crashes the cluster is not started again until the visitor asks for it.
 const MAX_RESTARTS: u32 = 3;
 
+thread_local! {
+    /// The Sandbox, while the visitor is in a lesson. Its worker keeps the clock, the branches and the faults.
+    static SUSPENDED: RefCell<Option<Rc<WorkerLink>>> = const { RefCell::new(None) };
+}
+
 pub struct WorkerLink {
     weak_self: Weak<Self>,
     store: Rc<str>,
@@ -28,6 +33,8 @@ struct RunningWorker {
     worker: Worker,
     start: Start,
     ready: bool,
+    /// Its cluster is running.
+    is_open: bool,
     /// Its crash was reported. Further errors are ignored.
     crashed: bool,
     _on_message: Closure<dyn Fn(MessageEvent)>,
@@ -35,7 +42,11 @@ struct RunningWorker {
 }
 
 impl WorkerLink {
-    pub fn new(store: &str) -> Rc<Self> {
+    /// The link to the suspended Sandbox, or else a new one.
+    pub fn for_cluster(store: &str, start: &Start) -> Rc<Self> {
+        if let Some(suspended) = SUSPENDED.with_borrow_mut(|link| link.take_if(|_| *start == Start::Stored)) {
+            return suspended;
+        }
         Rc::new_cyclic(|weak_self| Self {
             weak_self: weak_self.clone(),
             store: store.into(),
@@ -49,13 +60,26 @@ impl WorkerLink {
     /// Starts the worker and passes its messages to `on_message`.
     pub fn start(&self, start: Start, on_message: impl Fn(Msg) + 'static) {
         *self.on_message.borrow_mut() = Box::new(on_message);
-        self.spawn(start);
+        if self.is_suspended() { self.send(&ToWorker::Resume) } else { self.spawn(start) }
     }
 
-    /// Terminates the worker, because the page no longer shows its cluster.
-    pub fn shut_down(&self) {
-        self.stop();
+    /// Whether the worker has a cluster for [`Self::start`] to resume.
+    pub fn is_suspended(&self) -> bool {
+        self.worker.borrow().as_ref().is_some_and(|running| running.is_open)
+    }
+
+    /// The page no longer shows this cluster. The Sandbox is suspended, and any other cluster ends.
+    pub fn leave(&self) {
         *self.on_message.borrow_mut() = Box::new(|_| {});
+        let is_sandbox =
+            |running: &RunningWorker| running.is_open && matches!(running.start, Start::Stored | Start::InMemory);
+        if self.worker.borrow().as_ref().is_some_and(is_sandbox) {
+            code::set_cluster(None);
+            self.send(&ToWorker::Suspend);
+            SUSPENDED.set(self.weak_self.upgrade());
+        } else {
+            self.stop();
+        }
     }
 
     /// Replaces the worker with a new one.
@@ -66,6 +90,10 @@ impl WorkerLink {
 
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
+        if command == Command::SaveToSandbox {
+            // Its worker holds the lock of the store.
+            SUSPENDED.take().inspect(|sandbox| sandbox.stop());
+        }
         let id = self.allocate_id();
         self.send(&ToWorker::Command { id, command });
         id
@@ -110,6 +138,7 @@ impl WorkerLink {
             worker: worker.clone(),
             start,
             ready: false,
+            is_open: false,
             crashed: false,
             _on_message: on_message,
             _on_error: on_error,
@@ -146,6 +175,9 @@ impl WorkerLink {
             }
             None => self.handle_crash("the worker sent a malformed message".into()),
             Some(FromWorker::Opened) => {
+                if let Some(running) = self.worker.borrow_mut().as_mut() {
+                    running.is_open = true;
+                }
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
             }
@@ -175,6 +207,9 @@ impl WorkerLink {
     }
 
     fn handle_crash(&self, trace: Rc<str>) {
+        if SUSPENDED.with_borrow_mut(|link| link.take_if(|link| std::ptr::eq(&**link, self))).is_some() {
+            return self.stop();
+        }
         let Some(start) = self.worker.borrow_mut().as_mut().map(|running| {
             running.crashed = true;
             running.start.clone()

@@ -10,7 +10,7 @@ use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, S
 use shore_sim::{Action, World};
 use shore_web::store::Store;
 
-/// The actions that add the clients, one per line. Kept beside the cluster's files.
+/// The actions that set the racks and add the clients, one per line. Kept beside the cluster's files.
 const CLIENTS: &str = "clients";
 
 pub struct Mirror {
@@ -64,8 +64,8 @@ impl Mirror {
         self.stored.disks.get(&node).cloned().unwrap_or_default()
     }
 
-    /// The actions that add the stored clients. Skips actions that this release cannot parse.
-    pub fn clients(&self) -> Vec<Action> {
+    /// The actions that set the stored racks and add the stored clients. Skips actions that this release cannot parse.
+    pub fn actions(&self) -> Vec<Action> {
         self.stored.clients.lines().filter_map(|line| line.parse().ok()).collect()
     }
 
@@ -77,7 +77,8 @@ impl Mirror {
             ops.extend(files.changes_since(&self.disk(node)));
             disks.insert(node, files.clone());
         }
-        let clients: String = world.client_actions().iter().map(|action| format!("{action}\n")).collect();
+        let clients: String =
+            world.rack_actions().iter().chain(&world.client_actions()).map(|action| format!("{action}\n")).collect();
         let has_new_clients = clients != self.stored.clients;
         let changes = Changes { ops, content: Content { disks, clients }, has_new_clients };
         (has_new_clients || !changes.ops.is_empty()).then_some(changes)

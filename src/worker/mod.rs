@@ -9,7 +9,7 @@ mod queries;
 mod screen;
 mod start;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use shore_view::message::{Command, Details, FromWorker, Start, StartError, ToWorker};
@@ -40,6 +40,8 @@ pub fn start() {
 struct Worker {
     /// The name of the store.
     store: RefCell<Rc<str>>,
+    /// The worker was started for a lesson or a link. It must not delete the store, even if that start has failed.
+    is_temporary: Cell<bool>,
     cluster: RefCell<Option<Cluster>>,
 }
 
@@ -49,6 +51,7 @@ impl Worker {
         match (message, cluster) {
             (ToWorker::Start { store, start }, _) => {
                 *self.store.borrow_mut() = store;
+                self.is_temporary.set(matches!(start, Start::Lesson(_) | Start::Shared { .. } | Start::Recorded(_)));
                 let worker = self.clone();
                 match start {
                     Start::Stored => spawn_local(worker.open()),
@@ -63,6 +66,9 @@ impl Worker {
                         }
                     }),
                     Start::Lesson(name) => spawn_local(async move { worker.run(Cluster::start_lesson(&name).await) }),
+                    Start::Recorded(bytes) => {
+                        spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
+                    }
                     Start::WithoutCluster => {}
                 }
             }
@@ -90,6 +96,9 @@ impl Worker {
             }
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),
+            (ToWorker::ShowNodeRequests(shown), Some(cluster)) => cluster.show_node_requests(shown),
+            (ToWorker::Suspend, Some(cluster)) => cluster.suspend(),
+            (ToWorker::Resume, Some(cluster)) => cluster.resume(),
             (ToWorker::StorageEstimate { used, quota, persisted }, Some(cluster)) => {
                 cluster.set_storage_estimate(used, quota, persisted);
             }
@@ -97,6 +106,9 @@ impl Worker {
                 ToWorker::Command { .. }
                 | ToWorker::RequestFrame
                 | ToWorker::ShowInternal(_)
+                | ToWorker::ShowNodeRequests(_)
+                | ToWorker::Suspend
+                | ToWorker::Resume
                 | ToWorker::StorageEstimate { .. },
                 None,
             ) => {}
@@ -133,7 +145,7 @@ impl Worker {
     /// Deletes the cluster. The page then starts another worker.
     async fn reset(self: Rc<Self>, id: u32) {
         let cluster = self.cluster.borrow_mut().take();
-        let mut is_in_memory = false;
+        let mut is_in_memory = self.is_temporary.get();
         if let Some(cluster) = cluster {
             is_in_memory = cluster.store().is_in_memory();
             cluster.stop().await;

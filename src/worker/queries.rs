@@ -1,27 +1,68 @@
 //! Responds to the page's queries for data that is too large for the regular updates.
 
+use std::rc::Rc;
+
 use bytes::Bytes;
 use shore_broker::node_directory;
 use shore_sim::World;
-use shore_view::decode;
-use shore_view::message::{Details, Query};
+use shore_sim::recording::Recording;
+use shore_view::message::{Details, FromWorker, Query, RecordRef, Share};
 use shore_view::nodes::Nodes;
-use shore_view::observer::Observer;
+use shore_view::observer::{Observer, ledger};
 use shore_view::records::{self, RecoveredLogs};
 use shore_view::screen::{config, partition_details};
-use shore_view::share;
-use shore_view::stored_batches;
+use shore_view::{decode, metrics, record_tape, sent, share, stored_batches};
 use shore_wire::batch;
 
-pub fn respond(query: &Query, world: &World, observer: &Observer, recovered: &mut RecoveredLogs) -> Details {
+/// The maximum number of points in a chart.
+const CHART_POINTS: u64 = 400;
+
+/// What a query can read.
+pub struct Sources<'a> {
+    /// The world at the point in time that is shown.
+    pub world: &'a World,
+    /// The world at the end of the branch.
+    pub last_world: &'a World,
+    pub observer: &'a Observer,
+    pub recovered: &'a mut RecoveredLogs,
+    /// Records the run, unless it has begun from stored data.
+    pub record: &'a dyn Fn() -> Option<Recording>,
+}
+
+pub fn respond(
+    id: u32,
+    query: &Query,
+    Sources { world, last_world, observer, recovered, record }: Sources<'_>,
+) -> FromWorker {
     let nodes = || observer.capture(world, true).0;
-    match query {
-        Query::Script => {
+    let charts = |topic: &Option<Rc<str>>, max_points| {
+        let seconds = 0..last_world.now().as_micros() / 1_000_000;
+        metrics::charts(ledger(last_world).metrics(), seconds, topic.as_deref(), max_points)
+    };
+    let details = match query {
+        Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
+        Query::History(record) => {
+            let id = match record {
+                RecordRef::Sent(id) => Some(*id),
+                RecordRef::Stored { topic, partition, offset } => {
+                    ledger(world).record_at(topic, *partition, *offset).map(|(id, _)| id)
+                }
+            };
+            Details::History(record.clone(), id.and_then(|id| sent::history(id, ledger(world), &observer.nodes(world))))
+        }
+        Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
+        Query::Metrics { topic } => Details::Metrics(charts(topic, CHART_POINTS)),
+        Query::MetricsFile { topic } => {
+            let name = format!("metrics-{}.csv", topic.as_deref().unwrap_or("all-topics"));
+            return FromWorker::Exported { name: name.into(), bytes: charts(topic, u64::MAX).to_csv().into() };
+        }
+        Query::Share => {
             let screen = observer.capture(world, true).1;
             let (brokers, script) = (screen.brokers().count() as i32, share::script(world, &screen));
-            Details::Script { brokers, script: script.into() }
+            let run = record().ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
+            Details::Share(Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() })
         }
-        Query::Exchange { id } => observer.details(*id),
+        Query::Exchange { id } => observer.exchanges.details(*id),
         Query::Batch { topic, partition, offset } => match batch_at(world, &nodes(), topic, *partition, *offset) {
             Some(bytes) => Details::Batch(decode::batch_details(&bytes)),
             None => unavailable("The log no longer has this batch."),
@@ -46,11 +87,13 @@ pub fn respond(query: &Query, world: &World, observer: &Observer, recovered: &mu
         Query::Configs { topic } => {
             let nodes = nodes();
             let broker = nodes.metadata().and_then(|view| world.node(view.node_id));
-            let Some(broker) = broker else { return unavailable("No broker is running.") };
-            let configs = broker.topic_configs(topic.as_deref()).iter().map(config).collect();
-            Details::Configs { topic: topic.clone(), configs }
+            broker.map_or(unavailable("No broker is running."), |broker| {
+                let configs = broker.topic_configs(topic.as_deref()).iter().map(config).collect();
+                Details::Configs { topic: topic.clone(), configs }
+            })
         }
-    }
+    };
+    FromWorker::Details { id, details }
 }
 
 fn unavailable(reason: &str) -> Details {

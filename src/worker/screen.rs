@@ -5,10 +5,11 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_sim::Speed;
 use shore_sim::World;
+use shore_view::exchanges::SentExchanges;
 use shore_view::history::History;
 use shore_view::message::FromWorker;
 use shore_view::model::{Screen, Storage};
-use shore_view::observer::{Observer, SentLog};
+use shore_view::observer::Observer;
 use shore_web::browser::now_micros;
 
 use super::port;
@@ -26,7 +27,9 @@ pub struct ScreenUpdates {
     pub storage: Storage,
     /// The screen that was last sent to the page.
     sent: Screen,
-    log: SentLog,
+    exchanges: SentExchanges,
+    shows_node_requests: bool,
+    event_revision: u64,
     has_jumped: bool,
     sent_at_micros: u64,
 }
@@ -39,7 +42,9 @@ impl ScreenUpdates {
             show_internal: false,
             storage,
             sent: Screen::default(),
-            log: SentLog::default(),
+            exchanges: SentExchanges::default(),
+            shows_node_requests: false,
+            event_revision: 0,
             has_jumped: false,
             sent_at_micros: 0,
         }
@@ -48,8 +53,15 @@ impl ScreenUpdates {
     /// Marks the next update as a jump to another point in time.
     pub fn jump(&mut self) {
         self.has_jumped = true;
-        self.log = SentLog::default();
+        self.exchanges = SentExchanges::default();
+        self.event_revision = 0;
         self.sent_at_micros = 0;
+    }
+
+    pub fn show_node_requests(&mut self, shown: bool) {
+        if std::mem::replace(&mut self.shows_node_requests, shown) != shown {
+            self.jump();
+        }
     }
 
     /// How long to wait before the next update. `None` if the page has not requested one.
@@ -66,8 +78,8 @@ impl ScreenUpdates {
         next.history = history;
         let mut delta = self.sent.delta_to(&next);
         delta.has_jumped = std::mem::take(&mut self.has_jumped);
-        delta.exchanges = self.log.take_exchanges(observer);
-        delta.events = self.log.take_events(observer);
+        delta.exchanges = self.exchanges.take(&observer.exchanges, self.shows_node_requests);
+        delta.events = observer.events.take_changes(&mut self.event_revision);
         self.sent = next;
         self.sent_at_micros = now_micros();
         self.is_requested = false;

@@ -5,10 +5,10 @@ use std::rc::Rc;
 use shore_base::{Instant, WallTime};
 use shore_broker::NodeConfig;
 use shore_lesson::{Lesson, Play, Progress};
-use shore_log::memory::MemoryStore;
 use shore_sim::layout::{Layout, base_config, on_localhost};
+use shore_sim::recording::Setup;
 use shore_sim::timeline::{CHECK_INTERVAL, Watcher};
-use shore_sim::{Disk, DiskFault, DiskModel, Event, ScriptLine, World, parse_script};
+use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::demo;
 use shore_view::message::StartError;
 use shore_view::observer::Observer;
@@ -43,6 +43,8 @@ pub struct Started {
     pub world: World,
     pub observer: Observer,
     pub progress: Option<Progress>,
+    /// `None` if the cluster has begun from stored data, so that its run cannot be replayed.
+    pub setup: Option<Setup>,
 }
 
 pub async fn open(name: &str) -> Result<Opened, StartError> {
@@ -104,36 +106,54 @@ pub async fn replace_stored_cluster(name: &str, world: &World) -> Result<(), Str
     written
 }
 
+/// Starts a new cluster with its script, or else the stored one.
+pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
+    let Opened { mirror, layout, script, .. } = opened;
+    if mirror.store().bytes() > 0 || is_full {
+        return start_stored(opened, is_full);
+    }
+    let (nodes, script) = (configs(layout, mirror.store()), script.clone());
+    start_setup(Setup { seed: entropy(), wall: wall_time_now(), nodes, disk_capacity: Some(DISK_BYTES), script })
+}
+
+pub fn start_setup(setup: Setup) -> Result<Started, String> {
+    let mut observer = Observer::default();
+    let world = setup.start(observe(&mut observer))?;
+    Ok(Started { world, observer, progress: None, setup: Some(setup) })
+}
+
 /// Starts the nodes on their stored files, and then the clients.
-pub fn start(Opened { mirror, layout, script, .. }: &Opened, is_full: bool) -> Result<Started, String> {
+fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<Started, String> {
     let mut world = World::new(entropy());
-    world.subscribe();
+    world.keep_ledger();
     world.set_wall(wall_time_now());
-    for config in configs(layout, mirror.store()) {
-        let disk = disk(is_full, mirror.disk(config.node_id));
+    let actions = mirror.actions();
+    for mut config in configs(layout, mirror.store()) {
+        // With its rack in its config, a broker does not restart for the action.
+        config.static_configs.extend(actions.iter().filter_map(|action| match action {
+            Action::Node(node, NodeAction::SetRack { rack }) if *node == config.node_id => {
+                Some((RACK_CONFIG.to_owned(), rack.clone()?))
+            }
+            _ => None,
+        }));
+        let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
         world.boot(config, disk);
     }
-    let mut observer = Observer::default();
-    if mirror.store().bytes() == 0 && !is_full {
-        world.start(script, observe(&mut observer))?;
-    } else {
-        world.start(&[], |_, _| {})?;
-        observer = Observer::for_existing_cluster(&world);
-    }
-    for client in mirror.clients() {
-        if let Err(reason) = world.act(client) {
+    world.start(&[], |_, _| {})?;
+    let observer = Observer::for_existing_cluster(&world);
+    for action in actions {
+        if let Err(reason) = world.act(action) {
             gloo::console::warn!(reason);
         }
     }
-    world.set_wall(wall_time_now());
-    Ok(Started { world, observer, progress: None })
+    Ok(Started { world, observer, progress: None, setup: None })
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
 pub fn start_lesson(lesson: &Lesson) -> Result<Started, String> {
     let mut observer = Observer::default();
-    let Play { world, progress } = Play::start(lesson, entropy(), wall_time_now(), observe(&mut observer))?;
-    Ok(Started { world, observer, progress: Some(progress) })
+    let Play { world, progress, setup } = Play::start(lesson, entropy(), wall_time_now(), observe(&mut observer))?;
+    Ok(Started { world, observer, progress: Some(progress), setup: Some(setup) })
 }
 
 /// Passes the events of a starting world to an observer. A full check is slow, so it runs only at intervals.
@@ -154,9 +174,8 @@ pub fn configs(layout: &Layout, store: &Store) -> Vec<NodeConfig> {
     layout.node_configs(&NodeConfig { cache_bytes: CACHE_BYTES, ..base }, on_localhost)
 }
 
-pub fn disk(is_full: bool, files: MemoryStore) -> Disk {
-    let fault = is_full.then_some(DiskFault::Full);
-    Disk::Files(DiskModel { capacity: Some(DISK_BYTES), fault, ..DiskModel::default() }, files)
+pub fn disk_model(is_full: bool) -> DiskModel {
+    DiskModel { capacity: Some(DISK_BYTES), fault: is_full.then_some(DiskFault::Full), ..DiskModel::default() }
 }
 
 pub fn wall_time_now() -> WallTime {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
   addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, broker, clock, dialog, fill, focusedName,
-  open, panel, partitions, rows, showGroup, showTopic, tabTo, topic, until, waitForDialogClose, waitForNewRecords,
-  waitUntilCaughtUp,
+  open, panel, partitions, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic, until, waitForDialogClose,
+  waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const accessibility = {
@@ -97,11 +97,12 @@ export const accessibility = {
     assert.match(await focusedName(page), /^Storage/);
 
     // The arrow keys switch between tabs.
-    await tabTo(page, 'Requests');
+    await tabTo(page, 'Records');
     await keyboard.press('ArrowRight');
     await page.getByRole('tab', { name: 'Events', selected: true }).waitFor();
     assert.equal(await focusedName(page), 'Events');
-    await keyboard.press('ArrowLeft');
+    await keyboard.press('ArrowRight');
+    await keyboard.press('ArrowRight');
     await tabTo(page, /^Produce v/);
     await keyboard.press('Enter');
     await panel(page).getByText('TimeoutMs').waitFor();
@@ -110,11 +111,11 @@ export const accessibility = {
 
     await page.locator('main').focus();
     await keyboard.press('Space');
-    await tabTo(page, 'Member billing-1');
+    await tabTo(page, 'Consumer billing-1');
     await keyboard.press('Enter');
     await tabTo(page, 'Pause fetching', panel(page));
     await keyboard.press('Enter');
-    await assigned(page, 'billing').getByText('behind').first().waitFor();
+    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor();
   },
 
   'every control has a name, and all text has enough contrast': async ({ browser, url, watch }) => {
@@ -133,8 +134,12 @@ export const accessibility = {
       () => showTopic(page, 'orders'),
       () => showGroup(page, 'billing'),
       () => page.getByRole('button', { name: 'Transactional id bank' }).click(),
+      () => showPartition(page, 'transfers', 0),
+      () => rows(page).first().click(),
+      () => showTab(page, 'Requests'),
       () => rows(page).filter({ hasText: 'Produce' }).first().click(),
-      () => page.getByRole('tab', { name: 'Events' }).click(),
+      () => showTab(page, 'Events'),
+      () => showTab(page, 'Metrics'),
       () => page.getByRole('button', { name: 'Help' }).click(),
       () => page.keyboard.press('Escape'),
       () => page.getByRole('button', { name: 'New topic' }).click(),

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addProducer, addTopic, assigned, batches, clock, deleteTopic, dialog, fill, group, highWatermarks, maxCommittedOffset,
-  open, panel, partitions, pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTopic, speedUpShop, topic,
-  until, waitForNewRecords, waitUntilCaughtUp,
+  addProducer, addTopic, assigned, batches, card, clock, deleteTopic, dialog, fill, group, highWatermarks,
+  maxCommittedOffset, open, panel, partitions, pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTab,
+  showTopic, speedUpShop, topic, until, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const basics = {
@@ -13,7 +13,7 @@ export const basics = {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     assert.equal(await partitions(page, 'orders').count(), 3);
-    assert.equal(await group(page, 'billing').getByRole('button', { name: /^Member / }).count(), 2);
+    assert.equal(await group(page, 'billing').getByRole('button', { name: /^Consumer / }).count(), 2);
     await waitUntilCaughtUp(page);
     // A click on a batch shows its bytes and records.
     await batches(page, 'orders-0').last().click();
@@ -21,6 +21,7 @@ export const basics = {
     await panel(page).getByText(/CRC-32C.*matches/).waitFor();
     await panel(page).getByRole('listitem').first().getByText('Value').waitFor();
     // A click on a request shows its fields.
+    await showTab(page, 'Requests');
     await rows(page).filter({ hasText: 'Produce' }).first().click();
     await panel(page).getByText('TimeoutMs').waitFor();
     await page.keyboard.press('Escape');
@@ -51,13 +52,13 @@ export const basics = {
     await dialog(page).getByLabel(/^Topic/).selectOption('payments');
     await fill(page, { Group: 'audit' }, 'Add');
     const read = assigned(page, 'audit').filter({ hasText: 'payments-1' });
-    await read.getByText('caught up').waitFor();
+    await read.getByText(/lag 0$/).waitFor();
     assert.match(await read.innerText(), /\b1\b/);
 
     // Remove the consumer first: as with Apache Kafka, its requests would create the topic again.
-    await group(page, 'audit').getByRole('button', { name: /^Member / }).click();
+    await group(page, 'audit').getByRole('button', { name: /^Consumer / }).click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
-    await group(page, 'audit').getByText('No members').waitFor();
+    await group(page, 'audit').getByText('No consumers').waitFor();
     await deleteTopic(page, 'payments');
   },
 
@@ -85,7 +86,7 @@ export const basics = {
     for (let round = 0; round < 3; round += 1) {
       const current = browser.pages().at(-1);
       await waitForNewRecords(current);
-      const acknowledged = current.getByRole('article').filter({ has: current.getByRole('button', { name: 'Producer shop' }) }).getByText(/acknowledged/);
+      const acknowledged = card(current, 'Producer shop').getByText(/acknowledged/);
       await until(async () => Number((await acknowledged.innerText()).replace(/\D/g, '')) > 150);
       const seen = await highWatermarks(current);
       await killRenderers(browser);
@@ -98,16 +99,16 @@ export const basics = {
   'a paused consumer stays paused after a reload': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
-    const member = () => page.getByRole('button', { name: 'Member billing-1' });
+    const member = () => page.getByRole('button', { name: 'Consumer billing-1' });
     await waitUntilCaughtUp(page);
     await member().click();
     await page.getByRole('button', { name: 'Pause fetching' }).click();
     await page.getByRole('button', { name: 'Resume fetching' }).waitFor();
-    await assigned(page, 'billing').getByText('behind').first().waitFor();
+    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor();
 
     await page.reload();
     await waitForNewRecords(page);
-    await assigned(page, 'billing').getByText('behind').first().waitFor({ timeout: 60_000 });
+    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor({ timeout: 60_000 });
     await member().click();
     await page.getByRole('button', { name: 'Resume fetching' }).click();
     await waitUntilCaughtUp(page);
@@ -135,7 +136,7 @@ export const basics = {
         const truncated = await page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
           cells.filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText),
         );
-        assert.deepEqual(truncated, [], `truncated cells in the request list at ${width} px`);
+        assert.deepEqual(truncated, [], `truncated cells in the list at ${width} px`);
         await page.screenshot({ path: join(shots, `${width}-${colorScheme}.png`), fullPage: width === 360 });
       }
     }

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { chromium } from 'playwright-core';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import {
-  addProducer, addTopic, clock, open, pause, setSpeed, until, waitForNewRecords, waitUntilCaughtUp,
+  addProducer, addTopic, clock, open, pause, setSpeed, showTab, until, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 import { serve } from './server.mjs';
 
@@ -53,10 +53,11 @@ try {
     await addTopic(page, topic, 3);
     await addProducer(page, topic, { 'Records per second': '24' });
   }
+  await showTab(page, 'Metrics');
   await page.waitForTimeout(5000);
   const frames = [];
   for (let round = 0; round < rounds; round += 1) frames.push(await page.evaluate(frameTimes, FRAMES));
-  row('frames of the page with 3 topics of 3 partitions and 50 records per second: 95th percentile', percentile(frames.flat(), 0.95), 18);
+  row('frames of the page with 3 topics of 3 partitions, 50 records per second and the Metrics tab: 95th percentile', percentile(frames.flat(), 0.95), 18);
 } finally {
   await browser.close();
   await server.close();

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addTopic, assigned, broker, dialog, fact, highWatermarks, open, panel, pause, resume, rows, sendTo, setSpeed,
-  showPartition, showTopic, speedUpShop, topic, until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
+  addTopic, assigned, broker, dialog, highWatermarks, open, panel, pause, rows, sendTo, setSpeed, showPartition,
+  showTab, showTopic, speedUpShop, topic, until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 const kill = (page, id) => page.getByRole('button', { name: `Kill broker ${id}` }).click();
@@ -24,7 +24,7 @@ export const brokers = {
       await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
       assert.equal(await broker(page, id).getByRole('toolbar').count(), 0, 'others lead');
       await waitForNewRecords(page, await highWatermarks(page));
-      await assigned(page, 'billing').getByText('caught up').first().waitFor({ timeout: 60_000 });
+      await assigned(page, 'billing').getByText(/lag 0$/).first().waitFor({ timeout: 60_000 });
       await page.screenshot({ path: join(shots, `broker-${id}-down.png`) });
       await start(page, id);
       await topic(page, 'orders').getByText('2 of 3 in sync').first().waitFor({ state: 'detached' });
@@ -44,6 +44,7 @@ export const brokers = {
     await kill(page, 1);
     await kill(page, 2);
     await topic(page, 'orders').getByText('1 in sync, needs 2').nth(2).waitFor();
+    await showTab(page, 'Requests');
     await rows(page).getByText('NOT_ENOUGH_REPLICAS').first().waitFor();
     await start(page, 1);
     await waitForNewRecords(page, await highWatermarks(page));

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, clock, focusedName, group, highWatermarks, open, panel, pause, resume, rows, topic, until,
-  waitForNewRecords,
+  addTopic, broker, card, clock, focusedName, group, highWatermarks, open, panel, pause, resume, rows, showTab, topic,
+  until, waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -17,8 +17,7 @@ const press = (page, name) => tab(page).getByRole('button', { name, exact: true 
 const add = (page, sample) => tab(page).getByLabel('New program').selectOption({ label: sample });
 const waitForOutput = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
 const entries = (page) => output(page).locator('p').allInnerTexts();
-const members = (page, name) => group(page, name).getByRole('button', { name: /^Member / });
-const card = (page, name) => page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
+const members = (page, name) => group(page, name).getByRole('button', { name: /^Consumer / });
 const acknowledged = async (page, name) => Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
 
 /** A cluster with one broker, the topic `orders` of one partition, and no clients. */
@@ -65,13 +64,26 @@ async function runWithEdit(page, before, after) {
 }
 
 export const code = {
+  'the Upstash samples run in the sandbox': async (context) => {
+    const page = await openCode(context);
+    await add(page, 'Upstash reader');
+    await press(page, 'Run');
+    await waitForOutput(page, 'There is no topic ulysses');
+    await add(page, 'Upstash writer');
+    await press(page, 'Run');
+    await waitForOutput(page, 'offset 4');
+    await press(page, 'reader.ts');
+    await press(page, 'Run');
+    await waitForOutput(page, 'mild morning air');
+  },
+
   'the editor is loaded when it is opened, and keeps its programs': async ({ browser, url, assets, watch }) => {
     const loaded = [];
     browser.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     assert.deepEqual(loaded, []);
-    await page.getByRole('tab', { name: 'Requests' }).press('ArrowLeft');
+    await page.getByRole('tab', { name: 'Records' }).press('ArrowLeft');
     await editor(page).waitFor();
     assert.equal(await focusedName(page), 'Code');
     assert.deepEqual(loaded, [`${assets}code/tab.js`]);
@@ -161,13 +173,20 @@ export const code = {
     await add(page, 'Consumer');
     await runWithEdit(page, 'quickstart-events', 'payment-done');
     await waitForOutput(page, "value: 'paid'");
-    for (const name of ['my-app-2', 'my-app-3']) await card(page, `Member ${name}`).getByText('caught up').first().waitFor();
+    for (const name of ['my-app-2', 'my-app-3']) await card(page, `Consumer ${name}`).getByText(/lag 0$/).first().waitFor();
 
     // The programs keep running while another tab is shown. Requests carry the card names, which anchor the animations.
     await page.getByRole('tab', { name: 'Requests' }).click();
+    await page.getByRole('button', { name: 'Empty fetches and heartbeats' }).click();
     await page.getByLabel('Find in requests').fill('my-app-3');
     await rows(page).filter({ hasText: 'Fetch' }).first().waitFor();
     await page.getByRole('tab', { name: 'Code' }).click();
+
+    // The ledger has the records of programs.
+    await showTab(page, 'Records');
+    await page.getByLabel('Find a key or value').fill('paid');
+    await rows(page).filter({ hasText: /my-app.*payment-done-0.*paid.*Acknowledged/ }).first().waitFor();
+    await showTab(page, 'Code');
 
     await pause(page);
     await page.evaluate(axe.source);
@@ -228,7 +247,15 @@ export const code = {
     await waitForOutput(page, `sent ${count + 3} `);
     (await entries(page)).forEach((entry, index) => assert.equal(entry, `sent ${index} to offset ${index}`));
 
+    // A shared run has the records of the program.
     await pause(page);
+    await page.getByRole('button', { name: 'Share' }).click();
+    const shared = await open(context.browser, await page.getByLabel('Link to this run').inputValue());
+    await page.keyboard.press('Escape');
+    await shared.getByText(/^Replayed the shared run/).waitFor();
+    await rows(shared).filter({ hasText: `count ${count + 2}` }).waitFor();
+    await shared.close();
+
     await rewindBelow(count);
     await bar.getByRole('button', { name: 'Fork from here' }).click();
     await page.getByText(/Run 2 started at .* The running programs have stopped/).waitFor();
@@ -390,6 +417,8 @@ export const code = {
 
   'the lesson serverless-door is solved with its programs': async (context) => {
     const page = await openCode(context, '#/learn/serverless-door');
+    await press(page, 'Run');
+    await waitForOutput(page, 'There is no topic ulysses');
     await addTopic(page, 'ulysses', 3);
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');

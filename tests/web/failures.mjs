@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import {
-  download, highWatermarks, open, reset, rows, sendRecord, until, waitForNewRecords, waitUntilCaughtUp,
+  download, highWatermarks, open, reset, rows, sendRecord, showTab, until, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
@@ -34,6 +34,7 @@ export const browserFailures = {
     await setQuota(1);
     // Chromium caches the free space for up to half a minute.
     await banner.waitFor({ timeout: 60_000 });
+    await showTab(page, 'Requests');
     await rows(page).getByText('KAFKA_STORAGE_ERROR').first().waitFor();
     const seen = await highWatermarks(page);
 

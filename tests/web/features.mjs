@@ -94,7 +94,7 @@ export const features = {
     await panel(page).getByRole('row', { name: /billing-3.*static: desk-3.*orders-\d/ }).waitFor();
 
     // A dynamic member leaves the group at once when it is removed.
-    await page.getByRole('button', { name: 'Member billing-2' }).click();
+    await page.getByRole('button', { name: 'Consumer billing-2' }).click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
     await showGroup(page, 'billing');
     await panel(page).getByText(new RegExp(`Generation ${generation + 2}.*2 members`)).waitFor();
@@ -126,7 +126,7 @@ export const features = {
     const inProgress = group(page, 'billing').getByRole('figure', { name: /^Eager rebalance of billing: [12] of 3 partitions stopped/ });
     for (let attempt = 1; ; attempt += 1) {
       await addConsumer(page, { Group: 'billing' });
-      await assigned(page, 'billing').getByText('to give up').first().waitFor();
+      await assigned(page, 'billing').getByText('revoking').first().waitFor();
       await pauseOnRevocation(page, 'billing');
       if ((await inProgress.count()) > 0) break;
       assert.ok(attempt < 5, 'every eager rebalance was over too soon');
@@ -148,7 +148,7 @@ export const features = {
     await addConsumer(page, { Group: 'audit' }, cooperative);
     await pauseOnRevocation(page, 'audit');
     await panel(page).getByRole('heading', { name: 'Rebalance in progress' }).waitFor();
-    assert.equal(await assigned(page, 'audit').filter({ hasText: /behind|caught up/ }).count(), 2, 'the other partitions are still read');
+    assert.equal(await assigned(page, 'audit').filter({ hasText: /lag \d/ }).count(), 2, 'the other partitions are still read');
     await page.screenshot({ path: join(shots, 'rebalance-cooperative.png') });
     await resume(page);
     await setSpeed(page, 1);
@@ -180,7 +180,7 @@ export const features = {
     const grown = (await highWatermarks(page)).filter((offset, index) => offset > before[index] + 2);
     assert.equal(grown.length, 1);
 
-    await settings('Member billing-1');
+    await settings('Consumer billing-1');
     await dialog(page).getByLabel('Commits offsets').selectOption('after the work');
     await dialog(page).getByLabel('After an error').selectOption('skip the record');
     await fill(page, { 'Fails on records with': 'broken' }, 'Restart');
@@ -202,11 +202,11 @@ export const features = {
     await waitForDialogError(page, 'the group has members; remove them first');
     await page.keyboard.press('Escape');
     await waitForDialogClose(page);
-    for (const member of await group(page, 'billing').getByRole('button', { name: /^Member / }).all()) {
+    for (const member of await group(page, 'billing').getByRole('button', { name: /^Consumer / }).all()) {
       await member.click();
       await panel(page).getByRole('button', { name: 'Remove' }).click();
     }
-    await group(page, 'billing').getByText('No members').waitFor();
+    await group(page, 'billing').getByText('No consumers').waitFor();
     await resetOffsets();
     await waitForDialogClose(page);
     const committed = panel(page).getByRole('row', { name: /^orders-\d 0 / });
@@ -297,7 +297,7 @@ export const features = {
     await group(page, 'invoicing').getByText('invoices').waitFor();
     await group(page, 'invoicing').getByText(/\d open/).waitFor();
     await waitForAllTransactionStates(page, 'invoices-0');
-    const member = group(page, 'invoicing').getByRole('button', { name: /^Member / });
+    const member = group(page, 'invoicing').getByRole('button', { name: /^Consumer / });
     await member.click();
     await fact(page, 'Reads from').getByText('orders').waitFor();
     await fact(page, 'Writes to').getByText('invoices').waitFor();
@@ -317,10 +317,10 @@ export const features = {
     await page.reload();
     await waitForNewRecords(page);
     // The old member stays until its session expires.
-    await until(async () => (await member.count()) === 1 && (await assigned(page, 'invoicing').filter({ hasText: /behind|caught up/ }).count()) === 3);
+    await until(async () => (await member.count()) === 1 && (await assigned(page, 'invoicing').filter({ hasText: /lag \d/ }).count()) === 3);
     await member.click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
-    await group(page, 'invoicing').getByText('No members').waitFor();
+    await group(page, 'invoicing').getByText('No consumers').waitFor();
   },
 };
 

@@ -1,7 +1,7 @@
 // Lessons, by mouse and by keyboard.
 import assert from 'node:assert/strict';
 import {
-  batches, dialog, download, fill, open, panel, tabTo, until, waitForDialogClose, waitForNewRecords,
+  dialog, download, fill, open, panel, tabTo, tape, until, waitForDialogClose, waitForNewRecords,
 } from './page.mjs';
 
 export const lessons = {
@@ -22,9 +22,9 @@ export const lessons = {
     await lesson.getByRole('radio', { name: 'two teas' }).check();
     // Reset undoes what was done in this step.
     await send('coffee');
-    await batches(page, 'orders-0').nth(1).waitFor();
+    await tape(page, 'orders-0').getByRole('button').nth(1).waitFor();
     await lesson.getByRole('button', { name: 'Reset', exact: true }).click();
-    await until(async () => (await batches(page, 'orders-0').count()) === 1);
+    await until(async () => (await tape(page, 'orders-0').getByRole('button').count()) === 1);
     await lesson.getByRole('button', { name: 'Show a hint' }).click();
     await lesson.getByRole('heading', { name: 'Hint 1 of 3' }).waitFor();
     await send();
@@ -56,7 +56,7 @@ export const lessons = {
     const page = watch(await browser.newPage());
     await page.goto(`${url}#/learn/half-a-transfer`);
     await panel(page).getByText('Each transfer of bank is a transaction').waitFor();
-    await page.getByRole('button', { name: 'Member audit-1' }).click();
+    await page.getByRole('button', { name: 'Consumer audit-1' }).click();
     await page.getByRole('button', { name: 'Settings', exact: true }).click();
     await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
     await fill(page, {}, 'Restart');
@@ -75,7 +75,7 @@ export const lessons = {
     assert.match(page.url(), /#\/learn\/reading-takes-nothing\/topics\/orders$/);
     await panel(page).getByText('Five orders are waiting.').waitFor();
     await page.getByRole('link', { name: 'Cluster', exact: true }).click();
-    await batches(page, 'orders-0').first().waitFor();
+    await tape(page, 'orders-0').getByRole('button').first().waitFor();
   },
 
   'a lesson can be done by keyboard alone': async ({ browser, url, watch }) => {

@@ -27,10 +27,13 @@ export const topic = (page, name) => page.getByRole('region', { name: `Topic ${n
 export const group = (page, name) => page.getByRole('region', { name: `Group ${name}`, exact: true });
 export const partitions = (page, name) => topic(page, name).getByRole('button', { name: /^Partition \d+$/ });
 export const batches = (page, partition) => page.getByRole('toolbar', { name: `Batches of ${partition}`, exact: true }).getByRole('button');
+/** The records on a tape: with one broker, or for the selected partition. */
+export const tape = (page, partition) => page.getByRole('toolbar', { name: `Records of ${partition}`, exact: true });
+export const card = (page, name) => page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
 export const broker = (page, id) => page.getByRole('article', { name: `Broker ${id}`, exact: true });
 /** The partitions on the cards of a group's members. */
 export const assigned = (page, name) => group(page, name).getByRole('listitem');
-/** The rows of the list of requests or events. */
+/** The rows of the list in the drawer. */
 export const rows = (page) => page.getByRole('tabpanel').locator('tbody').getByRole('row');
 export const clock = (page) => page.getByTitle('Time since the cluster started').innerText();
 
@@ -53,7 +56,7 @@ export const waitForNewRecords = (page, before = [0, 0, 0]) =>
   });
 
 /** Waits until the group `billing` has read all three partitions of `orders`. */
-export const waitUntilCaughtUp = (page) => assigned(page, 'billing').filter({ hasText: 'caught up' }).nth(2).waitFor({ timeout: 60_000 });
+export const waitUntilCaughtUp = (page) => assigned(page, 'billing').filter({ hasText: /lag 0$/ }).nth(2).waitFor({ timeout: 60_000 });
 
 /** Waits until the group `billing` has committed an offset. Returns the greatest. */
 export async function maxCommittedOffset(page) {
@@ -71,6 +74,7 @@ export async function maxCommittedOffset(page) {
 export const showTopic = (page, name) => topic(page, name).getByRole('button', { name, exact: true }).click();
 export const showPartition = (page, name, index) => topic(page, name).getByRole('button', { name: `Partition ${index}`, exact: true }).click();
 export const showGroup = (page, name) => group(page, name).getByRole('button', { name, exact: true }).click();
+export const showTab = (page, name) => page.getByRole('tab', { name, exact: true }).click();
 export const setSpeed = (page, speed) => page.getByLabel('Speed').selectOption(`${speed}\u00d7`);
 
 export async function pause(page) {
@@ -80,8 +84,15 @@ export async function pause(page) {
 
 export const resume = (page) => page.getByRole('button', { name: 'Play', exact: true }).click();
 
+/** Opens the folded fields of a dialog, if it has any. */
+async function unfold(page) {
+  await dialog(page).waitFor();
+  for (const summary of await dialog(page).locator('details:not([open]) > summary').all()) await summary.click();
+}
+
 /** Fills in fields of the open dialog by their labels, and presses its button. */
 export async function fill(page, fields, button) {
+  await unfold(page);
   for (const [label, value] of Object.entries(fields)) await dialog(page).getByLabel(label).first().fill(value);
   await dialog(page).getByRole('button', { name: button, exact: true }).click();
 }
@@ -98,9 +109,11 @@ export async function addTopic(page, name, partitions) {
   await waitForDialogClose(page);
 }
 
-export async function addProducer(page, name, fields = {}) {
+export async function addProducer(page, name, fields = {}, choices = {}) {
   await page.getByRole('button', { name: 'Add producer' }).click();
+  await unfold(page);
   await dialog(page).getByLabel(/^Topic/).selectOption(name);
+  for (const [label, choice] of Object.entries(choices)) await dialog(page).getByLabel(label).first().selectOption(choice);
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);
 }
@@ -108,6 +121,7 @@ export async function addProducer(page, name, fields = {}) {
 /** Adds a consumer. `choices` are values of selects, by label. */
 export async function addConsumer(page, fields, choices = {}) {
   await page.getByRole('button', { name: 'Add consumer' }).click();
+  await unfold(page);
   for (const [label, choice] of Object.entries(choices)) await dialog(page).getByLabel(label).first().selectOption(choice);
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);

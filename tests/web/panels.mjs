@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import {
   addConsumer, addProducer, addTopic, assigned, deleteTopic, dialog, fact, fill, open, panel, partitions, pause, resume,
-  rows, setSpeed, showPartition, showTopic, topic, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
+  rows, setSpeed, showPartition, showTab, showTopic, topic, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const panels = {
@@ -12,7 +12,7 @@ export const panels = {
     await waitUntilCaughtUp(page);
     await pause(page);
     await addConsumer(page, { Group: 'billing', 'Instance id': 'desk-3' });
-    const member = page.getByRole('button', { name: 'Member billing-3' });
+    const member = page.getByRole('button', { name: 'Consumer billing-3' });
     await member.click();
     await fact(page, 'Member id').getByText('none until it joins').waitFor();
     await resume(page);
@@ -28,8 +28,10 @@ export const panels = {
     // A consumer that has caught up always has a waiting fetch.
     await waitUntilCaughtUp(page);
     await pause(page);
-    await rows(page).filter({ hasText: 'Fetch' }).filter({ hasText: 'waiting' }).first().click();
-    await fact(page, 'Latency').getByText('waiting for the response').waitFor();
+    await showTab(page, 'Requests');
+    await page.getByRole('button', { name: 'Empty fetches and heartbeats' }).click();
+    await rows(page).filter({ hasText: 'Fetch' }).filter({ hasText: 'in flight' }).first().click();
+    await fact(page, 'Latency').getByText('in flight').waitFor();
     await panel(page).getByRole('heading', { name: /^Request/ }).waitFor();
     await resume(page);
     await panel(page).getByRole('heading', { name: /^Response/ }).waitFor();
@@ -39,6 +41,7 @@ export const panels = {
   'a click hits the row under the pointer while the list moves': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
+    await showTab(page, 'Requests');
     await setSpeed(page, 100);
     await rows(page).nth(8).waitFor();
     for (let click = 0; click < 5; click += 1) {
@@ -116,7 +119,7 @@ export const panels = {
       );
     for (const width of [1280, 360]) {
       await page.setViewportSize({ width, height: 800 });
-      for (const card of [`Member ${name}-readers-1`, `Transactional id ${name}-writer`]) {
+      for (const card of [`Consumer ${name}-readers-1`, `Transactional id ${name}-writer`]) {
         // On a phone the panel may cover the card.
         await page.getByRole('button', { name: card }).evaluate((button) => button.click());
         await panel(page).getByRole('heading', { name }).first().waitFor();
@@ -132,7 +135,7 @@ export const panels = {
   'an empty cluster says what to do next': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
-    for (const client of ['Producer shop', 'Member billing-1', 'Member billing-2']) {
+    for (const client of ['Producer shop', 'Consumer billing-1', 'Consumer billing-2']) {
       await page.getByRole('button', { name: client }).click();
       await panel(page).getByRole('button', { name: 'Remove' }).click();
       await page.getByRole('button', { name: client }).waitFor({ state: 'detached' });

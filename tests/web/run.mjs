@@ -13,6 +13,7 @@ import { basics } from './basics.mjs';
 import { brokers } from './brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import { code } from './code.mjs';
+import { evidence } from './evidence.mjs';
 import { browserFailures } from './failures.mjs';
 import { features } from './features.mjs';
 import { lessons } from './lessons.mjs';
@@ -79,7 +80,7 @@ async function run(name, test) {
 }
 
 const all = Object.entries({
-  ...basics, ...brokers, ...features, ...panels, ...accessibility, ...lessons, ...share, ...time, ...topics,
+  ...basics, ...brokers, ...evidence, ...features, ...panels, ...accessibility, ...lessons, ...share, ...time, ...topics,
   ...browserFailures, ...npmPackage, ...code,
 });
 const isChosen = (name) =>

@@ -1,10 +1,40 @@
 // End-to-end tests of shared links to a cluster.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, dialog, fill, highWatermarks, open, topic, waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
+  addTopic, broker, clock, dialog, fill, highWatermarks, open, pause, rows, setSpeed, topic, until, waitForDialogError,
+  waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const share = {
+  'a link replays a run with the same leaders and records': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    await waitForNewRecords(page);
+    await page.getByRole('button', { name: 'Kill broker 2' }).click();
+    await page.getByRole('button', { name: 'Add broker' }).click();
+    await setSpeed(page, 20);
+    await until(async () => (await clock(page)) > '00:40');
+    await pause(page);
+    await page.getByRole('slider', { name: 'Time' }).press('PageDown');
+    await page.getByTitle('Go to the end (End)').waitFor();
+    await page.getByRole('button', { name: 'Share' }).click();
+    const link = await dialog(page).getByLabel('Link to this run').inputValue();
+    assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
+
+    const other = watch(await open(browser, link));
+    await other.getByText(/^Replayed the shared run/).waitFor();
+    const picture = async (tab) => [await clock(tab), await tab.locator('.matrix').innerText(), await rows(tab).first().innerText()].join('\n');
+    await until(async () => (await picture(other)) === (await picture(page)));
+
+    // A run that began from stored data offers a new one.
+    await page.reload();
+    await waitForNewRecords(page);
+    await page.getByRole('button', { name: 'Share' }).click();
+    await dialog(page).getByRole('link', { name: 'Start a new run from a seed' }).click();
+    await page.getByText('This cluster was opened from a shared link.').waitFor();
+    await page.getByRole('button', { name: 'Share' }).click();
+    await dialog(page).getByLabel('Link to this run').waitFor();
+  },
+
   'a link starts a cluster with the same topics, clients and faults': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
@@ -12,7 +42,7 @@ export const share = {
     await broker(page, 3).getByRole('button', { name: 'Kill' }).click();
     await broker(page, 3).getByRole('button', { name: 'Start' }).waitFor();
     await page.getByRole('button', { name: 'Share' }).click();
-    const link = await dialog(page).getByLabel('Link').inputValue();
+    const link = await dialog(page).getByLabel('Link to a new cluster').inputValue();
     await page.keyboard.press('Escape');
 
     // It opens beside the visitor's own cluster.
@@ -27,6 +57,7 @@ export const share = {
     const [, route] = link.split('#');
     const truncated = watch(await open(browser, link.replace(route, route.slice(0, 40))));
     await truncated.getByText(/The link is invalid/).waitFor();
+    assert.equal(await truncated.getByRole('button', { name: /Reset|Try again/ }).count(), 0, 'it cannot touch the stored cluster');
     assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 
     // The cluster of the link and its records can replace the visitor's cluster.

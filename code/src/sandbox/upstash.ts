@@ -51,7 +51,8 @@ export function upstashModule(Clients: typeof Kafka): object {
     const value = typeof message === 'string' ? message : JSON.stringify(message);
     const byName: Record<string, string[]> = Object.create(null);
     for (const header of headers) (byName[header.key] ??= []).push(header.value);
-    const [sent] = await (await producer).send({ topic, messages: [{ key, value, partition, headers: byName, timestamp: `${timestamp}` }] });
+    const messages = [{ key, value, partition, headers: byName, timestamp: `${timestamp}` }];
+    const [sent] = await (await producer).send({ topic, messages }).catch(nameMissing([topic]));
     return { topic, partition: sent!.partition, offset: Number(sent!.baseOffset), timestamp };
   }
 
@@ -92,6 +93,12 @@ export function closeIfIdle(): void {
   for (const client of connected.splice(0)) void client.disconnect();
 }
 
+/** Kafka's error does not say which topic is missing. */
+const nameMissing = (topics: string[]) => (error: Error): never => {
+  if (!/does not host this topic/.test(error.message)) throw error;
+  throw new Error(`There is no topic ${topics.join(' or ')}. The service creates no topics, so create it with "New topic".`);
+};
+
 async function connect<T extends Producer | Consumer>(client: T): Promise<T> {
   connected.push(client);
   await client.connect();
@@ -101,7 +108,7 @@ async function connect<T extends Producer | Consumer>(client: T): Promise<T> {
 async function join(consumer: Consumer, topics: string[], fromBeginning: boolean): Promise<Instance> {
   const fetched: Message[] = [];
   await connect(consumer);
-  await consumer.subscribe({ topics, fromBeginning });
+  await consumer.subscribe({ topics, fromBeginning }).catch(nameMissing(topics));
   await consumer.run({
     autoCommit: false,
     async eachMessage({ topic, partition, message }) {

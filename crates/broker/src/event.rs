@@ -52,7 +52,18 @@ pub enum Event {
         partition: i32,
         base_offset: i64,
         last_offset: i64,
+        /// 0 if the batch is a retry that the log already has.
         bytes: usize,
+        /// The connection and the correlation id of the Produce request. `None` for what the broker writes itself.
+        request: Option<(ConnId, i32)>,
+    },
+    /// A replica removes its records from `to` to `end`. `epochs` are its leader epochs before that.
+    Truncated {
+        topic: Arc<str>,
+        partition: i32,
+        to: i64,
+        end: i64,
+        epochs: Vec<(i32, i64)>,
     },
     AppendRefused {
         topic: Arc<str>,

@@ -27,4 +27,5 @@ pub use node::{
     CONTROLLERS, Durability, Input, Node, NodeAddress, NodeConfig, Output, Role, check_static_configs, default_configs,
     node_directory,
 };
+pub use topic_name::is_internal as is_internal_topic;
 pub use view::NodeView;

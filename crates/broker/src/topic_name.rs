@@ -9,7 +9,7 @@ const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_
 const MAX_NAME_LEN: usize = 249;
 
 /// Whether only brokers may write to the topic.
-pub(crate) fn is_internal(name: &str) -> bool {
+pub fn is_internal(name: &str) -> bool {
     INTERNAL_TOPICS.contains(&name)
 }
 

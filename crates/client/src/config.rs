@@ -21,6 +21,8 @@ pub struct ClientConfig {
     pub allow_auto_create_topics: bool,
     /// Limits the versions of individual APIs, to behave like an older client.
     pub newest_versions: Vec<(ApiKey, i16)>,
+    /// A producer reports the [`SendProgress`](crate::SendProgress) of its records.
+    pub tracks_records: bool,
 }
 
 impl Default for ClientConfig {
@@ -36,6 +38,7 @@ impl Default for ClientConfig {
             metadata_max_age: Duration::from_secs(300),
             allow_auto_create_topics: true,
             newest_versions: Vec::new(),
+            tracks_records: false,
         }
     }
 }

@@ -25,6 +25,6 @@ pub use error::ClientError;
 pub use io::{Input, Output};
 pub use network::{Report, ReportKind, ReportLevel, Reports, RequestInfo};
 pub use producer::{
-    Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, TransactionCall,
-    TransactionError, TransactionState,
+    Acks, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId, SendOptions, SendProgress,
+    TransactionCall, TransactionError, TransactionState, key_hash,
 };

@@ -3,7 +3,8 @@
 use shore_base::{Duration, Instant, Uuid, WallTime};
 use shore_broker::NodeConfig;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
-use shore_sim::{Disk, DiskModel, Event, World};
+use shore_sim::recording::Setup;
+use shore_sim::{Event, World};
 
 use crate::Lesson;
 use crate::facts::Facts;
@@ -13,6 +14,8 @@ use crate::goal::{ClusterState, Goal, Status, parse_goals};
 pub struct Play {
     pub world: World,
     pub progress: Progress,
+    /// How the world has begun.
+    pub setup: Setup,
 }
 
 /// The goals that the learner has reached. The host passes it all events of the world.
@@ -38,20 +41,15 @@ impl Play {
         wall: WallTime,
         mut on_events: impl FnMut(&World, &[Event]),
     ) -> Result<Self, String> {
-        let mut world = World::new(seed);
-        world.subscribe();
-        world.allow_speed_changes();
-        world.set_wall(wall);
-        for node in node_configs(lesson.brokers, seed) {
-            world.boot(node, Disk::Model(DiskModel::default()));
-        }
+        let nodes = node_configs(lesson.brokers, seed);
+        let setup = Setup { seed, wall, nodes, disk_capacity: None, script: lesson.start.clone() };
         let mut progress = Progress::new(lesson);
-        world.start(&lesson.start, |world, events| {
+        let world = setup.start(|world, events| {
             events.iter().for_each(|event| progress.observe(event));
             on_events(world, events);
         })?;
         progress.begin(&world);
-        Ok(Self { world, progress })
+        Ok(Self { world, progress, setup })
     }
 
     /// Advances the clock and returns the events. Nothing happens while the clock is paused.
@@ -74,7 +72,7 @@ impl Play {
 }
 
 impl Progress {
-    /// Creates a single step that waits for goals such as `lag(billing) >= 10`, from now on.
+    /// Creates a single step that waits for goals such as `lag(billing) >= 10`, from now on. The world must keep a ledger.
     pub fn until(goals: &str, world: &World) -> Result<Self, String> {
         let goals = parse_goals(goals).map_err(|(_, message)| message)?;
         let (facts, next_check) = (Facts::default(), world.now());

@@ -54,10 +54,14 @@ impl Log {
         }
         self.high_watermark = self.high_watermark.min(self.end_offset);
         self.epochs.truncate_from_start(self.start_offset);
-        // Deletions by retention are not undone, so they are emitted again. The oldest files go first, which leaves no
+        // Deletions by retention and by a truncation are not undone, so they are emitted again. Their order leaves no
         // gap.
-        let first = self.segments[0].base_offset;
-        let is_deleted = |file: &FileName| FileKind::parse(file.base_name()).is_none_or(|(base, _)| base < first);
+        let is_deleted = |file: &FileName| match FileKind::parse(file.base_name()) {
+            Some((offset, FileKind::Snapshot)) => !self.snapshots.contains(&offset),
+            Some((base, _)) => self.segments.binary_search_by_key(&base, |segment| segment.base_offset).is_err(),
+            None => true,
+        };
+        let must_sync = failed_ops.iter().any(|op| matches!(op, StoreOp::Sync { .. }));
         self.ops.extend(failed_ops.into_iter().filter(|op| match op {
             StoreOp::Rename { .. } => true,
             StoreOp::Delete { file } => is_deleted(file),
@@ -84,6 +88,9 @@ impl Log {
         self.flushed_entries = None;
         self.snapshots.remove(&self.end_offset);
         self.checkpoint();
+        if must_sync {
+            self.ops.push(StoreOp::Sync { directory: self.dir.clone() });
+        }
     }
 
     /// Returns the ops to retry, preceded by ops that undo their effects if they were executed.

@@ -154,11 +154,18 @@ impl Directory {
             Ok(text) => Uuid::parse(text.trim())
                 .ok_or_else(|| Failure::Directory(format!("{} has no valid cluster id", file.display()))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                self.replace_file(CLUSTER_ID, &format!("{new_id}\n"))?;
-                Ok(new_id)
+                // The nodes of an existing cluster would refuse to start with a new id.
+                let id = self.nodes()?.into_iter().find_map(|node| self.cluster_id_of(node)).unwrap_or(new_id);
+                self.replace_file(CLUSTER_ID, &format!("{id}\n"))?;
+                Ok(id)
             }
             Err(error) => Err(directory_error(&file, &error)),
         }
+    }
+
+    fn cluster_id_of(&self, node: NodeId) -> Option<Uuid> {
+        let text = fs::read_to_string(self.path.join(node_directory(node).as_str()).join("meta.properties")).ok()?;
+        Uuid::parse(text.lines().find_map(|line| line.strip_prefix("cluster.id="))?.trim())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId};
-use shore_client::TransactionCall;
+use shore_client::{SendProgress, TransactionCall};
 use shore_log::storage::Token;
 use shore_wire::frame::Frame;
 
@@ -139,6 +139,8 @@ pub enum ActorEvent {
         values: Vec<Bytes>,
         keys: Vec<Option<Bytes>>,
     },
+    /// Only while the world keeps a ledger.
+    Sending(SendProgress),
     /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
     /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
     Acknowledged {
@@ -242,6 +244,8 @@ pub enum TransactionStep {
 pub(crate) struct EventRecorder {
     events: Option<Vec<Event>>,
     next: u64,
+    /// The number of `events` that the ledger has entered.
+    entered: usize,
     /// The event that is being handled.
     pub cause: Option<EventId>,
 }
@@ -253,6 +257,7 @@ impl EventRecorder {
 
     pub fn unsubscribe(&mut self) {
         self.events = None;
+        self.entered = 0;
         self.cause = None;
     }
 
@@ -269,7 +274,17 @@ impl EventRecorder {
         Some(id)
     }
 
+    /// Marks all events as entered in the ledger. Returns the index of the first one that was not.
+    pub fn mark_entered(&mut self) -> usize {
+        core::mem::replace(&mut self.entered, self.events.as_ref().map_or(0, Vec::len))
+    }
+
+    pub fn since(&self, index: usize) -> &[Event] {
+        self.events.as_ref().map_or(&[], |events| &events[index..])
+    }
+
     pub fn take(&mut self) -> Vec<Event> {
+        self.entered = 0;
         self.events.as_mut().map(core::mem::take).unwrap_or_default()
     }
 }

@@ -22,7 +22,11 @@ pub(crate) struct NodeSlot {
     pub conns: BTreeMap<ConnId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
     pub crash_is_power_loss: bool,
+    /// The node starts again when it has stopped, to read a new static config.
+    pub is_restarting: bool,
 }
+
+pub const RACK_CONFIG: &str = "broker.rack";
 
 /// Down -> Up -> Stopping -> Down; a kill goes from any of them to Down.
 #[derive(Clone)]
@@ -53,11 +57,16 @@ impl NodeSlot {
             clock: NodeClock::EXACT,
             conns: BTreeMap::new(),
             crash_is_power_loss: false,
+            is_restarting: false,
         }
     }
 
     pub fn is_broker(&self) -> bool {
         self.config.has_role(Role::Broker)
+    }
+
+    pub fn rack(&self) -> Option<String> {
+        self.config.static_configs.get(RACK_CONFIG).cloned()
     }
 
     /// The listener at an address, if it is one of this node's.

@@ -27,6 +27,7 @@ pub struct NodeSnapshot {
     pub is_broker: bool,
     pub is_controller: bool,
     pub state: NodeState,
+    pub rack: Option<String>,
     pub disk_fault: Option<DiskFault>,
     /// The nodes that this node cannot send messages to.
     pub cut_off: Vec<NodeId>,
@@ -119,7 +120,7 @@ pub struct PartitionSnapshot {
 impl World {
     pub fn snapshot(&self) -> Snapshot {
         let actor = |(&id, actor): (&ActorId, &Actor)| {
-            let (name, state) = (actor.name.clone(), actor_state(&actor.role));
+            let (name, state) = (actor.name.clone(), actor.state());
             ActorSnapshot { id, name, spec: actor.spec(), state }
         };
         Snapshot {
@@ -145,6 +146,7 @@ impl World {
                 Lifecycle::Up { ready: true, .. } => NodeState::Ready,
                 Lifecycle::Stopping { .. } => NodeState::Stopping,
             },
+            rack: slot.rack(),
             disk_fault: slot.disk_fault(),
             cut_off: others.clone().filter(|&other| link(other).cut).collect(),
             latency: others.map(|other| link(other).latency).min().unwrap_or_default(),
@@ -152,41 +154,43 @@ impl World {
     }
 }
 
-fn actor_state(role: &Role) -> ActorState {
-    match role {
-        Role::Producer(actor) => ActorState::Producer {
-            topic: actor.spec.topic.clone(),
-            rate: actor.spec.rate,
-            sent: actor.sent,
-            acknowledged: actor.acknowledged,
-            failed: actor.failed,
-            unfinished: actor.producer.unfinished(),
-            producer_id: actor.producer.producer_id(),
-            transactions: actor.transactions.as_ref().map(|driver| transactions(driver, &actor.producer)),
-        },
-        Role::Consumer(actor) => ActorState::Consumer {
-            group: actor.spec.group.clone(),
-            instance: actor.spec.instance_id.clone(),
-            topics: actor.spec.topics.clone(),
-            state: actor.consumer.state(),
-            member_id: actor.consumer.member_id().to_owned(),
-            consumed: actor.consumed,
-            paused: actor.paused,
-            partitions: partitions(&actor.consumer),
-        },
-        Role::Processor(actor) => ActorState::Processor {
-            group: actor.spec.group.clone(),
-            from: actor.spec.from.clone(),
-            to: actor.spec.to.clone(),
-            state: actor.consumer.state(),
-            member_id: actor.consumer.member_id().to_owned(),
-            processed: actor.processed,
-            transactions: transactions(&actor.transactions, &actor.producer),
-            partitions: partitions(&actor.consumer),
-        },
-        Role::Admin(actor) => ActorState::Admin { pending_calls: actor.admin.pending_calls() as u64 },
-        Role::Program(_) => ActorState::Program,
-        Role::Proxy(actor) => actor.state(),
+impl Actor {
+    pub(crate) fn state(&self) -> ActorState {
+        match &self.role {
+            Role::Producer(actor) => ActorState::Producer {
+                topic: actor.spec.topic.clone(),
+                rate: actor.spec.rate,
+                sent: actor.sent,
+                acknowledged: actor.acknowledged,
+                failed: actor.failed,
+                unfinished: actor.producer.unfinished(),
+                producer_id: actor.producer.producer_id(),
+                transactions: actor.transactions.as_ref().map(|driver| transactions(driver, &actor.producer)),
+            },
+            Role::Consumer(actor) => ActorState::Consumer {
+                group: actor.spec.group.clone(),
+                instance: actor.spec.instance_id.clone(),
+                topics: actor.spec.topics.clone(),
+                state: actor.consumer.state(),
+                member_id: actor.consumer.member_id().to_owned(),
+                consumed: actor.consumed,
+                paused: actor.paused,
+                partitions: partitions(&actor.consumer),
+            },
+            Role::Processor(actor) => ActorState::Processor {
+                group: actor.spec.group.clone(),
+                from: actor.spec.from.clone(),
+                to: actor.spec.to.clone(),
+                state: actor.consumer.state(),
+                member_id: actor.consumer.member_id().to_owned(),
+                processed: actor.processed,
+                transactions: transactions(&actor.transactions, &actor.producer),
+                partitions: partitions(&actor.consumer),
+            },
+            Role::Admin(actor) => ActorState::Admin { pending_calls: actor.admin.pending_calls() as u64 },
+            Role::Program(_) => ActorState::Program,
+            Role::Proxy(actor) => actor.state(),
+        }
     }
 }
 

@@ -46,7 +46,7 @@ pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// A position in the order of events: the number of simulation steps so far, and the time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    steps: u64,
+    pub(crate) steps: u64,
     pub at: Instant,
 }
 
@@ -169,9 +169,19 @@ impl<W: Watcher> Timeline<W> {
             let end = self.end();
             return self.replay(if until < end.at { Position { steps: u64::MAX, at: until } } else { end });
         }
-        let events = self.state.advance(Position { steps: u64::MAX, at: until });
+        self.advance_to(Position { steps: u64::MAX, at: until })
+    }
+
+    /// Advances from the live end.
+    pub(crate) fn advance_to(&mut self, position: Position) -> Vec<Event> {
+        let events = self.state.advance(position);
         self.extend_branch();
         events
+    }
+
+    /// The inputs of the current branch.
+    pub(crate) fn inputs(&self) -> &[(Position, Input)] {
+        &self.branch().inputs
     }
 
     /// Runs one simulation step. Returns `None` if nothing is scheduled.
@@ -277,7 +287,7 @@ impl<W: Watcher> Timeline<W> {
         self.go_to(at);
     }
 
-    fn seek(&mut self, to: Position) {
+    pub(crate) fn seek(&mut self, to: Position) {
         self.checkpoint_end();
         let is_before = |state: &State<W>| state.position() <= to && state.world.now() <= to.at;
         let nearest = self

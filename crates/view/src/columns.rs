@@ -35,6 +35,7 @@ impl Detail {
     }
 }
 
+const MAX_DETAILED_PARTITIONS: usize = 12;
 const COUNTS_WIDTH: f64 = 92.0;
 /// The maximum width of a column, in pixels.
 const MAX_WIDTH: f64 = 460.0;
@@ -48,8 +49,10 @@ pub struct Columns {
     pub width: f64,
 }
 
-/// Lays out topics, given their partition counts. The `selected` topic gets its width first.
-pub fn lay_out(partitions: &[usize], selected: Option<usize>, width: f64) -> Vec<Columns> {
+/// Lays out topics, given their partition counts. The `selected` topic gets its width first. With many brokers and
+/// many partitions, only that topic has batches.
+pub fn lay_out(partitions: &[usize], selected: Option<usize>, width: f64, has_many_brokers: bool) -> Vec<Columns> {
+    let is_big = has_many_brokers && partitions.iter().sum::<usize>() > MAX_DETAILED_PARTITIONS;
     let min_detail = |partitions| {
         if Detail::Marks.required_width(partitions) < COUNTS_WIDTH { Detail::Marks } else { Detail::Counts }
     };
@@ -57,7 +60,8 @@ pub fn lay_out(partitions: &[usize], selected: Option<usize>, width: f64) -> Vec
     let mut used: f64 = partitions.iter().zip(&details).map(|(&count, detail)| detail.required_width(count)).sum();
     // Marks for a topic with very many partitions would leave little room for the others.
     let is_too_wide = |topic: usize, detail: Detail| {
-        Some(topic) != selected && detail == Detail::Marks && detail.required_width(partitions[topic]) > width / 2.0
+        let is_too_wide = detail == Detail::Marks && detail.required_width(partitions[topic]) > width / 2.0;
+        Some(topic) != selected && (is_too_wide || (is_big && detail > Detail::Marks))
     };
     let mut grow = |topics: &[usize], detail: Detail| {
         let topics: Vec<usize> =
@@ -140,13 +144,19 @@ mod tests {
             (&[12, 8, 6, 4], None, 768.0, "marks 12x14, marks 8x14, marks 6x14, batches 4x101"),
         ];
         for (partitions, selected, width, expected) in cases {
-            assert_eq!(text(&lay_out(partitions, selected, width)), expected, "{partitions:?} in {width}");
+            assert_eq!(text(&lay_out(partitions, selected, width, false)), expected, "{partitions:?} in {width}");
         }
     }
 
     #[test]
+    fn a_big_cluster_has_batches_only_in_the_selected_topic() {
+        assert_eq!(text(&lay_out(&[24, 3, 1], None, 740.0, true)), "marks 24x26, marks 3x26, marks 1x26");
+        assert_eq!(text(&lay_out(&[24, 3, 1], Some(1), 720.0, true)), "counts 1x92, full 3x204, marks 1x14");
+    }
+
+    #[test]
     fn a_thousand_topics_have_a_column_each() {
-        let columns = lay_out(&[6; 1_000], None, 780.0);
+        let columns = lay_out(&[6; 1_000], None, 780.0, false);
         assert!(columns.iter().all(|columns| columns.width > 0.0 && columns.detail == Detail::Marks));
     }
 

@@ -96,6 +96,8 @@ pub struct Summary {
     /// The group, topic, key or transactional id.
     pub name: Option<Rc<str>>,
     pub error: Option<Rc<str>>,
+    /// A Produce request with `acks=0`.
+    pub has_no_acks: bool,
 }
 
 pub fn summarize_request(api_key: i16, version: i16, body: &Bytes) -> Summary {
@@ -103,6 +105,7 @@ pub fn summarize_request(api_key: i16, version: i16, body: &Bytes) -> Summary {
     match api_key {
         0 => {
             let Ok(request) = decode_request::<ProduceRequest>(body.clone(), version) else { return summary };
+            summary.has_no_acks = request.acks == 0;
             for topic in &request.topic_data {
                 let name = TopicRef::of(&topic.name, &topic.topic_id);
                 for partition in &topic.partition_data {

@@ -28,7 +28,7 @@ pub fn script() -> Vec<ScriptLine> {
         config: config.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
     });
     let clients = [
-        Action::add(ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("shop", TOPIC) }),
+        Action::add(ProducerSpec { rate: Rate::per_second(2), keys: 6, ..ProducerSpec::new("shop", TOPIC) }),
         Action::add(consumer("billing-1", "billing", TOPIC)),
         Action::add(consumer("billing-2", "billing", TOPIC)),
     ];

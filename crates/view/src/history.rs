@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::Instant;
-use shore_sim::{ActorEvent, Event, EventKind};
+use shore_sim::ledger::Metrics;
 
-use crate::event::{EventEntry, Subject};
+use crate::event::EventEntry;
 use crate::observer::Observer;
 
 /// The history of a cluster, as the page shows it.
@@ -20,13 +20,19 @@ pub struct History {
     /// The number of the branch that is shown.
     pub branch: u32,
     pub branches: Vec<Branch>,
-    /// Acknowledged records per second, in buckets of equal duration.
+    /// Appended records per second, in buckets of equal duration.
     pub throughput: Vec<u32>,
     /// Oldest first.
     pub marks: Vec<Rc<Mark>>,
 }
 
 impl History {
+    /// The right end of the time bar, for a branch that ends at `end_micros`. Its parent may be longer.
+    pub fn bar_end(&self, end_micros: u64) -> u64 {
+        let end = self.parent_branch().map_or(end_micros, |(parent, _)| parent.end_micros.max(end_micros));
+        end.max(self.begin_micros + 1)
+    }
+
     /// The parent of the shown branch, and the time of the fork.
     pub fn parent_branch(&self) -> Option<(&Branch, u64)> {
         let find = |number| self.branches.iter().find(|branch| branch.number == number);
@@ -53,12 +59,10 @@ pub struct Mark {
     pub kind: Rc<str>,
 }
 
-/// The throughput and the important events of one branch.
+/// The important events of one branch. Unlike the observer's events, they stay when the clock is rewound.
 #[derive(Clone, Debug, Default)]
-pub struct Activity {
-    /// The records that were acknowledged in each second.
-    acknowledged: Vec<u32>,
-    /// Each mark, with the id of its event.
+pub struct Marks {
+    /// The newest marks, each with the id of its event.
     marks: Vec<(u64, Rc<Mark>)>,
     last_event_id: u64,
 }
@@ -68,78 +72,48 @@ const MAX_BUCKETS: u64 = 240;
 /// Only this many of the newest marks are shown.
 const MAX_MARKS: usize = 100;
 
-impl Activity {
-    /// Records live events. Replayed events must not be passed in.
-    pub fn record(&mut self, events: &[Event], observer: &Observer) {
-        for event in events {
-            if let EventKind::Actor { event: ActorEvent::Acknowledged { numbers, .. }, .. } = &event.kind {
-                let second = event.at.since(Instant::ZERO).as_secs() as usize;
-                if self.acknowledged.len() <= second {
-                    self.acknowledged.resize(second + 1, 0);
-                }
-                self.acknowledged[second] += numbers.len() as u32;
-            }
-        }
-        let new = observer.events().rev().take_while(|event| event.id > self.last_event_id);
+impl Marks {
+    /// Adds the new events at the live end.
+    pub fn record(&mut self, observer: &Observer) {
+        let new = observer.events.iter().rev().take_while(|event| event.id > self.last_event_id);
         let mut marks: Vec<_> = new.filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
         marks.reverse();
         self.marks.append(&mut marks);
-        self.last_event_id = self.last_event_id.max(observer.events().last().map_or(0, |event| event.id));
+        self.last_event_id = self.last_event_id.max(observer.events.iter().next_back().map_or(0, |event| event.id));
     }
 
-    /// Discards everything after `now`.
-    pub fn truncate(&mut self, now: Instant, observer: &Observer) {
-        self.acknowledged.truncate(now.since(Instant::ZERO).as_secs() as usize + 1);
-        self.last_event_id = observer.events().last().map_or(0, |event| event.id);
+    /// Discards the marks of events that the observer has not seen.
+    pub fn truncate(&mut self, observer: &Observer) {
+        self.last_event_id = observer.events.iter().next_back().map_or(0, |event| event.id);
         self.marks.retain(|(event, _)| *event <= self.last_event_id);
     }
 
-    pub fn marks(&self) -> Vec<Rc<Mark>> {
+    pub fn newest(&self) -> Vec<Rc<Mark>> {
         let newest = &self.marks[self.marks.len().saturating_sub(MAX_MARKS)..];
         newest.iter().map(|(_, mark)| mark.clone()).collect()
     }
+}
 
-    /// The records per second from `begin` to `end`, in equal buckets of at least a second.
-    pub fn throughput(&self, begin: Instant, end: Instant) -> Vec<u32> {
-        let (first, last) = (begin.since(Instant::ZERO).as_secs(), end.since(Instant::ZERO).as_secs() + 1);
-        let buckets = (last - first).min(MAX_BUCKETS);
-        let index = |bucket: u64| ((first + (last - first) * bucket / buckets) as usize).min(self.acknowledged.len());
-        let average = |bucket| {
-            let seconds = &self.acknowledged[index(bucket)..index(bucket + 1)];
-            seconds.iter().sum::<u32>().div_ceil(seconds.len().max(1) as u32)
-        };
-        (0..buckets).map(average).collect()
-    }
+/// The records per second from `begin` to `end`, in equal buckets.
+pub fn throughput(metrics: &Metrics, begin: Instant, end: Instant) -> Vec<u32> {
+    let resolution = metrics.resolution_seconds();
+    let (first, last) =
+        (begin.since(Instant::ZERO).as_secs() / resolution, end.since(Instant::ZERO).as_secs() / resolution + 1);
+    let buckets = (last - first).min(MAX_BUCKETS);
+    let start = |bucket: u64| (first + (last - first) * bucket / buckets) * resolution;
+    let average =
+        |bucket| metrics.written(start(bucket)..start(bucket + 1)).div_ceil(start(bucket + 1) - start(bucket));
+    (0..buckets).map(|bucket| average(bucket) as u32).collect()
 }
 
 /// The mark of an event on the time bar. `None` for minor events.
 fn mark(event: &EventEntry) -> Option<Mark> {
-    if !event.is_important {
-        return None;
-    }
-    let name = event.subject.label();
-    let text = match (&event.subject, &event.transition) {
-        (Subject::Topic(name), _) if name.starts_with("__") => return None,
-        (Subject::Group(_), Some(_)) => format!("{name} rebalances"),
-        // The rebalance has a mark already.
-        (Subject::Group(_), None) => return None,
-        _ => {
-            let end = event.text.find([',', '.', ':']).unwrap_or(event.text.len());
-            let text = event.text[..end].split(" with ").next().unwrap_or_default();
-            let first = text.chars().next().map_or(0, char::len_utf8);
-            format!("{name} {}{}", text[..first].to_lowercase(), &text[first..])
-        }
-    };
-    let kind = match event.subject {
-        Subject::Node(..) if is_recovery(&event.text) => "good",
-        Subject::Node(..) | Subject::Partition(..) => "error",
-        _ => event.subject.slug(),
-    };
-    Some(Mark { at_micros: event.at_micros, text: text.into(), kind: kind.into() })
-}
-
-fn is_recovery(text: &str) -> bool {
-    matches!(text, "Started" | "Can lead partitions again" | "Storage works again")
+    let (text, kind) = event.mark()?;
+    Some(Mark {
+        at_micros: event.at_micros,
+        text: format!("{} {text}", event.subject.label()).into(),
+        kind: kind.into(),
+    })
 }
 
 #[cfg(test)]
@@ -152,14 +126,14 @@ mod tests {
 
     #[test]
     fn a_branch_records_its_throughput_and_its_marks() {
-        let (mut world, mut observer, mut activity) = (test_node::world(), Observer::default(), Activity::default());
-        let mut advance = |world: &mut shore_sim::World, activity: &mut Activity, seconds: u64| {
+        let (mut world, mut observer, mut activity) = (test_node::world(), Observer::default(), Marks::default());
+        let mut advance = |world: &mut shore_sim::World, activity: &mut Marks, seconds: u64| {
             for _ in 0..seconds * 4 {
                 world.advance(world.now() + Duration::from_millis(250));
                 let events = world.events();
                 observer.observe(world, &events);
                 observer.check(world);
-                activity.record(&events, &observer);
+                activity.record(&observer);
             }
             observer.clone()
         };
@@ -170,22 +144,25 @@ mod tests {
             world.act(action.parse().expect("an action")).expect("a valid action");
         }
         let before = advance(&mut world, &mut activity, 10);
-        let middle = world.now();
         world.act("kill-node node=1".parse().expect("an action")).expect("a valid action");
         advance(&mut world, &mut activity, 3);
         world.act("start-node node=1".parse().expect("an action")).expect("a valid action");
         advance(&mut world, &mut activity, 5);
 
-        let throughput = activity.throughput(Instant::ZERO, world.now());
+        let metrics = crate::observer::ledger(&world).metrics();
+        let throughput = throughput(metrics, Instant::ZERO, world.now());
         assert_eq!(
             (throughput.len(), &throughput[5..11], &throughput[13..14]),
             (21, &[7; 6][..], &[0][..]),
             "{throughput:?}"
         );
-        let marks = |activity: &Activity| activity.marks().iter().map(|mark| mark.text.to_string()).collect::<Vec<_>>();
+        let marks = |activity: &Marks| activity.newest().iter().map(|mark| mark.text.to_string()).collect::<Vec<_>>();
         assert_eq!(marks(&activity), ["orders created", "Broker 1 killed", "Broker 1 started"]);
-        activity.truncate(middle, &before);
+        activity.truncate(&before);
         assert_eq!(marks(&activity), ["orders created"]);
-        assert_eq!(activity.throughput(Instant::ZERO, Instant::from_millis(3_600_000)).len(), MAX_BUCKETS as usize);
+        assert_eq!(
+            super::throughput(metrics, Instant::ZERO, Instant::from_millis(3_600_000)).len(),
+            MAX_BUCKETS as usize
+        );
     }
 }

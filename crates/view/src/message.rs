@@ -6,8 +6,11 @@ use serde::{Deserialize, Serialize};
 use shore_sim::Action;
 
 use crate::fields::Field;
+use crate::metrics::Charts;
 use crate::model::{Cleaning, Delta};
+use crate::record_tape::{RecordTape, TapeQuery};
 use crate::records::{Record, RecordPage, RecordQuery};
+use crate::sent::{RecordHistory, RecordId, SentPage, SentQuery};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ToWorker {
@@ -20,6 +23,12 @@ pub enum ToWorker {
     RequestFrame,
     /// The page shows the partitions of internal topics, or hides them. At first they are hidden.
     ShowInternal(bool),
+    /// The page lists the requests between nodes, or hides them. At first they are hidden.
+    ShowNodeRequests(bool),
+    /// The visitor has left the cluster for a lesson. Its clock stops.
+    Suspend,
+    /// The visitor is back. The worker replies as it does to [`ToWorker::Start`].
+    Resume,
     Command {
         id: u32,
         command: Command,
@@ -47,6 +56,8 @@ pub enum Start {
     Lesson(Rc<str>),
     /// Runs the cluster of a shared link in memory. The store is not modified.
     Shared { brokers: i32, script: Rc<str> },
+    /// Replays a recording in memory. The store is not modified.
+    Recorded(Rc<[u8]>),
     /// Runs no cluster. The worker can only export or delete the store.
     WithoutCluster,
 }
@@ -73,7 +84,7 @@ pub enum FromWorker {
         id: u32,
         details: Details,
     },
-    /// A copy of the store, as a file to download.
+    /// A file to download.
     Exported {
         name: Rc<str>,
         bytes: Vec<u8>,
@@ -199,30 +210,63 @@ pub enum Query {
     Configs {
         topic: Option<Rc<str>>,
     },
-    /// The script that recreates the current cluster.
-    Script,
+    Share,
+    /// The records that producers have sent.
+    Sent(SentQuery),
+    History(RecordRef),
+    Tape(TapeQuery),
+    /// The metrics of the whole branch, for one topic or for all.
+    Metrics {
+        topic: Option<Rc<str>>,
+    },
+    /// The same at the full resolution. The reply is [`FromWorker::Exported`].
+    MetricsFile {
+        topic: Option<Rc<str>>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordRef {
+    Sent(RecordId),
+    /// A record in the leader's log.
+    Stored {
+        topic: Rc<str>,
+        partition: i32,
+        offset: i64,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Details {
     Batch(BatchDetails),
     Exchange(ExchangeDetails),
     Records(RecordPage),
     Record(Record),
     Partition(PartitionDetails),
+    Sent(SentPage),
+    /// `None` if the history is unknown.
+    History(RecordRef, Option<RecordHistory>),
+    Tape(RecordTape),
+    Metrics(Charts),
     Configs {
         topic: Option<Rc<str>>,
         configs: Vec<Config>,
     },
-    /// The script that recreates the current cluster.
-    Script {
-        brokers: i32,
-        script: Rc<str>,
-    },
+    Share(Share),
     /// The requested details are no longer available.
     Unavailable {
         reason: Rc<str>,
     },
+}
+
+/// The two ways to share a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    /// The recording of the run, or why there is none.
+    pub run: Result<Rc<[u8]>, Rc<str>>,
+    /// The number of brokers of a cluster like this one, and the script that starts it.
+    pub brokers: i32,
+    pub script: Rc<str>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

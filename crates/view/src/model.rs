@@ -4,10 +4,12 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_sim::{Action, ClientSpec};
+use shore_wire::api::ApiKey;
 
-use crate::event::EventEntry;
+use crate::event::{EventEntry, Subject};
 use crate::history::History;
 use crate::rebalance::Rebalance;
+use crate::sent::{Counts, RecordText, SentRecord};
 use crate::text;
 
 /// Everything that is always drawn. The page asks for details with a [`crate::message::Query`].
@@ -42,6 +44,7 @@ pub struct Node {
     pub is_broker: bool,
     pub is_controller: bool,
     pub state: NodeState,
+    pub rack: Option<Rc<str>>,
     /// Whether this controller leads the quorum, in which epoch, and the end of its metadata log.
     pub is_active: bool,
     pub epoch: i32,
@@ -61,6 +64,8 @@ pub struct Faults {
     pub disk: DiskState,
     /// The nodes that it cannot reach.
     pub cut_off: Vec<i32>,
+    /// It cannot reach any other node.
+    pub is_isolated: bool,
     pub has_slow_links: bool,
 }
 
@@ -95,6 +100,7 @@ impl Faults {
     pub fn links_text(&self) -> String {
         let cut = match self.cut_off.len() {
             0 => String::new(),
+            _ if self.is_isolated => "isolated".to_owned(),
             count => format!("{} cut", text::count(count, "link")),
         };
         let slow = if self.has_slow_links { "slow links" } else { "" };
@@ -162,6 +168,8 @@ pub struct Partition {
     pub durable_end: i64,
     pub log_end: i64,
     pub bytes: u64,
+    /// The records below the high watermark. Compaction and transaction markers leave offsets without one.
+    pub records: i64,
     pub leader_epoch: i32,
     /// The newest batches, oldest first.
     pub batches: Vec<Batch>,
@@ -174,6 +182,15 @@ pub struct Partition {
     pub open_transactions: Vec<(i64, i64)>,
     /// `None` for a log that is not compacted.
     pub cleaning: Option<Cleaning>,
+}
+
+impl Partition {
+    pub fn offsets_text(&self) -> String {
+        format!(
+            "Log start offset {}, last stable offset {}, high watermark {}, log end offset {}",
+            self.log_start, self.last_stable, self.high_watermark, self.log_end
+        )
+    }
 }
 
 /// The state of one replica of a partition.
@@ -242,9 +259,12 @@ pub struct Producer {
     /// The rate, in thousandths of a record per second.
     pub rate_milli: u32,
     pub running: bool,
-    pub sent: u64,
-    pub acked: u64,
-    pub failed: u64,
+    /// `0`, `1` or `all`. `None` for a program that has not sent a request yet.
+    pub acks: Option<Rc<str>>,
+    /// Of all producers that have had this name.
+    pub counts: Counts,
+    /// For a producer that only sends the records of actions: its newest record, and the hash of its key.
+    pub last_sent: Option<(SentRecord, Option<i32>)>,
     pub last_error: Option<Rc<str>>,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<Transactions>,
@@ -255,6 +275,11 @@ pub struct Producer {
 impl Producer {
     pub fn belongs_to_program(&self) -> bool {
         self.settings.is_empty()
+    }
+
+    /// With `acks=0`, nothing is ever acknowledged.
+    pub fn expects_acks(&self) -> bool {
+        self.acks.as_deref() != Some("0")
     }
 }
 
@@ -301,6 +326,8 @@ pub struct Member {
     /// The action that adds this client, as text. Empty if it is not a simulated client.
     pub settings: Rc<str>,
     pub assignment: Vec<Assigned>,
+    /// The offsets and contents of the records that the member has received last, oldest first.
+    pub last_handled: Vec<(i64, Option<RecordText>)>,
 }
 
 impl Member {
@@ -333,6 +360,7 @@ pub struct Assigned {
     pub partition: i32,
     /// The next offset that the member reads, if known.
     pub position: Option<i64>,
+    /// The offsets from the position to the high watermark.
     pub lag: Option<i64>,
     pub ownership: Ownership,
 }
@@ -401,10 +429,46 @@ pub struct Exchange {
     pub correlation: i32,
     pub request_bytes: u32,
     pub response: Option<Response>,
+    /// Why no response is expected any more.
+    pub no_response: Option<NoResponse>,
     /// A short summary: partitions, a group or a topic.
     pub summary: Rc<str>,
     /// The size of the records in the request or the response.
     pub record_bytes: u32,
+}
+
+impl Exchange {
+    /// The latency, or why there is none.
+    pub fn latency_text(&self) -> String {
+        let reason = match (&self.response, self.no_response) {
+            (Some(response), _) => return text::duration(response.micros),
+            (None, None) => "in flight",
+            (None, Some(NoResponse::NoAcks)) => "no response: acks=0",
+            (None, Some(NoResponse::RequestLost)) => "request lost",
+            (None, Some(NoResponse::ResponseLost)) => "response lost",
+            (None, Some(NoResponse::ConnectionClosed)) => "connection closed",
+        };
+        reason.to_owned()
+    }
+
+    /// Whether this is a heartbeat or a fetch without records, and nothing went wrong.
+    pub fn is_routine(&self) -> bool {
+        let is_normal = self.response.as_ref().map_or(self.no_response.is_none(), |response| response.error.is_none());
+        let api = ApiKey::from_key(self.api_key);
+        is_normal
+            && self.record_bytes == 0
+            && matches!(api, Some(ApiKey::Fetch | ApiKey::Heartbeat | ApiKey::BrokerHeartbeat))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NoResponse {
+    NoAcks,
+    /// The connection ended before the request arrived.
+    RequestLost,
+    /// The connection broke after that.
+    ResponseLost,
+    ConnectionClosed,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -432,6 +496,7 @@ pub struct Delta {
     pub has_jumped: bool,
     /// New exchanges, and earlier ones that have received their response.
     pub exchanges: Vec<Exchange>,
+    /// New events, and earlier ones that have changed.
     pub events: Vec<EventEntry>,
 }
 
@@ -606,6 +671,10 @@ impl Screen {
         self.nodes.iter().find(|node| node.id == id)
     }
 
+    pub fn node_subject(&self, id: i32) -> Subject {
+        Subject::Node(id, self.node(id).map_or_else(|| format!("Node {id}"), |node| node.name()).into())
+    }
+
     pub fn brokers(&self) -> impl Iterator<Item = &Rc<Node>> {
         self.nodes.iter().filter(|node| node.is_broker)
     }
@@ -652,9 +721,9 @@ mod tests {
 
     #[test]
     fn faults_are_described_as_text() {
-        let slow = Faults { disk: DiskState::Slow, cut_off: vec![2], has_slow_links: false };
+        let slow = Faults { disk: DiskState::Slow, cut_off: vec![2], ..Faults::default() };
         assert_eq!(slow.text(), "slow disk, 1 link cut");
-        let links = Faults { disk: DiskState::Normal, cut_off: vec![1, 2], has_slow_links: true };
+        let links = Faults { cut_off: vec![1, 2], has_slow_links: true, ..Faults::default() };
         assert_eq!(links.text(), "2 links cut, slow links");
         assert_eq!(Faults::default().text(), "");
     }

@@ -86,6 +86,19 @@ impl Nodes {
         Some((topic.id, broker, log))
     }
 
+    /// The brokers whose log of a partition has a record at this offset, from this leader epoch.
+    pub fn brokers_with(&self, topic: &str, partition: i32, (offset, leader_epoch): (i64, i32)) -> Vec<i32> {
+        let Some(topic) = self.metadata().and_then(|view| view.topics.iter().find(|other| &*other.name == topic))
+        else {
+            return Vec::new();
+        };
+        let has_record = |log: &LogView| {
+            let epoch = log.epochs.iter().rfind(|(_, start)| *start <= offset).map(|(epoch, _)| *epoch);
+            (log.start_offset..log.end_offset).contains(&offset) && epoch == Some(leader_epoch)
+        };
+        self.0.keys().map(|node| node.0).filter(|&id| self.log(id, topic, partition).is_some_and(has_record)).collect()
+    }
+
     /// The groups, each from its coordinator.
     pub fn groups(&self) -> Vec<&GroupView> {
         self.collect_from_coordinators(|view| &view.groups, |group| &group.group)

@@ -98,7 +98,7 @@ impl Rebalance {
 pub struct Rebalances {
     next_id: u64,
     names: BTreeMap<ActorId, Rc<str>>,
-    /// The group of each client, by the client's name.
+    /// The group of each client, by the client's name. An entry outlives its client, which may be restarting.
     group_by_client: BTreeMap<Rc<str>, Rc<str>>,
     groups: BTreeMap<Rc<str>, GroupTracker>,
 }
@@ -121,8 +121,12 @@ impl Rebalances {
     pub fn handle_event(&mut self, event: &Event) {
         let now = event.at.as_micros();
         match &event.kind {
-            EventKind::Acted(Action::Add(ClientSpec::Consumer(spec))) => self.add_to_group(&spec.name, &spec.group),
-            EventKind::Acted(Action::Add(ClientSpec::Processor(spec))) => self.add_to_group(&spec.name, &spec.group),
+            EventKind::Acted(Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec))) => {
+                self.add_to_group(&spec.name, &spec.group)
+            }
+            EventKind::Acted(
+                Action::Add(ClientSpec::Processor(spec)) | Action::Restart(ClientSpec::Processor(spec)),
+            ) => self.add_to_group(&spec.name, &spec.group),
             EventKind::ProgramConsumerAdded { name, group } => self.add_to_group(name, group),
             EventKind::ActorAdded { actor, name } => {
                 self.names.insert(*actor, name.as_str().into());
@@ -167,7 +171,6 @@ impl Rebalances {
             let all: Vec<_> = tracker.lanes.keys().cloned().collect();
             all.iter().for_each(|topic_partition| tracker.revoke(now, topic_partition, &consumer));
             self.names.remove(&actor);
-            self.group_by_client.remove(&consumer);
         }
         tracker.end_if_complete(now);
     }
@@ -177,6 +180,9 @@ impl Rebalances {
             GroupEvent::StateChanged { group, to, .. } => {
                 let group: Rc<str> = group.as_ref().into();
                 let tracker = self.groups.entry(group.clone()).or_default();
+                if *to == StateName::PreparingRebalance {
+                    tracker.end_unless_continued();
+                }
                 tracker.stable_since = (*to == StateName::Stable).then_some(now);
                 match to {
                     StateName::PreparingRebalance => tracker.begin(now, group, &mut self.next_id),
@@ -302,6 +308,17 @@ impl GroupTracker {
         }
     }
 
+    /// Ends the previous rebalance when the next one begins. Only the second round of a cooperative rebalance continues
+    /// it: that round assigns the partitions that members have revoked since the group became stable.
+    fn end_unless_continued(&mut self) {
+        let (Some(current), Some(stable_since)) = (self.current(), self.stable_since) else { return };
+        let has_revoked =
+            self.lanes.values().any(|spans| spans.last().is_some_and(|last| last.until_micros >= Some(stable_since)));
+        if !(current.is_cooperative() && has_revoked) {
+            self.end(stable_since);
+        }
+    }
+
     /// Ends the rebalance after a timeout, because deleted partitions never get a consumer.
     fn end_if_timed_out(&mut self, now: u64) {
         if self.current().is_some() && self.stable_since.is_some_and(|since| since + MAX_WAIT_MICROS < now) {
@@ -387,6 +404,25 @@ mod tests {
         assert_eq!(rebalance.generations.len(), 2, "one to revoke partitions, one to assign them");
         let changed = consumers(&rebalance).iter().filter(|consumers| consumers.contains(' ')).count();
         assert_eq!((changed, rebalance.interruptions(end).0), (1, 1), "only the partition that moves pauses");
+    }
+
+    #[test]
+    fn each_restart_of_a_member_has_rebalances_of_its_own() {
+        let (mut world, mut rebalances) = (test_node::world(), Rebalances::default());
+        let member =
+            |verb: &str, name: &str| format!("{verb}-consumer name={name} group=billing topics=orders assignors=range");
+        let topic = "create-topic name=orders partitions=4 replication=1".to_owned();
+        for action in [topic, member("add", "a"), member("add", "b"), member("restart", "a"), member("restart", "b")] {
+            world.advance(world.now() + Duration::from_secs(8));
+            world.act(action.parse().expect("an action")).expect("a valid action");
+        }
+        world.advance(world.now() + Duration::from_secs(8));
+        world.events().iter().for_each(|event| rebalances.handle_event(event));
+        let recorded = &rebalances.groups["billing"].rebalances;
+        let is_short = |rebalance: &Rc<Rebalance>| {
+            rebalance.end_micros.is_some_and(|end| end - rebalance.start_micros < 4_000_000)
+        };
+        assert!(recorded.len() == MAX_REBALANCES && recorded.iter().all(is_short), "{recorded:#?}");
     }
 
     #[test]

@@ -8,23 +8,25 @@ use shore_broker::group::{GroupView, MemberView, StateName};
 use shore_broker::txn::TransactionView;
 use shore_broker::view::{LogView, PartitionView, TopicConfigView, TopicView};
 use shore_client::TransactionState;
+use shore_sim::ledger::{HandledRecord, Ledger};
 use shore_sim::snapshot::{
     self, ActorSnapshot, ActorState, NodeSnapshot, PartitionSnapshot, Snapshot, TransactionsSnapshot,
 };
-use shore_sim::{Action, DiskFault, Rate, Speed};
+use shore_sim::{Action, ClientSpec, DiskFault, Rate, Speed, key_hash};
 
 use crate::batch_state;
 use crate::divergence::diverges_at;
 use crate::message::{Config, PartitionDetails, ProducerState, SegmentDetails};
 use crate::model::*;
 use crate::nodes::Nodes;
+use crate::sent::{RecordText, SentRecord};
 
 /// The last error of each client, until its next success.
 pub type Errors = BTreeMap<String, Rc<str>>;
 
 /// Builds the screen. [`crate::observer::Observer`] then adds request counts, rebalances and node downtimes, and the
 /// worker adds the storage state.
-pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
+pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Errors) -> Screen {
     let metadata = nodes.metadata();
     let topics = metadata.map_or(&[][..], |view| &view.topics);
     Screen {
@@ -35,10 +37,15 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
             percent: snapshot.speed.unwrap_or(Speed::REAL_TIME).0,
         },
         cluster_id: metadata.map_or("".into(), |view| view.cluster_id.to_string().into()),
-        nodes: snapshot.nodes.iter().map(|node| Rc::new(self::node(node, nodes))).collect(),
-        topics: topics.iter().map(|view| Rc::new(topic(view, nodes, snapshot.now))).collect(),
-        producers: snapshot.actors.iter().filter_map(|actor| producer(actor, errors)).map(Rc::new).collect(),
-        groups: groups(snapshot, nodes, errors),
+        nodes: snapshot.nodes.iter().map(|node| Rc::new(self::node(node, nodes, snapshot.nodes.len()))).collect(),
+        topics: topics.iter().map(|view| Rc::new(topic(view, nodes, ledger, snapshot.now))).collect(),
+        producers: snapshot
+            .actors
+            .iter()
+            .filter_map(|actor| producer(actor, ledger, nodes, errors))
+            .map(Rc::new)
+            .collect(),
+        groups: groups(snapshot, nodes, ledger, errors),
         transactions: nodes.transactions().into_iter().map(|view| Rc::new(transaction(view))).collect(),
         rebalances: Vec::new(),
         storage: Rc::default(),
@@ -49,7 +56,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Screen {
 /// A link with at least this latency counts as slow. The default latency is 1 ms.
 pub const SLOW_LINK: Duration = Duration::from_millis(20);
 
-fn node(node: &NodeSnapshot, nodes: &Nodes) -> Node {
+fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
     let quorum = nodes.quorum(node.id).filter(|_| node.is_controller).unwrap_or_default();
     let registered = nodes.metadata().and_then(|view| view.brokers.iter().find(|broker| broker.id == node.id.0));
     Node {
@@ -63,6 +70,7 @@ fn node(node: &NodeSnapshot, nodes: &Nodes) -> Node {
             snapshot::NodeState::Stopping => NodeState::Stopping,
         },
         is_active: node.state == snapshot::NodeState::Ready && quorum.leader == Some(node.id.0),
+        rack: node.rack.as_deref().map(Into::into),
         epoch: quorum.epoch,
         metadata_end: quorum.end_offset,
         is_fenced: node.is_broker && registered.is_none_or(|broker| broker.is_fenced),
@@ -75,13 +83,14 @@ fn node(node: &NodeSnapshot, nodes: &Nodes) -> Node {
                 Some(DiskFault::Locked) => DiskState::Locked,
             },
             cut_off: node.cut_off.iter().map(|other| other.0).collect(),
+            is_isolated: node_count > 1 && node.cut_off.len() + 1 == node_count,
             has_slow_links: node.latency >= SLOW_LINK,
         },
         ..Node::default()
     }
 }
 
-fn topic(view: &TopicView, nodes: &Nodes, now: Instant) -> Topic {
+fn topic(view: &TopicView, nodes: &Nodes, ledger: &Ledger, now: Instant) -> Topic {
     Topic {
         name: view.name.as_ref().into(),
         id: view.id.to_string().into(),
@@ -91,7 +100,7 @@ fn topic(view: &TopicView, nodes: &Nodes, now: Instant) -> Topic {
         partitions: view
             .partitions
             .iter()
-            .map(|partition| Rc::new(self::partition(view, partition, nodes, now)))
+            .map(|partition| Rc::new(self::partition(view, partition, nodes, ledger, now)))
             .collect(),
     }
 }
@@ -102,7 +111,7 @@ pub const MAX_BATCHES: usize = 64;
 /// A replica counts as lagging if it has not caught up for this long. Replication usually takes a few milliseconds.
 const LAG_THRESHOLD: Duration = Duration::from_millis(500);
 
-fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instant) -> Partition {
+fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Ledger, now: Instant) -> Partition {
     let log_of = |broker: i32| nodes.log(broker, topic, view.partition);
     let leader = log_of(view.leader);
     let diverges_at = |broker: i32| diverges_at(leader?, log_of(broker)?);
@@ -140,6 +149,8 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
     batches.drain(..batches.len().saturating_sub(MAX_BATCHES));
     let open = open_transactions(log);
     batch_state::resolve(&mut batches, &open);
+    let known = ledger.partition(&topic.name, view.partition);
+    let gaps = known.map(|known| known.gaps.count_within(log.start_offset..log.high_watermark));
     Partition {
         log_start: log.start_offset,
         last_stable: log.last_stable_offset,
@@ -147,6 +158,7 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, now: Instan
         durable_end: log.durable_end,
         log_end: log.end_offset,
         bytes: log.size_bytes,
+        records: (log.high_watermark - log.start_offset - gaps.unwrap_or(0)).max(0),
         batches,
         diverged: diverged_batches.map(|header| batch_state::batch(header, log)).collect(),
         lost: lost.filter(|(from, to)| from < to).max_by_key(|(from, to)| to - from),
@@ -185,18 +197,28 @@ fn transaction(view: &TransactionView) -> Transaction {
     }
 }
 
-fn producer(actor: &ActorSnapshot, errors: &Errors) -> Option<Producer> {
-    let ActorState::Producer { topic, rate, sent, acknowledged, failed, transactions, .. } = &actor.state else {
-        return None;
+fn producer(actor: &ActorSnapshot, ledger: &Ledger, nodes: &Nodes, errors: &Errors) -> Option<Producer> {
+    let ActorState::Producer { topic, rate, transactions, .. } = &actor.state else { return None };
+    let records = ledger.records();
+    let streams = records.streams().iter().filter(|stream| *stream.producer == *actor.name);
+    let newest = streams.max_by_key(|stream| stream.newest);
+    let acks = match &actor.spec {
+        Some(ClientSpec::Producer(spec)) => Some(spec.acks),
+        _ => newest.and_then(|stream| stream.acks),
     };
+    let last_sent = newest.filter(|_| actor.spec.is_some() && topic.is_empty()).and_then(|stream| {
+        let entry = records.get(stream.newest)?;
+        let key = entry.details.as_ref()?.content.as_ref()?.0.as_ref().filter(|key| key.bytes.len() == key.len);
+        Some((SentRecord::new(stream.newest, entry, ledger, nodes), key.map(|key| key_hash(&key.bytes))))
+    });
     Some(Producer {
         name: actor.name.as_str().into(),
         topic: topic.as_str().into(),
         rate_milli: rate.in_1000_seconds().min(u64::from(u32::MAX)) as u32,
         running: *rate > Rate::default() || actor.spec.is_none(),
-        sent: *sent,
-        acked: *acknowledged,
-        failed: *failed,
+        acks: acks.map(|acks| acks.to_string().into()),
+        counts: records.counts(|stream| *stream.producer == *actor.name),
+        last_sent,
         last_error: errors.get(&actor.name).cloned(),
         transactions: transactions.as_ref().map(transactions_of),
         settings: settings(actor),
@@ -218,7 +240,7 @@ fn transactions_of(snapshot: &TransactionsSnapshot) -> Transactions {
 
 /// Combines the coordinator's groups with the state of the simulated consumers. Consumers that have not joined yet are
 /// included.
-fn groups(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Vec<Rc<Group>> {
+fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Errors) -> Vec<Rc<Group>> {
     let mut groups: Vec<Group> = nodes.groups().into_iter().map(|view| group(view, snapshot)).collect();
     for actor in &snapshot.actors {
         let (ActorState::Consumer { group: id, .. } | ActorState::Processor { group: id, .. }) = &actor.state else {
@@ -239,8 +261,8 @@ fn groups(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Vec<Rc<Group>>
                 Rc::make_mut(member).last_error = Some(error);
             }
         }
-        for member in group.members.iter_mut().filter(|member| member.actor.is_some() && !member.running) {
-            set_lag(Rc::make_mut(member), nodes);
+        for member in group.members.iter_mut().filter(|member| member.actor.is_some()) {
+            add_progress(Rc::make_mut(member), ledger);
         }
         // The order must not change when a member gets its id.
         let sort_key = |member: &Rc<Member>| (member.client_id.clone(), member.actor.is_none(), member.name().clone());
@@ -250,14 +272,17 @@ fn groups(snapshot: &Snapshot, nodes: &Nodes, errors: &Errors) -> Vec<Rc<Group>>
     groups.into_iter().map(Rc::new).collect()
 }
 
-/// Sets the lag of a paused member, which does not learn about new records.
-fn set_lag(member: &mut Member, nodes: &Nodes) {
+/// Adds a member's lag and its last records. Its own idea of its lag is only as new as its last fetch.
+fn add_progress(member: &mut Member, ledger: &Ledger) {
     for assigned in &mut member.assignment {
-        let log = nodes.find(&assigned.topic, assigned.partition).map(|(_, _, log)| log);
-        if let (Some(log), Some(position)) = (log, assigned.position) {
-            assigned.lag = Some((log.high_watermark - position).max(0));
-        }
+        let log = ledger.partition(&assigned.topic, assigned.partition);
+        assigned.lag = log.zip(assigned.position).map(|(log, position)| log.lag(position));
     }
+    let describe = |record: &HandledRecord| {
+        let entry = ledger.record_at(&record.topic, record.partition, record.offset);
+        (record.offset, entry.and_then(|(_, entry)| RecordText::of_entry(entry, ledger)))
+    };
+    member.last_handled = ledger.last_handled(member.name()).map(describe).collect();
 }
 
 fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
@@ -382,7 +407,7 @@ fn assigned(partition: &PartitionSnapshot) -> Assigned {
         topic: partition.topic.as_str().into(),
         partition: partition.partition,
         position: partition.position,
-        lag: partition.lag,
+        lag: None,
         ownership: Ownership::Owned,
     }
 }
@@ -439,7 +464,7 @@ mod tests {
         world.advance(world.now() + Duration::from_millis(millis));
         let (snapshot, mut nodes) = (world.snapshot(), Nodes::default());
         nodes.update(&snapshot, world, true);
-        screen(&snapshot, &nodes, &Errors::default()).groups
+        screen(&snapshot, &nodes, &Ledger::default(), &Errors::default()).groups
     }
 
     #[test]

@@ -10,12 +10,17 @@ use crate::screen::SLOW_LINK;
 /// Faults are injected after the clients have started.
 const FAULT_DELAY: Duration = Duration::from_secs(5);
 
+/// Brokers restart when they get a rack.
+const RESTART_TIME: Duration = Duration::from_secs(10);
+
 pub fn script(world: &World, screen: &Screen) -> String {
     let nodes = world.snapshot().nodes;
     let topics = screen.topics.iter().filter(|topic| !topic.internal).map(|topic| create_topic_action(topic));
-    let setup = topics.chain(world.client_actions()).map(|action| ScriptLine { at: Duration::ZERO, action });
+    let racks = world.rack_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
+    let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
+    let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
     let faults = nodes.iter().flat_map(|node| faults(node, &nodes));
-    let faults = faults.map(|action| ScriptLine { at: FAULT_DELAY, action });
+    let faults = faults.map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     format_script(&setup.chain(faults).collect::<Vec<_>>())
 }
 

@@ -1,14 +1,17 @@
 //! The page's state and its reducer.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use crate::api::Kind;
-use crate::event::{EventEntry, Subject};
-use crate::message::{Config, Details, FromWorker, Lesson, Progress, StartError};
+use crate::event::{Category, EventEntry, Subject};
+use crate::message::{Config, Details, FromWorker, Lesson, Progress, RecordRef, Share, StartError};
+use crate::metrics::Charts;
 use crate::model::{Exchange, Screen};
+use crate::record_tape::RecordTape;
 use crate::records::RecordPage;
 use crate::records::format::Format;
+use crate::sent::{FateFilter, RecordHistory, RecordId, SentPage};
 
 /// The page keeps this many requests and this many events.
 pub const LOG_LENGTH: usize = 500;
@@ -23,6 +26,15 @@ pub struct App {
     pub events: VecDeque<Rc<EventEntry>>,
     pub tab: Tab,
     pub filter: Filter,
+    /// The event that a cause has linked to.
+    pub linked_event: Option<u64>,
+    /// The contents of the Records tab and of the Metrics tab.
+    pub sent: Option<Rc<SentPage>>,
+    pub charts: Option<Rc<Charts>>,
+    /// The records on the stage, by topic and partition.
+    pub tapes: Tapes,
+    /// The history of the record in the panel. The inner `None` means that it is unknown.
+    pub history: Option<(RecordRef, Option<Rc<RecordHistory>>)>,
     pub selection: Option<Selection>,
     /// The request in the panel. It stays there after it has been evicted from the log.
     pub exchange: Option<Rc<Exchange>>,
@@ -30,8 +42,8 @@ pub struct App {
     pub details: Option<Rc<Details>>,
     /// The default configs of a new topic.
     pub defaults: Option<Rc<Vec<Config>>>,
-    /// The number of brokers of a cluster like this one, and the script that starts it.
-    pub script: Option<(i32, Rc<str>)>,
+    /// For the open Share dialog.
+    pub share: Option<Rc<Share>>,
     /// The topic whose configs were requested last, and these configs.
     pub configs: Option<(Rc<str>, Rc<Vec<Config>>)>,
     /// The last records that the worker has sent, and the id of the query.
@@ -52,6 +64,8 @@ pub struct App {
     pub crash: Option<Crash>,
 }
 
+pub type Tapes = BTreeMap<(Rc<str>, i32), Rc<RecordTape>>;
+
 #[derive(Clone, Debug, PartialEq)]
 pub struct Crash {
     pub trace: Rc<str>,
@@ -70,8 +84,10 @@ pub struct SentCommand {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tab {
     #[default]
-    Requests,
+    Records,
     Events,
+    Metrics,
+    Requests,
     Code,
 }
 
@@ -114,6 +130,10 @@ pub enum Selection {
         partition: i32,
         offset: i64,
     },
+    /// A record of the ledger, which may be in no log.
+    Sent {
+        id: RecordId,
+    },
     Exchange {
         id: u64,
     },
@@ -142,7 +162,17 @@ impl Selection {
         }
     }
 
-    /// The selection as a URL parameter. `None` for a request, because requests do not survive a reload.
+    /// The partition that the selection belongs to.
+    pub fn partition(&self) -> Option<(&Rc<str>, i32)> {
+        match self {
+            Self::Partition { topic, partition }
+            | Self::Batch { topic, partition, .. }
+            | Self::Record { topic, partition, .. } => Some((topic, *partition)),
+            _ => None,
+        }
+    }
+
+    /// The selection as a URL parameter. `None` for what does not survive a reload.
     pub fn to_url_param(&self) -> Option<String> {
         Some(match self {
             Self::Quorum => "controllers".to_owned(),
@@ -155,7 +185,7 @@ impl Selection {
             Self::Group { id } => format!("group/{id}"),
             Self::Member { group, name } => format!("member/{group}/{name}"),
             Self::Transaction { id } => format!("transaction/{id}"),
-            Self::Exchange { .. } => return None,
+            Self::Exchange { .. } | Self::Sent { .. } => return None,
         })
     }
 
@@ -205,6 +235,10 @@ pub enum Dialog {
         partition: i32,
         offset: i64,
     },
+    Reassign {
+        topic: Rc<str>,
+        partition: i32,
+    },
     NewProducer,
     NewMember,
     NewProcessor,
@@ -232,6 +266,7 @@ impl Dialog {
             Self::DeleteTopic { topic }
             | Self::AlterConfigs { topic }
             | Self::CreatePartitions { topic }
+            | Self::Reassign { topic, .. }
             | Self::DeleteRecords { topic, .. } => Some(topic),
             _ => None,
         }
@@ -246,38 +281,57 @@ pub struct Notice {
     pub number: u32,
 }
 
+/// The filters of the drawer's tabs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Filter {
-    hidden: Vec<Kind>,
     pub text: Rc<str>,
-    /// The log does not grow, so that it can be read.
+    /// The list does not change, so that it can be read.
     pub is_frozen: bool,
+    /// For records and metrics. `None` is all topics.
+    pub topic: Option<Rc<str>>,
+    pub fate: FateFilter,
+    /// For events. `None` is all of them.
+    pub category: Option<Category>,
+    /// For requests.
+    pub hidden_kinds: Vec<Kind>,
+    /// Lists empty fetches and heartbeats.
+    pub shows_routine: bool,
+    pub shows_node_requests: bool,
 }
 
 impl Filter {
     pub fn shows(&self, kind: Kind) -> bool {
-        !self.hidden.contains(&kind)
+        !self.hidden_kinds.contains(&kind)
     }
 
-    fn toggle(&mut self, kind: Kind) {
-        match self.hidden.iter().position(|&hidden| hidden == kind) {
-            Some(index) => {
-                self.hidden.remove(index);
-            }
-            None => self.hidden.push(kind),
-        }
+    pub fn toggled(&self, kind: Kind) -> Self {
+        let hidden_kinds = Kind::ALL.into_iter().filter(|&other| self.shows(other) == (other == kind)).collect();
+        Self { hidden_kinds, ..self.clone() }
     }
 
     fn matches(&self, exchange: &Exchange) -> bool {
-        self.shows(Kind::of(exchange.api_key)) && (self.text.is_empty() || self.matches_text(exchange))
+        let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
+        self.shows(Kind::of(exchange.api_key))
+            && (self.shows_routine || !exchange.is_routine())
+            && (self.text.is_empty()
+                || self.is_in(&[
+                    &crate::api::name(exchange.api_key),
+                    &exchange.client,
+                    &exchange.summary,
+                    error,
+                    &exchange.latency_text(),
+                ]))
     }
 
-    fn matches_text(&self, exchange: &Exchange) -> bool {
+    fn matches_event(&self, event: &EventEntry) -> bool {
+        let cause = event.cause.as_ref().map_or("", |cause| &cause.text);
+        self.category.is_none_or(|category| category == event.category())
+            && (self.text.is_empty() || self.is_in(&[&event.announcement(), cause]))
+    }
+
+    fn is_in(&self, texts: &[&str]) -> bool {
         let needle = self.text.to_lowercase();
-        let error = exchange.response.as_ref().and_then(|response| response.error.as_deref()).unwrap_or_default();
-        [&crate::api::name(exchange.api_key), &*exchange.client, &*exchange.summary, error]
-            .iter()
-            .any(|text| text.to_lowercase().contains(&needle))
+        texts.iter().any(|text| text.to_lowercase().contains(&needle))
     }
 }
 
@@ -291,9 +345,14 @@ pub enum Msg {
     /// The dialog has sent the command with this id.
     CommandSent(u32),
     ShowTab(Tab),
-    ToggleKind(Kind),
-    FilterText(Rc<str>),
-    FreezeLog(bool),
+    SetFilter(Filter),
+    /// Opens the Records tab with these filters.
+    ShowRecords {
+        fate: FateFilter,
+        topic: Option<Rc<str>>,
+    },
+    /// Follows the link of a cause.
+    ShowEvent(u64),
     ShowInternal(bool),
     Format(Format),
     Notify {
@@ -320,13 +379,20 @@ impl App {
             }
             Msg::SetDialog(dialog) => {
                 next.dialog = dialog;
+                next.share = None;
                 next.command = None;
             }
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
-            Msg::ShowTab(tab) => next.tab = tab,
-            Msg::ToggleKind(kind) => next.filter.toggle(kind),
-            Msg::FilterText(text) => next.filter.text = text,
-            Msg::FreezeLog(is_frozen) => next.filter.is_frozen = is_frozen,
+            Msg::ShowTab(tab) => next.show_tab(tab),
+            Msg::SetFilter(filter) => next.filter = filter,
+            Msg::ShowRecords { fate, topic } => {
+                next.show_tab(Tab::Records);
+                next.filter = Filter { fate, topic, text: Rc::default(), ..next.filter };
+            }
+            Msg::ShowEvent(id) => {
+                next.linked_event = Some(id);
+                next.filter = Filter { category: None, text: Rc::default(), ..next.filter };
+            }
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::Format(format) => next.format = format,
             Msg::Notify { text, is_error } => next.notify(text, is_error),
@@ -335,6 +401,14 @@ impl App {
             Msg::WorkerState(worker_state) => next.worker_state = worker_state,
         }
         next
+    }
+
+    fn show_tab(&mut self, tab: Tab) {
+        if std::mem::replace(&mut self.tab, tab) != tab {
+            self.filter.text = Rc::default();
+            self.filter.is_frozen = false;
+            self.linked_event = None;
+        }
     }
 
     fn handle_message(&mut self, message: FromWorker) {
@@ -378,10 +452,17 @@ impl App {
                 Some(topic) => self.configs = Some((topic, Rc::new(configs))),
                 None => self.defaults = Some(Rc::new(configs)),
             },
-            FromWorker::Details { details: Details::Script { brokers, script }, .. } => {
-                self.script = Some((brokers, script));
-            }
+            FromWorker::Details { details: Details::Share(share), .. } => self.share = Some(Rc::new(share)),
             FromWorker::Details { id, details: Details::Records(page) } => self.records = Some((id, Rc::new(page))),
+            FromWorker::Details { details: Details::Sent(page), .. } => self.sent = Some(Rc::new(page)),
+            FromWorker::Details { details: Details::Metrics(charts), .. } => self.charts = Some(Rc::new(charts)),
+            FromWorker::Details { details: Details::History(record, history), .. } => {
+                self.history = Some((record, history.map(Rc::new)));
+            }
+            FromWorker::Details { details: Details::Tape(tape), .. } => {
+                self.tapes.retain(|(topic, _), _| self.screen.topic(topic).is_some());
+                self.tapes.insert((tape.topic.clone(), tape.partition), Rc::new(tape));
+            }
             FromWorker::Details { details, .. } => self.details = Some(Rc::new(details)),
             FromWorker::Crashed { trace } => {
                 self.crash = Some(Crash { trace, lost: self.screen.storage.memory_only.is_some() });
@@ -412,6 +493,12 @@ impl App {
     }
 
     fn add_event(&mut self, event: EventEntry) {
+        if self.events.back().is_some_and(|newest| newest.id >= event.id) {
+            if let Some(known) = self.events.iter_mut().rev().find(|known| known.id == event.id) {
+                *known = Rc::new(event);
+            }
+            return;
+        }
         if self.events.len() >= LOG_LENGTH {
             self.events.pop_front();
         }
@@ -465,7 +552,7 @@ impl App {
             Selection::Producer { name } => self.screen.producers.iter().any(|producer| producer.name == *name),
             Selection::Group { id } => self.screen.groups.iter().any(|group| group.id == *id),
             Selection::Member { group, name } => self.screen.member(group, name).is_some(),
-            Selection::Quorum | Selection::Node { .. } | Selection::Exchange { .. } => true,
+            Selection::Quorum | Selection::Node { .. } | Selection::Exchange { .. } | Selection::Sent { .. } => true,
         }
     }
 
@@ -483,6 +570,20 @@ impl App {
             self.dialog = None;
             self.command = None;
         }
+    }
+
+    /// Changes when the worker's replies to repeated queries may be stale: a few times per second of real time while the
+    /// clock runs, and with each move of a paused clock.
+    pub fn refresh_key(&self, interval_millis: u64) -> (u32, u64) {
+        let clock = self.screen.clock;
+        let interval_micros =
+            if clock.paused { 1 } else { interval_millis * 10 * u64::from(clock.percent.clamp(1, 1_000)) };
+        (self.jumps, clock.now_micros / interval_micros)
+    }
+
+    /// The events that match the filter, newest first.
+    pub fn filtered_events(&self) -> impl Iterator<Item = &Rc<EventEntry>> {
+        self.events.iter().rev().filter(|event| self.filter.matches_event(event))
     }
 
     /// The requests that match the filter, newest first.
@@ -509,7 +610,7 @@ mod tests {
         let app = App::default().reduce(delta(vec![exchange(1, 0), exchange(2, 1)]));
         let completed = Exchange { response: Some(Response { bytes: 9, ..Response::default() }), ..exchange(1, 0) };
         let app = app.reduce(delta(vec![completed]));
-        let log: Vec<_> = app.filtered_log().map(|exchange| (exchange.id, exchange.response.is_some())).collect();
+        let log: Vec<_> = app.log.iter().rev().map(|exchange| (exchange.id, exchange.response.is_some())).collect();
         assert_eq!(log, [(2, false), (1, true)]);
     }
 
@@ -535,12 +636,14 @@ mod tests {
     #[test]
     fn filters_hide_kinds_and_search_text() {
         let app = App::default().reduce(delta(vec![exchange(1, 0), exchange(2, 1), exchange(3, 12)]));
-        let shown = |app: &App| app.filtered_log().map(|exchange| exchange.id).collect::<Vec<_>>();
-        let without_fetch = app.reduce(Msg::ToggleKind(Kind::Fetch));
-        assert_eq!(shown(&without_fetch), [3, 1]);
-        assert_eq!(shown(&without_fetch.reduce(Msg::ToggleKind(Kind::Fetch))), [3, 2, 1]);
-        assert_eq!(shown(&app.reduce(Msg::FilterText("SHOP".into()))), [3, 2, 1]);
-        assert_eq!(shown(&app.reduce(Msg::FilterText("heart".into()))), [3]);
+        let shown =
+            |filter| app.reduce(Msg::SetFilter(filter)).filtered_log().map(|exchange| exchange.id).collect::<Vec<_>>();
+        let all = Filter { shows_routine: true, ..Filter::default() };
+        assert_eq!(shown(Filter::default()), [1], "empty fetches and heartbeats are hidden at first");
+        assert_eq!(shown(all.toggled(Kind::Fetch)), [3, 1]);
+        assert_eq!(shown(all.toggled(Kind::Fetch).toggled(Kind::Fetch)), [3, 2, 1]);
+        assert_eq!(shown(Filter { text: "SHOP".into(), ..all.clone() }), [3, 2, 1]);
+        assert_eq!(shown(Filter { text: "heart".into(), ..all }), [3]);
     }
 
     #[test]
@@ -635,10 +738,7 @@ mod tests {
         let group = |id: u64, name: &str| EventEntry {
             id,
             at_micros: id,
-            subject: Subject::Group(name.into()),
-            text: "it changed".into(),
-            transition: None,
-            is_important: false,
+            ..EventEntry::new(crate::event::Kind::GroupChanged, Subject::Group(name.into()), "it changed".into())
         };
         let events = vec![group(1, "a"), group(2, "b"), group(3, "a")];
         let delta = Delta { events, ..Delta::default() };

@@ -8,7 +8,7 @@ pub const NODE: NodeId = NodeId(1);
 
 pub fn world() -> World {
     let mut world = World::new(7);
-    world.subscribe();
+    world.keep_ledger();
     let config = NodeConfig {
         node_id: NODE,
         cluster_id: Uuid([1; 16]),

@@ -35,6 +35,28 @@ pub fn join_non_empty(parts: [&str; 2]) -> String {
     parts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
+/// Removes the middle of a long text. Keys often differ only at their ends.
+pub fn shorten(text: &str, max_chars: usize) -> String {
+    let (chars, kept): (Vec<char>, _) = (text.chars().collect(), max_chars.saturating_sub(1) / 2);
+    match chars.len() <= max_chars {
+        true => text.to_owned(),
+        false => chars[..kept].iter().chain(&['…']).chain(&chars[chars.len() - kept..]).collect(),
+    }
+}
+
+/// `offset 7`, `offsets 7 to 9`.
+pub fn offsets(first: i64, last: i64) -> String {
+    match first == last {
+        true => format!("offset {}", format_number(first)),
+        false => format!("offsets {} to {}", format_number(first), format_number(last)),
+    }
+}
+
+/// `1, 2, 3`.
+pub fn list(numbers: &[i32]) -> String {
+    numbers.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
+}
+
 /// Adds thousands separators: `1234567` becomes `1,234,567`.
 pub fn format_number(number: i64) -> String {
     let digits = number.unsigned_abs().to_string();

@@ -45,6 +45,10 @@ pub fn consumer_groups(screen: &Screen, topic: &str) -> Vec<Rc<str>> {
     screen.groups.iter().filter(reads).map(|group| group.id.clone()).collect()
 }
 
+pub fn record_count(partitions: &[Rc<Partition>]) -> i64 {
+    partitions.iter().map(|partition| partition.records).sum()
+}
+
 /// The number of readable offsets. Compaction and transaction markers leave gaps, so there may be fewer records.
 pub fn offset_count(partitions: &[Rc<Partition>]) -> i64 {
     partitions.iter().map(|partition| (partition.high_watermark - partition.log_start).max(0)).sum()

@@ -10,7 +10,7 @@ use shore_sim::{
 use shore_view::demo;
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, Input, OnSubmit};
+use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
 use super::records::TopicField;
 
 #[derive(PartialEq, Properties)]
@@ -33,36 +33,44 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
     html! {
         <Frame title="Add a producer" action="Add" {onsubmit}>
             <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
-            { producer_fields(&defaults) }
-            <label class="field"><span>{ "Transactional id" }</span>
-                <input type="text" name="transactional" autocomplete="off" placeholder="none" />
-                <small>{ "With an id, the producer sends its records in transactions." }</small>
-            </label>
-            { transaction_fields("5") }
+            { common_producer_fields(&defaults) }
+            { more_settings(html! {
+                <>
+                    { other_producer_fields(&defaults) }
+                    <label class="field"><span>{ "Transactional id" }</span>
+                        <input type="text" name="transactional" autocomplete="off" placeholder="none" />
+                        <small>{ "With an id, the producer sends its records in transactions." }</small>
+                    </label>
+                    { transaction_fields("5") }
+                </>
+            }) }
         </Frame>
     }
 }
 
-/// The settings of a producer except for its topic and its transactions.
-fn producer_fields(spec: &ProducerSpec) -> Html {
-    let acks = [("all", "all in-sync replicas"), ("1", "the leader (1)"), ("0", "nobody (0)")];
+fn common_producer_fields(spec: &ProducerSpec) -> Html {
+    let acks = [("all", "all in-sync replicas (acks=all)"), ("1", "the leader (acks=1)"), ("0", "nobody (acks=0)")];
+    html! {
+        <div class="pair">
+            <label class="field"><span>{ "Records per second" }</span>
+                <Input kind="number" name="rate" min="0" max="10000" step="0.001" value={per_second(spec.rate)} />
+            </label>
+            { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
+        </div>
+    }
+}
+
+/// The remaining settings of a producer, except for its topic and its transactions.
+fn other_producer_fields(spec: &ProducerSpec) -> Html {
     let codecs = Codec::ALL.map(|codec| (codec.name(), codec.name()));
     let idempotence = [(ON, ON), (OFF, OFF)];
     html! {
         <>
-            <div class="pair">
-                <label class="field"><span>{ "Records per second" }</span>
-                    <Input kind="number" name="rate" min="0" max="10000" step="0.001" value={per_second(spec.rate)} />
-                </label>
-                <label class="field"><span>{ "Different keys" }</span>
-                    <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
-                </label>
-            </div>
-            <p class="small muted">{ "Records with the same key go to the same partition. With 0 they have no key." }</p>
-            <div class="pair">
-                { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
-                { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
-            </div>
+            <label class="field"><span>{ "Different keys" }</span>
+                <Input kind="number" name="keys" min="0" max="1000000" value={spec.keys.to_string()} />
+                <small>{ "Records with the same key go to the same partition. With 0 they have no key." }</small>
+            </label>
+            { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
             <p class="small muted">{ "Idempotence prevents duplicates after a retry. It requires acks from all in-sync replicas." }</p>
             <div class="pair">
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
@@ -208,11 +216,15 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
-            { consumer_fields(&demo::consumer("", "", "")) }
-            <label class="field"><span>{ "Instance id" }</span>
-                <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
-                <small>{ "With an instance id, the consumer is a static member: it can restart without a rebalance." }</small>
-            </label>
+            { more_settings(html! {
+                <>
+                    { consumer_fields(&demo::consumer("", "", "")) }
+                    <label class="field"><span>{ "Instance id" }</span>
+                        <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
+                        <small>{ "With an instance id, the consumer is a static member: it can restart without a rebalance." }</small>
+                    </label>
+                </>
+            }) }
         </Frame>
     }
 }
@@ -316,7 +328,7 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
     html! {
         <Frame title={format!("Settings of {}", props.client.name())} action="Restart" {onsubmit}>
             { match &*props.client {
-                ClientSpec::Producer(spec) => producer_fields(spec),
+                ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
                 ClientSpec::Consumer(spec) => consumer_fields(spec),
                 ClientSpec::Processor(_) => Html::default(),
             } }

@@ -102,13 +102,19 @@ pub fn Frame(props: &FrameProps) -> Html {
             }
         })
     };
+    // The browser cannot report an invalid field that is folded away.
+    let oninvalid = Callback::from(|event: Event| {
+        if let Ok(Some(details)) = event.target_unchecked_into::<Element>().closest("details") {
+            let _ = details.set_attribute("open", "");
+        }
+    });
     let error = pending.command.as_ref().and_then(|command| command.error.clone());
     let is_pending = pending.command.is_some() && error.is_none();
     // Without a form, focus the title. Focusing the close button would scroll a long text to its end.
     let autofocus = props.action.is_none();
     html! {
         <dialog ref={node} {onclose} aria-label={props.title.clone()} class={classes!(props.wide.then_some("wide"))}>
-            <form {onsubmit}>
+            <form {onsubmit} {oninvalid}>
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
                 { props.children.clone() }
                 if let Some(error) = error {
@@ -163,6 +169,11 @@ pub fn Input(props: &InputProps) -> Html {
         <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off" min={props.min} max={props.max}
             step={props.step} list={props.list} placeholder={props.placeholder} value={(*value).clone()} {oninput} />
     }
+}
+
+/// Folds the fields that most visitors do not need.
+pub fn more_settings(fields: Html) -> Html {
+    html! { <details class="more-settings"><summary>{ "More settings" }</summary><div>{ fields }</div></details> }
 }
 
 #[derive(PartialEq, Properties)]

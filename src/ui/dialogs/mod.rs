@@ -20,8 +20,8 @@ use self::clients::{AddConsumer, AddProcessor, AddProducer, ClientSettings, Rese
 use self::frame::{Confirm, Frame, OnSubmit};
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
-use self::share::Share;
-use self::topics::{AddPartitions, EditConfigs, NewTopic};
+use self::share::ShareDialog;
+use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
 use super::context::use_ui;
 
@@ -63,6 +63,13 @@ pub fn dialogs(app: &App) -> Html {
             }
             None => Html::default(),
         },
+        Dialog::Reassign { topic, partition } => {
+            let replicas =
+                app.screen.partition(topic, *partition).into_iter().flat_map(|partition| &partition.replicas);
+            let replicas: Vec<i32> = replicas.map(|replica| replica.broker).collect();
+            let brokers: Vec<i32> = app.screen.brokers().map(|broker| broker.id).collect();
+            html! { <Reassign topic={topic.clone()} partition={*partition} {replicas} {brokers} /> }
+        }
         Dialog::NewProducer => html! { <AddProducer {topics} /> },
         Dialog::NewMember => {
             let groups = app.screen.groups.iter().map(|group| group.id.clone()).collect::<Vec<_>>();
@@ -92,13 +99,13 @@ pub fn dialogs(app: &App) -> Html {
             <Confirm title="Reset the cluster?" text="This deletes all topics, records, groups and clients, and starts a new cluster."
                 action="Reset" command={Command::Reset} />
         },
-        Dialog::RunUntil => html! { <RunUntil examples={until::examples(&app.screen)} /> },
+        Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
         Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"
                 text="This cluster and its records replace the cluster in your sandbox, which cannot be restored."
                 action="Replace" command={Command::SaveToSandbox} />
         },
-        Dialog::Share => html! { <Share script={app.script.clone()} /> },
+        Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },
         Dialog::Help => html! { <Help /> },
     };
     let pending = Pending { command: app.command.clone(), paused: app.screen.clock.paused };

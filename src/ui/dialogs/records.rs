@@ -8,7 +8,7 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, OnSubmit};
+use super::frame::{Form, Frame, OnSubmit, more_settings};
 
 #[derive(PartialEq, Properties)]
 pub struct SendProps {
@@ -19,7 +19,15 @@ pub struct SendProps {
 
 #[component]
 pub fn SendRecord(props: &SendProps) -> Html {
-    let onsubmit = OnSubmit::from(|form: Form| Some(Action::Send(record(&form)).into()));
+    let error = use_state(|| None::<String>);
+    let onsubmit = {
+        let error = error.setter();
+        OnSubmit::from(move |form: Form| {
+            let record = record(&form);
+            error.set(record.as_ref().err().cloned());
+            Some(Action::Send(record.ok()?).into())
+        })
+    };
     let selected = use_state(|| props.topic.clone().or_else(|| props.topics.first().cloned()));
     let onchange = {
         let selected = selected.clone();
@@ -42,28 +50,37 @@ pub fn SendRecord(props: &SendProps) -> Html {
                 <textarea name="value" />
             </label>
             <label class="group small"><input type="checkbox" name="tombstone" />{ "No value (tombstone)" }</label>
-            <label class="field"><span>{ "Headers" }</span>
-                <textarea name="headers" rows="2" placeholder="trace-id: 42" />
-                <small>{ "One per line: name, colon, value" }</small>
-            </label>
+            { more_settings(html! {
+                <label class="field"><span>{ "Headers" }</span>
+                    <textarea name="headers" rows="2" placeholder="trace-id: 42" />
+                    <small>{ "One per line: name, colon, value" }</small>
+                </label>
+            }) }
+            if let Some(error) = &*error {
+                <p class="form-error" role="alert">{ error }</p>
+            }
         </Frame>
     }
 }
 
-fn record(form: &Form) -> RecordSpec {
-    let headers = form.text("headers");
-    RecordSpec {
+fn record(form: &Form) -> Result<RecordSpec, String> {
+    let header = |line: &str| match line.split_once(':') {
+        Some((name, value)) => Ok((name.trim().into(), value.trim().into())),
+        None => Err(format!("The header \"{line}\" has no colon. Write it as name: value.")),
+    };
+    Ok(RecordSpec {
         topic: form.text("topic"),
         by: None,
         partition: form.text("partition").parse().ok(),
         key: form.optional("key"),
         value: (!form.checked("tombstone")).then(|| form.text("value")),
-        headers: headers
+        headers: form
+            .text("headers")
             .lines()
-            .filter_map(|line| line.split_once(':'))
-            .map(|(name, value)| (name.trim().into(), value.trim().into()))
-            .collect(),
-    }
+            .filter(|line| !line.trim().is_empty())
+            .map(header)
+            .collect::<Result<_, _>>()?,
+    })
 }
 
 #[derive(PartialEq, Properties)]

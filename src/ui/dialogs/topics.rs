@@ -72,7 +72,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                     <Input kind="number" name="partitions" value="3" />
                 </label>
                 <label class="field"><span>{ "Replicas" }</span>
-                    <Input kind="number" name="replicas" value={props.brokers.min(3).to_string()} />
+                    <Input kind="number" name="replicas" value={props.brokers.clamp(1, 3).to_string()} />
                 </label>
             </div>
             <label class="field"><span>{ "Preset" }</span>
@@ -164,6 +164,56 @@ pub fn AddPartitions(props: &PartitionsProps) -> Html {
                 <small>{ format!("Now {}. Partitions cannot be removed.", props.current) }</small>
             </label>
             <p class="small muted">{ "New records may go to another partition than older records with the same key." }</p>
+        </Frame>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+pub struct ReassignProps {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// The current replicas, the preferred leader first.
+    pub replicas: Vec<i32>,
+    pub brokers: Vec<i32>,
+}
+
+#[component]
+pub fn Reassign(props: &ReassignProps) -> Html {
+    let replicas = use_state(|| props.replicas.clone());
+    let onsubmit = {
+        let (topic, partition, replicas) = (props.topic.clone(), props.partition, replicas.clone());
+        OnSubmit::from(move |_| {
+            let action = AdminAction::Reassign { topic: topic.to_string(), partition, replicas: (*replicas).clone() };
+            (!replicas.is_empty()).then(|| Action::Admin(action).into())
+        })
+    };
+    let checkbox = |&broker: &i32| {
+        let (replicas, checked) = (replicas.clone(), replicas.contains(&broker));
+        let onchange = Callback::from(move |_| {
+            let others = replicas.iter().copied().filter(|other| *other != broker);
+            replicas.set(others.chain((!checked).then_some(broker)).collect());
+        });
+        html! { <label key={broker}><input type="checkbox" {checked} {onchange} />{ format!("Broker {broker}") }</label> }
+    };
+    let prefer = {
+        let replicas = replicas.clone();
+        Callback::from(move |event: Event| {
+            let first = event.target_unchecked_into::<HtmlSelectElement>().value().parse().ok();
+            replicas
+                .set(first.into_iter().chain(replicas.iter().copied().filter(|other| Some(*other) != first)).collect());
+        })
+    };
+    html! {
+        <Frame title={format!("Reassign {}-{}", props.topic, props.partition)} action="Reassign" {onsubmit}>
+            <fieldset class="faults"><legend>{ "Replicas" }</legend><>{ for props.brokers.iter().map(checkbox) }</></fieldset>
+            <label class="field"><span>{ "Preferred leader" }</span>
+                <select required=true onchange={prefer}>
+                    { for replicas.iter().enumerate().map(|(index, broker)| html! {
+                        <option key={*broker} value={broker.to_string()} selected={index == 0}>{ format!("Broker {broker}") }</option>
+                    }) }
+                </select>
+                <small>{ "New replicas copy the log before the old ones are removed. The leader only changes if it is removed, or with an election." }</small>
+            </label>
         </Frame>
     }
 }

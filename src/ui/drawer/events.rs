@@ -1,39 +1,52 @@
-//! The list of events inside the cluster.
+//! The list of events inside the cluster, with their causes.
 
 use std::rc::Rc;
 
-use shore_view::event::{EventEntry, Subject};
-use shore_view::state::Selection;
+use shore_view::event::{Cause, EventEntry, Kind, Subject};
+use shore_view::sent::FateFilter;
+use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::use_row_count;
-use crate::ui::context::use_ui;
+use crate::ui::browser;
+use crate::ui::context::{Ui, use_ui};
 use crate::ui::panel::event_text;
 
 #[derive(PartialEq, Properties)]
 pub struct EventListProps {
     pub events: Vec<Rc<EventEntry>>,
+    /// There are events, even if the filter shows none of them.
+    pub has_events: bool,
+    /// The event that a cause has linked to.
+    pub linked: Option<u64>,
 }
 
 #[component]
 pub fn EventList(props: &EventListProps) -> Html {
     let scroll = use_node_ref();
     let (rows, onscroll) = use_row_count(&scroll);
+    let linked = props.events.iter().position(|event| Some(event.id) == props.linked);
+    let rows = rows.max(linked.map_or(0, |index| index + 1));
     html! {
         <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Events, newest first">
             <table class="log events">
                 <thead>
                     <tr>
                         <th class="col-time">{ "Time" }</th>
-                        <th class="col-about">{ "Of" }</th>
+                        <th class="col-about">{ "Subject" }</th>
                         <th>{ "What happened" }</th>
+                        <th class="wide">{ "Because" }</th>
                     </tr>
                 </thead>
-                <tbody>{ for props.events.iter().take(rows).map(|event| html! { <EventRow key={event.id} event={event.clone()} /> }) }</tbody>
+                <tbody>
+                    { for props.events.iter().take(rows).map(|event| html! {
+                        <EventRow key={event.id} event={event.clone()} is_linked={props.linked == Some(event.id)} />
+                    }) }
+                </tbody>
             </table>
             if props.events.is_empty() {
-                <p class="empty-list">{ "No events yet" }</p>
+                <p class="empty-list">{ if props.has_events { "No events match the filter" } else { "No events yet" } }</p>
             }
         </div>
     }
@@ -42,29 +55,71 @@ pub fn EventList(props: &EventListProps) -> Html {
 #[derive(PartialEq, Properties)]
 struct EventRowProps {
     event: Rc<EventEntry>,
+    is_linked: bool,
 }
 
 #[component]
 fn EventRow(props: &EventRowProps) -> Html {
     let ui = use_ui();
     let event = &props.event;
-    let select = ui.on_select(match &event.subject {
+    let button = use_node_ref();
+    use_effect_with(props.is_linked, {
+        let button = button.clone();
+        // The focus also scrolls the row into view.
+        move |&is_linked| {
+            if is_linked {
+                browser::focus(&button);
+            }
+        }
+    });
+    let selection = match &event.subject {
         Subject::Node(id, _) => Selection::Node { id: *id },
+        Subject::Client(name) => Selection::Producer { name: name.clone() },
         Subject::Topic(name) => Selection::Topic { name: name.clone() },
         Subject::Partition(topic, partition) => Selection::Partition { topic: topic.clone(), partition: *partition },
         Subject::Group(id) => Selection::Group { id: id.clone() },
         Subject::Transaction(id) => Selection::Transaction { id: id.clone() },
-    });
+    };
+    let is_loss = matches!(event.kind, Kind::RecordsLost { .. });
+    let show_records = Msg::ShowRecords { fate: FateFilter::Lost, topic: selection.topic().cloned() };
     html! {
-        <tr onclick={select}>
+        <tr class={classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"))} onclick={ui.on_select(selection)}>
             <td class="mono muted">{ text::clock(event.at_micros) }</td>
             <td>
-                <button>
-                    <i class={format!("swatch kind-{}", event.subject.slug())}></i>
+                <button ref={button}>
+                    <i class={format!("swatch kind-{}", event.category().slug())}></i>
                     <span class="name">{ event.subject.label() }</span>
                 </button>
             </td>
-            <td class="event-text">{ event_text(event) }</td>
+            <td class="event-text">
+                { event_text(event) }
+                if is_loss {
+                    { " " }{ link(&ui, "Show the records", show_records) }
+                }
+                <span class="cause narrow-only">{ event.cause.as_ref().map(|cause| because(&ui, cause)) }</span>
+            </td>
+            <td class="event-text cause wide">{ event.cause.as_ref().map(|cause| because(&ui, cause)) }</td>
         </tr>
     }
+}
+
+fn because(ui: &Ui, cause: &Cause) -> Html {
+    html! {
+        <>
+            { cause.text.clone() }
+            if let Some((label, event)) = &cause.link {
+                { link(ui, label, Msg::ShowEvent(*event)) }{ "." }
+            }
+        </>
+    }
+}
+
+fn link(ui: &Ui, label: &str, message: Msg) -> Html {
+    let ui = ui.clone();
+    let onclick = Callback::from(move |event: MouseEvent| {
+        // A click on the row would select its subject.
+        event.stop_propagation();
+        ui.send(message.clone());
+    });
+    html! { <button class="inline-link" {onclick}>{ label.to_owned() }</button> }
 }

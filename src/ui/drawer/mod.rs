@@ -1,46 +1,75 @@
-//! The drawer below the stage: requests and events, newest first, and the Code tab.
+//! The drawer below the stage, with its tabs.
 
 pub mod code;
 mod events;
+mod filters;
+mod metrics;
+mod records;
 mod requests;
 
 use std::rc::Rc;
 
-use shore_view::api::Kind;
+use shore_view::sent::Counts;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
 use wasm_bindgen::JsCast;
-use web_sys::{Element, HtmlElement, HtmlInputElement};
+use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
 use self::code::use_code_tab;
 use self::events::EventList;
+use self::metrics::MetricCharts;
+use self::records::SentList;
 use self::requests::RequestList;
 use super::context::use_ui;
 use super::measure::use_size;
 
-/// Older entries are not listed. The filter still finds requests among them.
-const MAX_ROWS: usize = 120;
+/// Older requests are not listed. The filter still finds them.
+const MAX_REQUESTS: usize = 120;
+const RECORDS_REFRESH_MILLIS: u64 = 250;
+const METRICS_REFRESH_MILLIS: u64 = 1_000;
 
-const TABS: [(Tab, &str); 3] = [(Tab::Requests, "Requests"), (Tab::Events, "Events"), (Tab::Code, "Code")];
+/// In the order of [`Tab`].
+const TABS: [(Tab, &str); 5] = [
+    (Tab::Records, "Records"),
+    (Tab::Events, "Events"),
+    (Tab::Metrics, "Metrics"),
+    (Tab::Requests, "Requests"),
+    (Tab::Code, "Code"),
+];
 
-pub fn drawer(app: &App, lesson: Option<Rc<str>>) -> Html {
-    let selected = match app.selection {
-        Some(Selection::Exchange { id }) => Some(id),
-        _ => None,
+pub fn drawer(app: &App, lesson: Option<Rc<str>>, welcome: Html) -> Html {
+    let (selected_request, selected_record) = match app.selection {
+        Some(Selection::Exchange { id }) => (Some(id), None),
+        Some(Selection::Sent { id }) => (None, Some(id)),
+        _ => (None, None),
     };
+    let topics: Vec<_> =
+        app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
+    let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
     html! {
-        <section class={classes!("drawer", (app.tab == Tab::Code).then_some("with-code"))} aria-label="Requests, events and code">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.unwrap_or_default()} />
+        <section class={classes!("drawer", (app.tab == Tab::Code).then_some("with-code"))} aria-label="Records, events, metrics, requests and code">
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.unwrap_or_default()} {topics} {counts} />
             { match app.tab {
-                Tab::Requests => html! {
-                    <RequestList requests={app.filtered_log().take(MAX_ROWS).cloned().collect::<Vec<_>>()}
-                        has_requests={!app.log.is_empty()} {selected} />
+                Tab::Records => html! {
+                    <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
+                        refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
                 },
                 Tab::Events => html! {
-                    <EventList events={app.events.iter().rev().take(MAX_ROWS).cloned().collect::<Vec<_>>()} />
+                    <EventList events={app.filtered_events().cloned().collect::<Vec<_>>()} has_events={!app.events.is_empty()}
+                        linked={app.linked_event} />
+                },
+                Tab::Metrics => html! {
+                    <MetricCharts charts={app.charts.clone()} topic={app.filter.topic.clone()} history={app.screen.history.clone()}
+                        shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
+                        refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
+                },
+                Tab::Requests => html! {
+                    <RequestList requests={app.filtered_log().take(MAX_REQUESTS).cloned().collect::<Vec<_>>()}
+                        has_requests={!app.log.is_empty()} selected={selected_request} />
                 },
                 Tab::Code => Html::default(),
             } }
+            { welcome }
         </section>
     }
 }
@@ -50,24 +79,16 @@ struct HeadProps {
     filter: Filter,
     tab: Tab,
     lesson: AttrValue,
+    topics: Vec<Rc<str>>,
+    /// For the filters of the Records tab.
+    counts: Counts,
 }
 
-/// The tabs, and the filter for requests. The Code tab is here too, because its buttons are in one row with the tabs.
+/// The tabs, and the filters of the current one. The Code tab is here too, because its buttons are in one row with the tabs.
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
     let code = use_code_tab(props.tab == Tab::Code, props.lesson.clone());
-    let on_text = {
-        let ui = ui.clone();
-        Callback::from(move |event: InputEvent| {
-            let text = event.target_unchecked_into::<HtmlInputElement>().value();
-            ui.send(Msg::FilterText(text.into()));
-        })
-    };
-    let freeze = {
-        let (ui, is_frozen) = (ui.clone(), props.filter.is_frozen);
-        Callback::from(move |_| ui.send(Msg::FreezeLog(!is_frozen)))
-    };
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let (ui, tab) = (ui.clone(), props.tab);
@@ -99,21 +120,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
                     }
                 }) }
             </div>
-            if props.tab == Tab::Requests {
-                <>{ for Kind::ALL.iter().map(|&kind| {
-                    let ui = ui.clone();
-                    html! {
-                        <button key={kind.slug()} class="chip" aria-pressed={props.filter.shows(kind).to_string()}
-                            onclick={Callback::from(move |_| ui.send(Msg::ToggleKind(kind)))}>
-                            <i class={format!("swatch kind-{}", kind.slug())}></i>{ kind.label() }
-                        </button>
-                    }
-                }) }</>
-                <input type="search" placeholder="Find" aria-label="Find in requests" value={props.filter.text.to_string()} oninput={on_text} />
-                <button class="chip" aria-pressed={props.filter.is_frozen.to_string()} onclick={freeze} title="Stop adding new requests to the list">
-                    { "Freeze" }
-                </button>
-            }
+            { filters::of_tab(&ui, props) }
             if props.tab == Tab::Code {
                 <div class="code" id="drawer-list" role="tabpanel" aria-label="Code" ref={code}></div>
             }

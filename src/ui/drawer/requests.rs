@@ -32,6 +32,7 @@ pub fn RequestList(props: &RequestListProps) -> Html {
                         <th class="col-time">{ "Time" }</th>
                         <th class="col-api">{ "Request" }</th>
                         <th class="col-client">{ "Client" }</th>
+                        <th class="col-broker wide">{ "Broker" }</th>
                         <th class="wide">{ "Details" }</th>
                         <th class="col-size number wide">{ "Sent" }</th>
                         <th class="col-size number wide">{ "Received" }</th>
@@ -62,10 +63,7 @@ fn RequestRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let request = &props.request;
     let select = ui.on_select(Selection::Exchange { id: request.id });
-    let (response_size, latency) = match &request.response {
-        Some(response) => (text::size(u64::from(response.bytes)), text::duration(response.micros)),
-        None => (String::new(), "waiting".into()),
-    };
+    let response_size = request.response.as_ref().map(|response| text::size(u64::from(response.bytes)));
     let error = request.response.as_ref().and_then(|response| response.error.clone());
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
@@ -78,6 +76,7 @@ fn RequestRow(props: &RowProps) -> Html {
                 </button>
             </td>
             <td>{ request.client.clone() }</td>
+            <td class="wide">{ request.broker }</td>
             <td class="wide">
                 if let Some(error) = error {
                     <span class="error">{ error }{ " " }</span>
@@ -86,7 +85,7 @@ fn RequestRow(props: &RowProps) -> Html {
             </td>
             <td class="number wide">{ text::size(u64::from(request.request_bytes)) }</td>
             <td class="number wide">{ response_size }</td>
-            <td class="number">{ latency }</td>
+            <td class={classes!("number", request.response.is_none().then_some("no-response"))}>{ request.latency_text() }</td>
         </tr>
     }
 }

@@ -121,7 +121,7 @@ fn SaveToSandboxButton() -> Html {
 fn ShareButton() -> Html {
     let ui = use_ui();
     html! {
-        <button class="button plain with-label" onclick={ui.on_open(Dialog::Share)} aria-label="Share" title="A link to a cluster like this one">
+        <button class="button plain with-label" onclick={ui.on_open(Dialog::Share)} aria-label="Share" title="A link to this run, or to a cluster like this one">
             { icon("M12 15V3M7.500 7.500L12 3l4.500 4.500M5 12v8h14v-8") }<span>{ "Share" }</span>
         </button>
     }

@@ -100,7 +100,7 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
                 <p class="muted">{ "None yet" }</p>
             } else {
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "End" }</th><th>{ "Lag" }</th></tr></thead>
+                    <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "End" }</th><th>{ "Committed lag" }</th></tr></thead>
                     <tbody>
                         { for group.committed.iter().map(|committed| {
                             let partition = app.screen.partition(&committed.topic, committed.partition);

@@ -8,6 +8,13 @@ use crate::ui::site::Route;
 
 #[component]
 pub fn Legend() -> Html {
+    let records = [
+        ("", "A record with its offset, key and value. Equal keys have the same colour"),
+        ("duplicate", "Duplicate: a retry wrote the record again"),
+        ("tombstone", "Tombstone: a null value, which deletes its key in a compacted topic"),
+        ("gap", "Offsets whose records were removed by compaction"),
+        ("lost", "Lost: truncated from the log after it was written"),
+    ];
     let kinds = [
         (Kind::Produce, "write records"),
         (Kind::Fetch, "read records"),
@@ -29,6 +36,14 @@ pub fn Legend() -> Html {
                     <li><span class="batch commit-marker">{ "C" }</span><span>{ "End of a committed transaction; A if it was aborted" }</span></li>
                     <li><i class="replicated"></i><span>{ "A batch that a follower has replicated" }</span></li>
                     <li><i class="mark mark-0"></i><span>{ "Next record that a consumer reads, in the colour of the consumer" }</span></li>
+                </ul>
+            </section>
+            <section>
+                <h3>{ "Records, with one broker" }</h3>
+                <ul class="legend">
+                    { for records.iter().map(|(class, meaning)| html! {
+                        <li><i class={classes!("cell", *class)}></i><span>{ *meaning }</span></li>
+                    }) }
                 </ul>
             </section>
             <section>

@@ -4,6 +4,7 @@ mod batch;
 mod events;
 mod fields;
 mod group;
+mod history;
 mod legend;
 mod member;
 mod node;
@@ -64,9 +65,8 @@ pub fn Panel(props: &PanelProps) -> Html {
         Some(Selection::Topic { name }) => topic::topic(app, name),
         Some(Selection::Partition { topic, partition }) => partition::partition(app, topic, *partition),
         Some(Selection::Batch { topic, partition, offset }) => batch::batch(topic, *partition, *offset, details),
-        Some(Selection::Record { topic, partition, offset }) => {
-            record::record(topic, *partition, *offset, details, app.format)
-        }
+        Some(Selection::Record { topic, partition, offset }) => record::record(app, topic, *partition, *offset),
+        Some(Selection::Sent { id }) => history::sent_record(app, *id),
         Some(Selection::Exchange { .. }) => request::request(app),
         Some(Selection::Producer { name }) => producer::producer(app, name),
         Some(Selection::Group { id }) => group::group(app, id),

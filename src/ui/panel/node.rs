@@ -8,10 +8,11 @@ use shore_view::event::{EventEntry, Subject};
 use shore_view::model::{Node, NodeState};
 use shore_view::state::App;
 use shore_view::text;
+use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
 use super::{Sheet, events, facts};
-use crate::ui::context::use_ui;
+use crate::ui::context::{Ui, use_ui};
 use crate::ui::faults::{FaultMenus, FaultProps};
 
 pub fn node(app: &App, id: i32) -> Html {
@@ -42,8 +43,11 @@ pub fn node(app: &App, id: i32) -> Html {
     }
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
+    let is_member =
+        |other: &&Rc<Node>| other.rack.is_some() && other.rack == node.rack && other.state != NodeState::Down;
+    let rack_members: Vec<i32> = app.screen.brokers().filter(is_member).map(|other| other.id).collect();
     let faults = FaultProps::new(node, &app.screen, false);
-    html! { <NodePanel node={node.clone()} {rows} {events} {faults} /> }
+    html! { <NodePanel node={node.clone()} {rows} {events} {faults} {rack_members} /> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -52,6 +56,8 @@ struct NodeProps {
     rows: Vec<(&'static str, String)>,
     events: Vec<Rc<EventEntry>>,
     faults: FaultProps,
+    /// The running brokers in the rack of this one.
+    rack_members: Vec<i32>,
 }
 
 #[component]
@@ -76,8 +82,43 @@ fn NodePanel(props: &NodeProps) -> Html {
                 }
             </div>
             { facts(&props.rows) }
+            if node.is_broker {
+                { rack(&ui, props) }
+            }
             <FaultMenus ..props.faults.clone() />
             { events::list(&props.events) }
         </Sheet>
+    }
+}
+
+const RACKS: [&str; 3] = ["a", "b", "c"];
+
+fn rack(ui: &Ui, props: &NodeProps) -> Html {
+    let (id, current) = (NodeId(props.node.id), props.node.rack.as_deref());
+    let onchange = {
+        let ui = ui.clone();
+        Callback::from(move |event: Event| {
+            let rack = Some(event.target_unchecked_into::<HtmlSelectElement>().value()).filter(|rack| !rack.is_empty());
+            ui.command(Action::Node(id, NodeAction::SetRack { rack }));
+        })
+    };
+    let kill = {
+        let (ui, members) = (ui.clone(), props.rack_members.clone());
+        Callback::from(move |_| members.iter().for_each(|&id| ui.command(Action::Node(NodeId(id), NodeAction::Kill))))
+    };
+    let racks = RACKS.into_iter().chain(current.filter(|rack| !RACKS.contains(rack)));
+    html! {
+        <>
+            <label class="field"><span>{ "Rack" }</span>
+                <select {onchange}>
+                    <option value="" selected={current.is_none()}>{ "none" }</option>
+                    <>{ for racks.map(|rack| html! { <option selected={current == Some(rack)}>{ rack }</option> }) }</>
+                </select>
+                <small>{ "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }</small>
+            </label>
+            if let Some(rack) = current.filter(|_| !props.rack_members.is_empty()) {
+                <div class="actions"><button class="button danger" onclick={kill}>{ format!("Kill rack {rack}") }</button></div>
+            }
+        </>
     }
 }

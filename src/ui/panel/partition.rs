@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_sim::{Action, AdminAction};
 use shore_view::event::{EventEntry, Subject};
 use shore_view::message::{Details, PartitionDetails, ProducerState, Query, SegmentDetails};
 use shore_view::model::{Cleaning, Partition};
@@ -23,6 +24,7 @@ pub fn partition(app: &App, topic: &Rc<str>, index: i32) -> Html {
     html! {
         <PartitionPanel topic={topic.clone()} partition={partition.clone()} details={details.cloned()}
             internal={app.screen.topic(topic).is_some_and(|topic| topic.internal)}
+            has_other_brokers={app.screen.brokers().count() > 1}
             events={events::latest(app, &Subject::Partition(topic.clone(), index))} />
     }
 }
@@ -32,6 +34,7 @@ struct PartitionProps {
     topic: Rc<str>,
     partition: Rc<Partition>,
     internal: bool,
+    has_other_brokers: bool,
     details: Option<Rc<Details>>,
     events: Vec<Rc<EventEntry>>,
 }
@@ -49,9 +52,20 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
         ("Stored up to", text::format_number(partition.durable_end)),
         ("Log end offset", text::format_number(partition.log_end)),
         ("Leader epoch", partition.leader_epoch.to_string()),
+        ("Records", text::format_number(partition.records)),
         ("Size", text::size(partition.bytes)),
     ];
     let delete = Dialog::DeleteRecords { topic: topic.clone(), partition: index, offset: partition.high_watermark };
+    let elect = AdminAction::ElectLeader { topic: topic.to_string(), partition: index, unclean: partition.leader < 0 };
+    let election = match partition.replicas.first() {
+        _ if partition.leader < 0 => {
+            Some(("Elect an unclean leader", "Elects any running replica, which can lose records"))
+        }
+        Some(preferred) if preferred.broker != partition.leader => {
+            Some(("Elect the preferred leader", "Makes the first replica the leader, if it is in sync"))
+        }
+        _ => None,
+    };
     let log_details = match props.details.as_deref() {
         Some(Details::Partition(log_details)) => Some(log_details),
         _ => None,
@@ -64,6 +78,12 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
             if !props.internal {
                 <div class="actions">
                     <button class="button" disabled={partition.high_watermark == partition.log_start} onclick={ui.on_open(delete)}>{ "Delete records" }</button>
+                    if props.has_other_brokers {
+                        <button class="button" onclick={ui.on_open(Dialog::Reassign { topic: topic.clone(), partition: index })}>{ "Reassign" }</button>
+                    }
+                    if let Some((label, title)) = election {
+                        <button class="button" {title} onclick={ui.on_command(Action::Admin(elect))}>{ label }</button>
+                    }
                 </div>
             }
             { facts(&rows) }

@@ -52,13 +52,21 @@ fn settings(spec: &ProducerSpec) -> [(&'static str, String); 4] {
 fn ProducerPanel(props: &ProducerProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
-    let in_flight = producer.sent.saturating_sub(producer.acked + producer.failed);
+    let (counts, number) = (&producer.counts, text::format_number);
     let mut rows = vec![
         ("Topic", producer.topic.to_string()),
-        ("Records sent", text::format_number(producer.sent as i64)),
-        ("Acknowledged", text::format_number(producer.acked as i64)),
-        ("In flight", text::format_number(in_flight as i64)),
-        ("Failed", text::format_number(producer.failed as i64)),
+        ("Records sent", number(counts.sent)),
+        (
+            "Acknowledged",
+            if producer.expects_acks() { number(counts.acknowledged) } else { "not requested".to_owned() },
+        ),
+        ("In flight", number(counts.pending)),
+        ("Failed", number(counts.failed)),
+        ("In the leader's log", number(counts.in_log)),
+        ("Deleted or compacted", number(counts.removed)),
+        ("Lost", number(counts.lost())),
+        ("Duplicated", number(counts.duplicated)),
+        ("Retried", number(counts.retried)),
         ("Last error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {

@@ -2,23 +2,29 @@
 
 use std::rc::Rc;
 
-use shore_view::message::Details;
+use shore_view::message::{Details, RecordRef};
 use shore_view::model::BatchState;
 use shore_view::records::format::{self, Format};
 use shore_view::records::{Content, Record};
-use shore_view::state::{Msg, Selection};
+use shore_view::state::{App, Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
-use super::{Sheet, facts, placeholder};
+use super::{Sheet, facts, history, placeholder};
 use crate::ui::context::use_ui;
 
-pub fn record(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Details>, format: Format) -> Html {
+pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
+    let (details, format) = (app.details.as_deref(), app.format);
     html! {
         <Sheet title={format!("Record at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
             { match details {
                 Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
-                    <RecordView topic={topic.clone()} record={record.clone()} {format} />
+                    <>
+                        <RecordView topic={topic.clone()} record={record.clone()} {format} />
+                        if !record.is_marker() {
+                            { history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }) }
+                        }
+                    </>
                 },
                 other => placeholder(other),
             } }

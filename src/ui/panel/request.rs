@@ -36,16 +36,14 @@ fn RequestPanel(props: &RequestProps) -> Html {
     let kind = Kind::of(exchange.api_key);
     let mut rows = vec![
         ("Client", exchange.client.to_string()),
+        ("Broker", exchange.broker.to_string()),
         ("Sent at", text::clock(exchange.sent_micros)),
         ("Correlation id", exchange.correlation.to_string()),
     ];
-    match &exchange.response {
-        Some(response) => {
-            rows.push(("Latency", text::duration(response.micros)));
-            rows.push(("Error", response.error.as_deref().unwrap_or("none").to_owned()));
-        }
-        None => rows.push(("Latency", "waiting for the response".into())),
-    }
+    rows.push(("Latency", exchange.latency_text()));
+    rows.extend(
+        exchange.response.iter().map(|response| ("Error", response.error.as_deref().unwrap_or("none").to_owned())),
+    );
     html! {
         <Sheet title={format!("{} v{}", api::name(exchange.api_key), exchange.version)} subtitle={exchange.summary.to_string()}>
             <p class={format!("group kind-{}", kind.slug())}><i class="swatch"></i>{ kind.label() }</p>

@@ -9,11 +9,13 @@ use shore_view::columns::{self, Columns, Detail};
 use shore_view::message::Command;
 use shore_view::model::{Group, Node, NodeState, Partition, Screen, Topic};
 use shore_view::replica::{describe, health, replication};
-use shore_view::state::{Dialog, Msg, Selection};
+use shore_view::state::{Dialog, Msg, Selection, Tapes};
 use shore_view::tape::{self, Tape};
-use shore_view::text;
+use shore_view::topics::record_count;
+use shore_view::{overview, text};
 use yew::prelude::*;
 
+use super::partition_row::PartitionRow;
 use super::replica::{ConsumerPosition, ReplicaCell, TAPE_EDGE};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
@@ -22,8 +24,9 @@ use crate::ui::measure::use_size;
 use crate::ui::panel::partition_button;
 
 /// The width of a broker's name and button, below or beside each other.
-const NAME_WIDTH: f64 = 126.0;
+const NAME_WIDTH: f64 = 144.0;
 const DENSE_NAME_WIDTH: f64 = 142.0;
+const MAX_SPACIOUS_BROKERS: usize = 4;
 /// The space before each topic, and after each partition.
 const TOPIC_GAP: f64 = 10.0;
 const PARTITION_GAP: f64 = 16.0;
@@ -37,6 +40,9 @@ pub struct ClusterProps {
     pub selection: Option<Selection>,
     pub show_internal: bool,
     pub running: bool,
+    pub tapes: Tapes,
+    /// Changes when the clock jumps.
+    pub jumps: u32,
 }
 
 /// A topic on the stage.
@@ -58,11 +64,14 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let (internal, topics): (Vec<_>, Vec<_>) = screen.topics.iter().cloned().partition(|topic| topic.internal);
     let is_stacked = width < STACK_BELOW_WIDTH;
     let brokers = screen.brokers().count();
-    let has_many_brokers = brokers > 4;
+    let has_many_brokers = brokers > MAX_SPACIOUS_BROKERS;
     let name_width = if has_many_brokers { DENSE_NAME_WIDTH } else { NAME_WIDTH };
     let layouts = lay_out(&topics, props, width, name_width, is_stacked);
     let is_busy = use_is_busy(screen);
     let running = screen.brokers().filter(|node| node.state == NodeState::Running).count();
+    let has_rows = has_partition_rows(screen);
+    let selected = props.selection.as_ref().and_then(Selection::partition);
+    let selected = selected.and_then(|(topic, index)| Some((screen.topic(topic)?, screen.partition(topic, index)?)));
     let style = layouts.iter().fold(format!("grid-template-columns:{name_width}px"), |style, layout| {
         format!("{style} {TOPIC_GAP}px repeat({},{}px)", layout.columns.count, layout.columns.width)
     });
@@ -79,18 +88,27 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                     <button class="button slim" onclick={ui.on_open(Dialog::Send { topic: None })}>{ "Send a record" }</button>
                 </div>
             </header>
-            <div ref={matrix} class={classes!("matrix", is_stacked.then_some("stacked"), is_busy.then_some("busy"), has_many_brokers.then_some("dense"))}
-                style={(!is_stacked).then_some(style)}>
-                <div class="heads">
-                    { controllers(&ui, screen) }
-                    { for layouts.iter().map(|layout| html! {
-                        <TopicHead key={&*layout.topic.name} topic={layout.topic.clone()} detail={layout.columns.detail} line={layout.line}
-                            columns={layout.columns.count} selected={selected_partition(&props.selection, &layout.topic.name)} />
-                    }) }
-                </div>
-                { for screen.brokers().map(|node| broker(&ui, props, node, &layouts, is_busy)) }
-                if !is_stacked {
-                    <div class="watermarks" aria-hidden="true">{ for layouts.iter().flat_map(high_watermarks) }</div>
+            <div ref={matrix}>
+                if has_rows {
+                    <>{ for screen.brokers().map(|node| single_broker(&ui, props, node, &topics, width)) }</>
+                } else {
+                    <div class={classes!("matrix", is_stacked.then_some("stacked"), is_busy.then_some("busy"), has_many_brokers.then_some("dense"))}
+                        style={(!is_stacked).then_some(style)}>
+                        <div class="heads">
+                            { controllers(&ui, screen) }
+                            { for layouts.iter().map(|layout| html! {
+                                <TopicHead key={&*layout.topic.name} topic={layout.topic.clone()} detail={layout.columns.detail} line={layout.line}
+                                    columns={layout.columns.count} selected={selected_partition(&props.selection, &layout.topic.name)} />
+                            }) }
+                        </div>
+                        { for screen.brokers().map(|node| broker(&ui, props, node, &layouts, is_busy)) }
+                        if !is_stacked {
+                            <div class="watermarks" aria-hidden="true">{ for layouts.iter().flat_map(high_watermarks) }</div>
+                        }
+                    </div>
+                    if let Some((topic, partition)) = selected.filter(|(topic, _)| !topic.internal) {
+                        <div class="card selected-partition">{ partition_row(props, topic, partition, width, true) }</div>
+                    }
                 }
             </div>
             if !props.running {
@@ -147,7 +165,7 @@ fn lay_out<'a>(
         columns::stack(&partitions, selected_index, (width - STACKED_TEXT_WIDTH).max(40.0))
     } else {
         let available = width - name_width - TOPIC_GAP * topics.len() as f64;
-        columns::lay_out(&partitions, selected_index, available)
+        columns::lay_out(&partitions, selected_index, available, props.screen.brokers().count() > MAX_SPACIOUS_BROKERS)
     };
     let mut line = 2;
     let layouts = topics.iter().zip(columns).map(|(topic, columns)| {
@@ -228,12 +246,8 @@ fn partition_head(ui: &Ui, props: &TopicHeadProps, partition: &Partition) -> Htm
     let topic = &props.topic;
     let (health, status_text) = health(topic, partition);
     let selection = Selection::Partition { topic: topic.name.clone(), partition: partition.index };
-    let offsets = format!(
-        "Log start offset {}, last stable offset {}, high watermark {}, log end offset {}",
-        partition.log_start, partition.last_stable, partition.high_watermark, partition.log_end
-    );
     html! {
-        <p key={partition.index} class={classes!("head", health.slug())} title={offsets}>
+        <p key={partition.index} class={classes!("head", health.slug())} title={partition.offsets_text()}>
             <button class={classes!("index", (props.selected == Some(partition.index)).then_some("selected"))}
                 aria-label={format!("Partition {}", partition.index)} onclick={ui.on_select(selection)}>
                 <span class="name">{ topic.name.clone() }{ "-" }</span>{ partition.index }
@@ -249,8 +263,84 @@ fn cleanup_policy(topic: &Topic) -> Option<Rc<str>> {
     policy.map(|(_, policy)| policy.clone()).filter(|policy| &**policy != "delete")
 }
 
+/// With more partitions, rows of records would not fit.
+const MAX_PARTITION_ROWS: usize = 8;
+
+/// Whether partitions are rows of records, instead of columns of batches.
+pub fn has_partition_rows(screen: &Screen) -> bool {
+    let partitions: usize =
+        screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.partitions.len()).sum();
+    screen.brokers().count() == 1 && partitions <= MAX_PARTITION_ROWS
+}
+
+/// The only broker, with a row for each partition.
+fn single_broker(ui: &Ui, props: &ClusterProps, node: &Node, topics: &[Rc<Topic>], width: f64) -> Html {
+    let rows: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+    let size = match rows {
+        ..=2 => "tall",
+        3 => "large",
+        4..=5 => "medium",
+        _ => "compact",
+    };
+    let topic_rows = |topic: &Rc<Topic>| {
+        let summary = format!(
+            "{}, {}",
+            text::count(topic.partitions.len(), "partition"),
+            text::count(record_count(&topic.partitions), "record")
+        );
+        html! {
+            <section key={&*topic.name} class="topic-rows" aria-label={format!("Topic {}", topic.name)}>
+                <header>
+                    <h3>
+                        <button class="button plain slim" onclick={ui.on_select(Selection::Topic { name: topic.name.clone() })}>{ topic.name.clone() }</button>
+                    </h3>
+                    <span class="small muted">{ summary }</span>
+                    if let Some(policy) = cleanup_policy(topic) {
+                        <span class="tag">{ policy }</span>
+                    }
+                </header>
+                <>{ for topic.partitions.iter().map(|partition| partition_row(props, topic, partition, width, false)) }</>
+            </section>
+        }
+    };
+    broker_card(ui, props, node, classes!("only-broker", size), html! { { for topics.iter().map(topic_rows) } })
+}
+
+fn partition_row(
+    props: &ClusterProps,
+    topic: &Rc<Topic>,
+    partition: &Rc<Partition>,
+    width: f64,
+    with_topic: bool,
+) -> Html {
+    let (screen, name, index) = (&props.screen, &topic.name, partition.index);
+    let mut consumers = consumers(name, &screen.groups);
+    consumers.retain(|consumer| consumer.partition == index);
+    let selection =
+        props.selection.clone().filter(|selection| selection.partition().is_none_or(|at| at == (name, index)));
+    html! {
+        <PartitionRow key={format!("{}-{index}", topic.id)} topic={name.clone()} partition={partition.clone()} {width} {with_topic}
+            tape={props.tapes.get(&(name.clone(), index)).cloned()} {consumers} commits={overview::commits(screen, name, index)}
+            status={health(topic, partition).1} {selection} jumps={props.jumps} />
+    }
+}
+
 /// A broker with its replicas.
 fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
+    let content = html! {
+        if !layouts.is_empty() && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
+            <p class="spread-hint">
+                { "No partitions yet." }
+                <button class="button slim" onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>{ "Spread partitions over all brokers" }</button>
+            </p>
+        } else {
+            { for layouts.iter().map(|layout| replicas(props, node, layout, is_busy)) }
+        }
+    };
+    broker_card(ui, props, node, Classes::new(), content)
+}
+
+fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, content: Html) -> Html {
     let now = props.screen.clock.now_micros;
     let act = |action: NodeAction| ui.on_command(Action::Node(NodeId(node.id), action));
     let (dot, state) = match node.state {
@@ -262,12 +352,13 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout
         NodeState::Stopping => ("busy", "stopping".to_owned()),
         NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
     };
-    let status_text = text::join_non_empty([&state, &node.faults.text()]);
+    let rack = node.rack.as_ref().map(|rack| format!("rack {rack}")).unwrap_or_default();
+    let status_text = text::join_non_empty([&text::join_non_empty([&state, &node.faults.text()]), &rack]);
     let is_down = node.state == NodeState::Down;
     let is_selected = props.selection == Some(Selection::Node { id: node.id });
     let name = node.name();
     html! {
-        <article key={node.id} class={classes!("card", "broker", is_down.then_some("down"), is_selected.then_some("selected"))}
+        <article key={node.id} class={classes!("card", "broker", class, is_down.then_some("down"), is_selected.then_some("selected"))}
             data-anchor={format!("broker:{}", node.id)} aria-label={name.clone()}>
             <div class="broker-head">
                 <h3>
@@ -287,14 +378,7 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout
                     </div>
                 }
             </div>
-            if !layouts.is_empty() && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
-                <p class="spread-hint">
-                    { "No partitions yet." }
-                    <button class="button slim" onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>{ "Spread partitions over all brokers" }</button>
-                </p>
-            } else {
-                { for layouts.iter().map(|layout| replicas(props, node, layout, is_busy)) }
-            }
+            { content }
         </article>
     }
 }
@@ -342,12 +426,12 @@ fn counts(node: &Node, layout: &TopicLayout<'_>) -> Html {
         <div key={&*layout.topic.name} class="replica counts" style={format!("grid-column:{}", layout.line)}>
             <code class="name">{ layout.topic.name.clone() }</code>
             <p>{ format!("leads {leads}") }</p>
-            <p>{ format!("copies {}", hosted - leads) }</p>
+            <p>{ format!("follows {}", hosted - leads) }</p>
         </div>
     }
 }
 
-const WATERMARK_LABEL_WIDTH: f64 = 120.0;
+const WATERMARK_LABEL_WIDTH: f64 = 150.0;
 /// Narrower columns have no room for the label before the offset.
 const SHORT_WIDTH: f64 = 170.0;
 
@@ -361,7 +445,7 @@ fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = Html
         html! {
             <p key={format!("{}-{}", layout.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
                 style={format!("grid-column:{};--line:{right:.1}px", layout.line + column)}>
-                <span>{ if layout.columns.width < SHORT_WIDTH { "" } else { "committed " } }<b>{ text::format_number(partition.high_watermark) }</b></span>
+                <span>{ if layout.columns.width < SHORT_WIDTH { "" } else { "high watermark " } }<b>{ text::format_number(partition.high_watermark) }</b></span>
             </p>
         }
     })

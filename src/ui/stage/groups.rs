@@ -10,6 +10,7 @@ use yew::prelude::*;
 
 use super::{member_color, rebalance};
 use crate::ui::context::use_ui;
+use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
 pub struct GroupProps {
@@ -47,7 +48,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                     })} />
             }) }</>
             if group.members.is_empty() {
-                <p class="small muted">{ "No members. The committed offsets are kept." }</p>
+                <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
             }
         </section>
     }
@@ -67,10 +68,11 @@ fn MemberCard(props: &MemberProps) -> Html {
     let ui = use_ui();
     let member = &props.member;
     let selection = Selection::Member { group: props.group.clone(), name: member.name().clone() };
+    let lag: i64 = member.assignment.iter().filter_map(|assigned| assigned.lag).sum();
     let anchor = format!("client:{}", member.actor.as_ref().unwrap_or(&member.client_id));
     html! {
         <article class={classes!("card", "client", props.selected.then_some("selected"))} data-anchor={anchor}>
-            <button class="card-button" aria-label={format!("Member {}", member.client_id)} onclick={ui.on_select(selection)}></button>
+            <button class="card-button" aria-label={format!("Consumer {}", member.client_id)} onclick={ui.on_select(selection)}></button>
             <p class="name">
                 <i class={classes!("mark", member_color(props.index))}></i>
                 <span>{ member.client_id.clone() }</span>
@@ -95,9 +97,28 @@ fn MemberCard(props: &MemberProps) -> Html {
                 <p class="small error">{ error.clone() }</p>
             }
             if member.assignment.is_empty() {
-                <p class="small muted">{ if &*member.state == "Stable" { "no partitions".to_owned() } else { member.state.to_lowercase() } }</p>
+                <p class="small muted">
+                    if member.state.eq_ignore_ascii_case("stable") {
+                        { "idle" }<span class="target">{ ": no partitions" }</span>
+                    } else {
+                        { member.state.to_lowercase() }
+                    }
+                </p>
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
+                <p class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ format!("lag {}", text::format_number(lag)) }</p>
+                if !member.last_handled.is_empty() {
+                    <div class="last-handled" role="group" aria-label="Last records">
+                        { for member.last_handled.iter().map(|(offset, content)| html! {
+                            <p>
+                                <code class="muted">{ text::format_number(*offset) }</code>
+                                if let Some(content) = content {
+                                    { record_text::key(content) }{ record_text::value(content) }
+                                }
+                            </p>
+                        }) }
+                    </div>
+                }
             }
         </article>
     }
@@ -105,11 +126,11 @@ fn MemberCard(props: &MemberProps) -> Html {
 
 fn assigned(assigned: &Assigned) -> Html {
     let (class, lag_class, status_text) = match (&assigned.ownership, assigned.lag) {
-        (Ownership::Owned, Some(0)) => (None, None, "caught up".to_owned()),
-        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("{} behind", text::format_number(lag))),
+        (Ownership::Owned, Some(0)) => (None, None, "lag 0".to_owned()),
+        (Ownership::Owned, Some(lag)) => (None, Some("behind"), format!("lag {}", text::format_number(lag))),
         (Ownership::Owned, None) => (None, None, String::new()),
-        (Ownership::Revoking, _) => (Some("revoking"), None, "to give up".into()),
-        (Ownership::Revoked { to: None }, _) => (Some("revoked"), None, "given up".into()),
+        (Ownership::Revoking, _) => (Some("revoking"), None, "revoking".into()),
+        (Ownership::Revoked { to: None }, _) => (Some("revoked"), None, "revoked".into()),
         (Ownership::Revoked { to: Some(consumer) }, _) => (Some("revoked"), None, format!("to {consumer}")),
         (Ownership::Pending, _) => (Some("pending"), None, "pending".into()),
     };

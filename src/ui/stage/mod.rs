@@ -2,18 +2,22 @@
 
 mod cluster;
 mod groups;
+mod overview;
+mod partition_row;
 mod producers;
 pub mod rebalance;
 mod replica;
+mod send_form;
 
 use shore_view::model::Screen;
-use shore_view::state::{Dialog, Selection};
+use shore_view::state::{Dialog, Selection, Tapes};
 use yew::prelude::*;
 
-use self::cluster::ClusterMatrix;
+use self::cluster::{ClusterMatrix, has_partition_rows};
 use self::groups::GroupCard;
 pub use self::producers::RateControl;
 use self::producers::{ProducerCard, TransactionCard};
+use self::send_form::SendForm;
 use super::context::use_ui;
 use super::motion::Motion;
 
@@ -24,6 +28,8 @@ pub struct StageProps {
     pub show_internal: bool,
     pub motion: Motion,
     pub running: bool,
+    pub tapes: Tapes,
+    pub jumps: u32,
 }
 
 #[component]
@@ -35,20 +41,34 @@ pub fn Stage(props: &StageProps) -> Html {
         use_effect_with((), move |()| motion.attach(stage, canvas));
     }
     let screen = &props.screen;
+    let has_rows = has_partition_rows(screen);
+    let topics = screen.topics.iter().filter(|topic| !topic.internal && has_rows);
+    let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
+    let is_crowded = screen.producers.len() >= 4 || screen.groups.len() >= 3 || screen.brokers().count() >= 5;
+    let has_no_producers =
+        props.running && screen.producers.is_empty() && screen.transactions.is_empty() && form_topics.is_empty();
+    let has_no_consumers = props.running && screen.groups.is_empty();
+    let class = classes!(
+        "stage",
+        has_rows.then_some("with-rows"),
+        is_crowded.then_some("crowded"),
+        has_no_producers.then_some("no-producers"),
+        has_no_consumers.then_some("no-consumers"),
+    );
     html! {
-        <div class="stage" ref={stage}>
-            <div class="column clients">
+        <div {class} ref={stage}>
+            <div class="column clients producers">
                 <header>
                     <h2>{ "Producers" }</h2>
-                    <button class="button slim" onclick={ui.on_open(Dialog::NewProducer)} aria-label="Add producer">{ "Add" }</button>
+                    <button class="button slim" onclick={ui.on_open(Dialog::NewProducer)} aria-label="Add producer">{ if has_no_producers { "Add producer" } else { "Add" } }</button>
                 </header>
                 <div class="cards">
                     <>{ for screen.producers.iter().map(|producer| html! {
                         <ProducerCard key={&*producer.name} producer={producer.clone()}
                             selected={props.selection == Some(Selection::Producer { name: producer.name.clone() })} />
                     }) }</>
-                    if props.running && screen.producers.is_empty() {
-                        <p class="empty-state">{ "No producers. Add one, or send a record yourself." }</p>
+                    if !form_topics.is_empty() {
+                        <SendForm topics={form_topics} last_sent={screen.producers.iter().find_map(|producer| producer.last_sent.clone())} />
                     }
                 </div>
                 if !screen.transactions.is_empty() {
@@ -62,20 +82,17 @@ pub fn Stage(props: &StageProps) -> Html {
                 }
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()} show_internal={props.show_internal}
-                running={props.running} />
-            <div class="column clients">
+                running={props.running} tapes={props.tapes.clone()} jumps={props.jumps} />
+            <div class="column clients consumers">
                 <header>
                     <h2>{ "Consumers" }</h2>
-                    <button class="button slim" onclick={ui.on_open(Dialog::NewMember)} aria-label="Add consumer">{ "Add" }</button>
+                    <button class="button slim" onclick={ui.on_open(Dialog::NewMember)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
                 </header>
                 <div class="cards">
                     <>{ for screen.groups.iter().map(|group| html! {
                         <GroupCard key={&*group.id} group={group.clone()} selection={props.selection.clone()}
                             rebalance={rebalance::recent(screen, &group.id)} />
                     }) }</>
-                    if props.running && screen.groups.is_empty() {
-                        <p class="empty-state">{ "No consumers. Add one to read a topic." }</p>
-                    }
                 </div>
                 <button class="button plain slim" onclick={ui.on_open(Dialog::NewProcessor)}
                     title="A processor reads one topic and writes to another, in transactions">{ "Add processor" }</button>

@@ -4,11 +4,12 @@ use std::rc::Rc;
 
 use shore_sim::{Action, ClientAction, Rate};
 use shore_view::model::{Producer, Transaction};
-use shore_view::state::Selection;
+use shore_view::sent::{self, FateFilter, Tone};
+use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
-use crate::ui::context::use_ui;
+use crate::ui::context::{Ui, use_ui};
 
 #[derive(PartialEq, Properties)]
 pub struct ProducerProps {
@@ -29,11 +30,15 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
         <article class={classes!("card", "client", props.selected.then_some("selected"))} data-anchor={format!("client:{}", producer.name)}>
             <button class="card-button" aria-label={format!("Producer {}", producer.name)}
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
-            <p class="name"><i class={classes!("dot", dot)}></i><span>{ producer.name.clone() }</span></p>
+            <p class="name"><i class={classes!("dot", dot)}></i><span>{ producer.name.clone() }</span>
+                if let Some(acks) = &producer.acks {
+                    <code class="setting">{ format!("acks={acks}") }</code>
+                }
+            </p>
             if !producer.topic.is_empty() {
-                <p class="small muted">{ "to " }<code>{ producer.topic.clone() }</code></p>
+                <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code></p>
             }
-            <p class="figures"><span><b>{ text::format_number(producer.acked as i64) }</b>{ " acknowledged" }</span></p>
+            { fates(&ui, producer) }
             if let Some(transactions) = &producer.transactions {
                 <p class="figures">
                     <span><b>{ text::format_number(transactions.committed as i64) }</b>{ " committed" }</span>
@@ -45,6 +50,36 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             }
             <RateControl producer={producer.clone()} />
         </article>
+    }
+}
+
+/// One figure while all is well. Otherwise what was sent, what is stored, and each exception.
+fn fates(ui: &Ui, producer: &Producer) -> Html {
+    let (counts, number) = (&producer.counts, text::format_number);
+    let (count, label) =
+        if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
+    let outcomes = sent::outcomes(counts);
+    let outcome = |(label, tone, fate): &(String, Tone, FateFilter)| {
+        let topic = Some(producer.topic.clone()).filter(|topic| !topic.is_empty());
+        let (ui, message) = (ui.clone(), Msg::ShowRecords { fate: *fate, topic });
+        html! {
+            <button class={classes!("fate", "above", tone.slug())} title="Show these records"
+                onclick={Callback::from(move |_| ui.send(message.clone()))}>{ label }</button>
+        }
+    };
+    html! {
+        <>
+            <p class="figures">
+                if !outcomes.is_empty() && producer.expects_acks() {
+                    <span><b>{ number(counts.sent) }</b>{ " sent" }</span>
+                }
+                <span><b>{ number(count) }</b>{ label }</span>
+                if !outcomes.is_empty() {
+                    <span><b>{ number(counts.in_log) }</b>{ " in the leader's log" }</span>
+                }
+            </p>
+            <>{ for outcomes.iter().map(outcome) }</>
+        </>
     }
 }
 
@@ -91,6 +126,9 @@ pub fn RateControl(props: &RateProps) -> Html {
     let producer = &props.producer;
     if producer.belongs_to_program() {
         return html! { <p class="small muted">{ "runs in the Code tab" }</p> };
+    }
+    if producer.topic.is_empty() {
+        return html! { <p class="small muted target">{ "sends your records" }</p> };
     }
     let set = |rate: Option<u32>| {
         let rate_milli = rate.unwrap_or(producer.rate_milli);

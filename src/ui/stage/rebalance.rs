@@ -12,6 +12,8 @@ use super::member_color;
 /// How long a finished rebalance stays on the stage, in cluster time.
 const SHOWN_MICROS: u64 = 20_000_000;
 const MAX_LANES: usize = 24;
+/// A short rebalance must look short.
+const MIN_WINDOW_MICROS: u64 = 2_000_000;
 
 /// The group's rebalance that is in progress or has just ended, and the time at which to draw it.
 pub fn recent(screen: &Screen, group: &str) -> Option<(Rc<Rebalance>, u64)> {
@@ -88,7 +90,7 @@ impl Window {
         let gaps = rebalance.lanes.iter().filter_map(|lane| Some(rebalance.gaps(lane, now).first()?.0));
         let generations = rebalance.generations.iter().map(|(at, _)| *at);
         let first = gaps.chain(generations).min().unwrap_or(rebalance.start_micros);
-        let length = (end - first.min(end)).max(1_000) as f64;
+        let length = (end - first.min(end)).max(MIN_WINDOW_MICROS) as f64;
         Self { from: first as f64 - length * 0.2, length: length * 1.4 }
     }
 

@@ -9,7 +9,7 @@ use shore_view::state::{Msg, Selection};
 use shore_view::tape::{Block, Tape};
 use shore_view::text;
 use wasm_bindgen::JsCast;
-use web_sys::{Element, EventTarget, HtmlElement, NodeList};
+use web_sys::{Element, EventTarget, HtmlElement};
 use yew::prelude::*;
 
 use super::member_color;
@@ -293,22 +293,22 @@ fn use_slide(tape: &Tape, track: &NodeRef, is_busy: bool) -> i64 {
     if should_slide { previous.unwrap_or(-1) } else { i64::MAX }
 }
 
-/// The arrow keys move between the batches of a partition, Home and End to the first and the last.
-fn move_focus(event: KeyboardEvent) {
-    let focused = event.target().and_then(|target| target.dyn_into::<Element>().ok());
-    let Some(batch) = focused.filter(|element| element.class_list().contains("batch")) else { return };
+/// The arrow keys move between the buttons of a tape, Home and End to the first and the last.
+pub fn move_focus(event: KeyboardEvent) {
+    let Some(focused) = event.target().and_then(|target| target.dyn_into::<Element>().ok()) else { return };
+    let Some(all) = focused.parent_element().and_then(|tape| tape.query_selector_all(":scope > button").ok()) else {
+        return;
+    };
+    let Some(index) = (0..all.length()).find(|&index| focused.is_same_node(all.item(index).as_ref())) else { return };
     let next = match event.key().as_str() {
-        "ArrowLeft" => batch.previous_element_sibling(),
-        "ArrowRight" => batch.next_element_sibling().filter(|next| next.class_list().contains("batch")),
-        "Home" | "End" => {
-            let all = batch.parent_element().and_then(|track| track.query_selector_all(".batch").ok());
-            let index = |all: &NodeList| if event.key() == "Home" { 0 } else { all.length().saturating_sub(1) };
-            all.and_then(|all| all.item(index(&all))).and_then(|node| node.dyn_into::<Element>().ok())
-        }
+        "ArrowLeft" => index.checked_sub(1),
+        "ArrowRight" => Some(index + 1),
+        "Home" => Some(0),
+        "End" => Some(all.length() - 1),
         _ => return,
     };
     // Past either end of the log, the arrow keys move to the next cell of the stage.
-    if let Some(next) = next.and_then(|next| next.dyn_into::<HtmlElement>().ok()) {
+    if let Some(next) = next.and_then(|next| all.item(next)).and_then(|next| next.dyn_into::<HtmlElement>().ok()) {
         event.prevent_default();
         let _ = next.focus();
     }

@@ -14,6 +14,7 @@ use web_sys::{Element, HtmlSelectElement};
 use yew::prelude::*;
 
 use self::activity::ActivityChart;
+use super::browser;
 use super::context::use_ui;
 use super::icons::icon;
 
@@ -50,6 +51,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             }
         })
     };
+    let actual_speed = use_actual_speed(props.clock);
     let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
     let show_branch = on_select(Command::ShowBranch);
     let (label, path, action) = if paused {
@@ -59,44 +61,72 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     };
     html! {
         <section class="time" aria-label="Time">
-            <div class="transport" role="group" aria-label="Clock">
-                <button class="button icon" onclick={ui.on_command(Command::StepBack)} aria-label="Step back"
-                    title="Back to the last event (,)">{ icon("M18 5l-8 7 8 7zM6 5v14") }</button>
-                <button class="button play" onclick={ui.on_command(Action::Clock(action))} title={format!("{label} (space)")}>
-                    { icon(path) }<span>{ label }</span>
-                </button>
-                <button class="button icon" disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
-                    title="Run to the next event (.)">{ icon("M6 5l8 7-8 7zM18 5v14") }</button>
-                <button class="button icon" onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
-                    title="Run until a condition holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
-            </div>
-            <p class="clock">
-                <time title="Time since the cluster started">{ text::clock_in_tenths(props.clock.now_micros) }</time>
-                if !history.is_live {
-                    <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)} title="Go to the end (End)">
-                        { "/ " }{ text::clock_in_seconds(history.end_micros) }
+            <div class="time-controls">
+                <div class="transport" role="group" aria-label="Clock">
+                    <button class="button icon" onclick={ui.on_command(Command::StepBack)} aria-label="Step back"
+                        title="Back to the last event (,)">{ icon("M18 5l-8 7 8 7zM6 5v14") }</button>
+                    <button class="button play" onclick={ui.on_command(Action::Clock(action))} title={format!("{label} (space)")}>
+                        { icon(path) }<span>{ label }</span>
                     </button>
-                }
-            </p>
+                    <button class="button icon" disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
+                        title="Run to the next event (.)">{ icon("M6 5l8 7-8 7zM18 5v14") }</button>
+                    <button class="button icon" onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
+                        title="Run until a condition holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
+                </div>
+                <p class="clock">
+                    <time title="Time since the cluster started">{ text::clock_in_tenths(props.clock.now_micros) }</time>
+                    if !history.is_live {
+                        <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)} title="Go to the end (End)">
+                            { "/ " }{ text::clock_in_seconds(history.end_micros) }
+                        </button>
+                    }
+                </p>
+            </div>
             <Scrubber clock={props.clock} history={history.clone()} />
-            if history.branches.len() > 1 {
-                <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
-                    { for history.branches.iter().map(|branch| html! {
-                        <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
+            <div class="time-options">
+                if history.branches.len() > 1 {
+                    <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
+                        { for history.branches.iter().map(|branch| html! {
+                            <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
+                        }) }
+                    </select>
+                }
+                <select aria-label="Speed" onchange={set_speed} title="Speed of the cluster">
+                    { for SPEEDS.iter().map(|&(value, label)| html! {
+                        <option value={value.to_string()} selected={value == percent}>{ label }</option>
                     }) }
                 </select>
-            }
-            <select aria-label="Speed" onchange={set_speed} title="Speed of the cluster">
-                { for SPEEDS.iter().map(|&(value, label)| html! {
-                    <option value={value.to_string()} selected={value == percent}>{ label }</option>
-                }) }
-            </select>
-            <button class="button slim fork" disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
-                title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
-                { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
-            </button>
+                if let Some(speed) = actual_speed {
+                    <span class="small actual-speed" title="This device cannot simulate the cluster faster">{ format!("runs at {speed:.0}\u{d7}") }</span>
+                }
+                <button class="button slim fork" disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
+                    title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
+                    { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
+                </button>
+            </div>
         </section>
     }
+}
+
+/// The speed as a multiple of real time, if the cluster is clearly slower than the visitor has chosen.
+#[hook]
+fn use_actual_speed(clock: Clock) -> Option<f64> {
+    const MEASURED_MILLIS: f64 = 1_500.0;
+    // The real time and the clock at the start of the measurement, and the result of the last one.
+    let state = use_mut_ref(|| (browser::now_millis(), clock, None));
+    let (now, mut state) = (browser::now_millis(), state.borrow_mut());
+    let (since, old, _) = *state;
+    if clock.paused || old.paused || clock.percent != old.percent || clock.now_micros < old.now_micros {
+        *state = (now, clock, None);
+    } else if now - since >= MEASURED_MILLIS {
+        let speed = (clock.now_micros - old.now_micros) as f64 / 1_000.0 / (now - since);
+        *state = (
+            now,
+            clock,
+            Some(speed).filter(|speed| clock.percent > 100 && speed * 100.0 < 0.7 * f64::from(clock.percent)),
+        );
+    }
+    state.2
 }
 
 /// A point in time that the visitor has chosen and the worker has not reached yet.
@@ -123,8 +153,7 @@ fn Scrubber(props: &TimeProps) -> Html {
     let history = &props.history;
     let begin = history.begin_micros;
     let end = if history.is_live { history.end_micros.max(now_micros) } else { history.end_micros };
-    // The parent branch may be longer than this one.
-    let bar_end = history.parent_branch().map_or(end, |(parent, _)| parent.end_micros.max(end)).max(begin + 1);
+    let bar_end = history.bar_end(end);
     let fraction = |micros: u64| (micros.clamp(begin, bar_end) - begin) as f64 / (bar_end - begin) as f64;
     let go_to = {
         let (ui, pending_seek) = (ui.clone(), pending_seek.clone());

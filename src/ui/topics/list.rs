@@ -93,7 +93,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
                 <Link<Route> to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link<Route>>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
-            <td class="number" data-label="Records">{ text::format_number(topics::offset_count(&topic.partitions)) }</td>
+            <td class="number" data-label="Records">{ text::format_number(topics::record_count(&topic.partitions)) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
             <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>

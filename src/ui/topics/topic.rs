@@ -78,7 +78,7 @@ fn Head(props: &HeadProps) -> Html {
         <header>
             <h2>{ name() }</h2>
             <p class="small">
-                <span>{ text::count(topics::offset_count(&topic.partitions), "record") }</span>
+                <span>{ text::count(topics::record_count(&topic.partitions), "record") }</span>
                 <span>{ text::size(bytes) }</span>
                 if let Some(retention) = retention {
                     <span>{ if retention.starts_with("compacted") { retention } else { format!("kept {retention}") } }</span>

@@ -2,9 +2,8 @@
 
 use shore_base::Instant;
 use shore_lesson::Progress;
-use shore_log::memory::MemoryStore;
 use shore_sim::timeline::{Input, Timeline};
-use shore_sim::{Action, ActionId, ClockAction, ParseActionError};
+use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError};
 use shore_view::message::Command;
 use shore_view::text;
 
@@ -44,7 +43,7 @@ impl Inner {
                 self.timeline.fork();
                 Ok(None)
             }
-            Command::AddBroker if self.timeline.watcher().progress.is_some() => {
+            Command::AddBroker if self.has_fixed_brokers() => {
                 Err("the cluster of a lesson has a fixed number of brokers".into())
             }
             Command::AddBroker => self.add_broker(),
@@ -78,11 +77,20 @@ impl Inner {
         Ok(None)
     }
 
+    /// The nodes of a lesson have fixed addresses, also in a recording of it.
+    fn has_fixed_brokers(&self) -> bool {
+        self.setup.as_ref().is_some_and(|setup| setup.disk_capacity.is_none())
+    }
+
     fn add_broker(&mut self) -> Result<Option<ActionId>, String> {
         let brokers = self.timeline.world().snapshot().nodes.iter().filter(|node| node.is_broker).count();
         self.layout.brokers = brokers as i32 + 1;
-        let Some(config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
-        let disk = start::disk(self.full_since_micros.is_some(), MemoryStore::new());
+        let Some(mut config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
+        if let Some(first) = self.setup.as_ref().and_then(|setup| setup.nodes.first()) {
+            // A replayed cluster does not have the id of its store.
+            config.cluster_id = first.cluster_id;
+        }
+        let disk = Disk::Model(start::disk_model(self.full_since_micros.is_some()));
         self.timeline.input(Input::Boot(Box::new(config), disk))
     }
 
@@ -123,13 +131,12 @@ impl Inner {
         } else {
             ""
         };
-        if self.activities.contains_key(&branch) {
+        if self.marks.contains_key(&branch) {
             return;
         }
-        let old = self.activities.get(&old_branch).cloned();
-        let mut activity = old.unwrap_or_default();
-        activity.truncate(now, &self.timeline.watcher().observer);
-        self.activities.insert(branch, activity);
+        let mut marks = self.marks.get(&old_branch).cloned().unwrap_or_default();
+        marks.truncate(&self.timeline.watcher().observer);
+        self.marks.insert(branch, marks);
         self.history_updated_micros = 0;
         self.respond(0, Ok(format!("Run {branch} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));
     }

@@ -8,6 +8,7 @@
 
 mod commands;
 mod programs;
+mod replay;
 mod space;
 mod watcher;
 
@@ -21,11 +22,13 @@ use shore_base::{Duration, Instant, WallTime};
 use shore_lesson::Progress;
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
+use shore_sim::recording::{Recording, Setup};
 use shore_sim::timeline::{Input, Position, Timeline};
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
-use shore_view::history::{Activity, Branch, History};
+use shore_view::history::{Branch, History, Marks, throughput};
 use shore_view::message::{Command, FromWorker, Query};
 use shore_view::model::Storage;
+use shore_view::observer::ledger;
 use shore_view::records::RecoveredLogs;
 use shore_web::browser::now_micros;
 use shore_web::store::Store;
@@ -57,9 +60,15 @@ pub struct Cluster(Rc<RefCell<Inner>>);
 
 struct Inner {
     timeline: Timeline<PageWatcher>,
+    /// `None` if the run cannot be recorded.
+    setup: Option<Setup>,
+    /// The rest of a shared run. Commands wait until it has been replayed.
+    replay: Option<Recording>,
     pace: Pace,
     speed: Speed,
     is_paused: bool,
+    /// The page shows another cluster.
+    is_suspended: bool,
     /// The cluster runs at full speed until these goals are reached.
     until: Option<Progress>,
     /// The cluster was running before the user rewound, so resume it at the live end.
@@ -80,8 +89,8 @@ struct Inner {
     messages: Vec<FromWorker>,
     /// The ids of the commands that wait for the result of an action.
     pending_commands: BTreeMap<ActionId, u32>,
-    /// The throughput and events of each branch, for the time bar.
-    activities: BTreeMap<u32, Activity>,
+    /// The events of each branch, for the time bar.
+    marks: BTreeMap<u32, Marks>,
     branch: u32,
     history: Rc<History>,
     history_updated_micros: u64,
@@ -113,6 +122,8 @@ impl Cluster {
             }
         }
         let cluster = Self::new(opened, started);
+        // Starting has taken more virtual time than real time.
+        let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(start::wall_time_now()));
         write_error.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
         Ok(cluster)
     }
@@ -127,7 +138,7 @@ impl Cluster {
     }
 
     fn new(Opened { mirror, layout, memory_only, .. }: Opened, started: Started) -> Self {
-        let Started { mut world, observer, progress } = started;
+        let Started { mut world, observer, progress, setup } = started;
         let (speed, is_paused) = (world.speed(), world.is_paused());
         if is_paused {
             // Pausing is handled by `is_paused`. The world's own clock must keep running.
@@ -137,16 +148,19 @@ impl Cluster {
         let is_lesson = progress.is_some();
         let storage =
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
-        let mut activity = Activity::default();
-        activity.record(&[], &observer);
+        let mut marks = Marks::default();
+        marks.record(&observer);
         let watcher = PageWatcher { observer, progress, step_started_at: world.now() };
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
             timeline,
+            setup,
+            replay: None,
             pace: Pace::new(now_micros()),
             speed,
             is_paused,
+            is_suspended: false,
             until: None,
             resumes_at_end: false,
             mirror,
@@ -157,7 +171,7 @@ impl Cluster {
             commands: Vec::new(),
             messages: Vec::new(),
             pending_commands: BTreeMap::new(),
-            activities: [(1, activity)].into(),
+            marks: [(1, marks)].into(),
             branch: 1,
             history: Rc::default(),
             history_updated_micros: 0,
@@ -186,12 +200,16 @@ impl Cluster {
         if inner.is_stopped || inner.is_writing {
             return;
         }
-        inner.apply_program_responses();
-        inner.advance_time();
-        for (id, command) in std::mem::take(&mut inner.commands) {
-            inner.execute(id, command);
+        if inner.replay.is_some() {
+            inner.continue_replay();
+        } else {
+            inner.apply_program_responses();
+            inner.advance_time();
+            for (id, command) in std::mem::take(&mut inner.commands) {
+                inner.execute(id, command);
+            }
+            inner.remove_ended_programs();
         }
-        inner.remove_ended_programs();
         inner.retry_full_store();
         let Some(mut changes) = inner.mirror.changes(inner.timeline.last_world()) else {
             return self.finish_iteration(inner);
@@ -220,7 +238,7 @@ impl Cluster {
         inner.send_progress();
         inner.send_ticks();
         std::mem::take(&mut inner.messages).iter().for_each(port::post);
-        let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration {
+        let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration && inner.replay.is_none() {
             inner.next_delay()
         } else {
             Some(Duration::ZERO)
@@ -273,6 +291,24 @@ impl Cluster {
         self.0.borrow_mut().screen.show_internal = shown;
     }
 
+    pub fn show_node_requests(&self, shown: bool) {
+        self.0.borrow_mut().screen.show_node_requests(shown);
+    }
+
+    /// Stops the clock while the page shows another cluster.
+    pub fn suspend(&self) {
+        self.0.borrow_mut().is_suspended = true;
+    }
+
+    /// Continues for a page that knows nothing about the cluster.
+    pub fn resume(&self) {
+        let mut inner = self.0.borrow_mut();
+        inner.is_suspended = false;
+        inner.screen = ScreenUpdates::new(inner.screen.storage.clone());
+        port::post(&FromWorker::Opened);
+        self.schedule_iteration(inner, Duration::ZERO);
+    }
+
     /// The browser reports how much space this site uses.
     pub fn set_storage_estimate(&self, used: u64, quota: u64, persisted: bool) {
         let storage = &mut self.0.borrow_mut().screen.storage;
@@ -304,9 +340,10 @@ impl Cluster {
 
     pub fn handle_query(&self, id: u32, query: &Query) {
         let mut inner = self.0.borrow_mut();
-        let Inner { timeline, recovered, .. } = &mut *inner;
-        let details = queries::respond(query, timeline.world(), &timeline.watcher().observer, recovered);
-        let message = FromWorker::Details { id, details };
+        let Inner { timeline, setup, recovered, .. } = &mut *inner;
+        let (world, last_world, observer) = (timeline.world(), timeline.last_world(), &timeline.watcher().observer);
+        let record = &|| Some(Recording::new(setup.clone()?, timeline));
+        let message = queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record });
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
     }
 }
@@ -316,7 +353,7 @@ impl Inner {
     fn advance_time(&mut self) {
         let begin = now_micros();
         let step = self.pace.step(begin);
-        if self.is_paused {
+        if self.is_paused || self.is_suspended {
             return;
         }
         let until = match self.until {
@@ -345,7 +382,7 @@ impl Inner {
 
     /// How long to sleep until something is due. `None` if only the page can make progress.
     fn next_delay(&mut self) -> Option<Duration> {
-        if self.is_paused {
+        if self.is_paused || self.is_suspended {
             return None;
         }
         if self.until.is_some() {
@@ -371,8 +408,8 @@ impl Inner {
         if !is_live {
             return;
         }
-        if let Some(activity) = self.activities.get_mut(&self.timeline.branch_number()) {
-            activity.record(events, &self.timeline.watcher().observer);
+        if let Some(marks) = self.marks.get_mut(&self.timeline.branch_number()) {
+            marks.record(&self.timeline.watcher().observer);
         }
         for event in events {
             self.programs.handle_event(event);
@@ -418,7 +455,6 @@ impl Inner {
     fn summarize_history(&self) -> History {
         let (timeline, branch) = (&self.timeline, self.timeline.branch_number());
         let (begin, end) = (timeline.beginning(), timeline.end().at);
-        let activity = self.activities.get(&branch);
         let summary = |branch: shore_sim::timeline::BranchSummary| Branch {
             number: branch.number,
             parent: branch.forked_from.map(|(branch, at)| (branch, at.as_micros())),
@@ -430,8 +466,8 @@ impl Inner {
             is_live: timeline.is_live(),
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
-            throughput: activity.map(|activity| activity.throughput(begin, end)).unwrap_or_default(),
-            marks: activity.map(Activity::marks).unwrap_or_default(),
+            throughput: throughput(ledger(timeline.last_world()).metrics(), begin, end),
+            marks: self.marks.get(&branch).map(Marks::newest).unwrap_or_default(),
         }
     }
 }

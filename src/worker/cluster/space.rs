@@ -36,9 +36,8 @@ impl Inner {
         }
         self.timeline.roll_back(self.persisted);
         self.programs.roll_back();
-        let now = self.timeline.world().now();
-        if let Some(activity) = self.activities.get_mut(&self.timeline.branch_number()) {
-            activity.truncate(now, &self.timeline.watcher().observer);
+        if let Some(marks) = self.marks.get_mut(&self.timeline.branch_number()) {
+            marks.truncate(&self.timeline.watcher().observer);
         }
         self.set_disks_full(true);
         let reason = format!("the store is full: {error}");

@@ -200,6 +200,7 @@ fn append(
                 base_offset: appended.base_offset,
                 last_offset: appended.last_offset,
                 bytes: appended.bytes,
+                request: Some((ctx.conn, ctx.correlation_id)),
             });
             Ok(AppendResult {
                 id,

@@ -115,6 +115,7 @@ impl Broker {
                 base_offset: appended.base_offset,
                 last_offset: appended.last_offset,
                 bytes: appended.bytes,
+                request: None,
             }),
             Err(error) => self.complete_marker(request, slot, Some(error)),
         }

@@ -254,6 +254,7 @@ impl Broker {
             base_offset: appended.base_offset,
             last_offset: appended.last_offset,
             bytes: appended.bytes,
+            request: None,
         });
         Ok(())
     }

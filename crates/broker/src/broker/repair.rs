@@ -114,6 +114,11 @@ impl Broker {
         request.broker_epoch = epoch;
         for id in std::mem::take(&mut self.repairs.partitions) {
             match self.next_repair_step(id) {
+                // The leader would take the old fetch offset as proof that the truncated replica is in sync.
+                Some(Step::Assign(directory)) if directory != LOST_DIRECTORY && self.is_fetching_beyond_end(id) => {
+                    self.repairs.partitions.insert(id);
+                    self.set_timer(self.now + BACKOFF, Timer::Repair);
+                }
                 Some(Step::Assign(directory)) => {
                     self.repairs.partitions.insert(id);
                     if self.repairs.partitions.len() <= MAX_ASSIGNMENTS {

@@ -126,6 +126,13 @@ impl Broker {
         }
     }
 
+    /// Whether a fetch is in flight whose offset is from before a truncation.
+    pub(super) fn is_fetching_beyond_end(&self, id: PartitionId) -> bool {
+        let end = self.replicas.get(id).map_or(0, |partition| partition.log.end_offset());
+        let in_flight = self.fetchers.values().filter(|fetcher| fetcher.is_in_flight);
+        in_flight.filter_map(|fetcher| fetcher.session.partitions.get(&id)).any(|position| position.offset > end)
+    }
+
     /// Tells both sides of replication about the partitions that may have changed.
     pub(crate) fn apply_partition_changes(&mut self) {
         for id in self.replicas.take_changed() {
@@ -392,13 +399,19 @@ impl Broker {
     pub(super) fn reopen(&mut self, id: PartitionId, offsets: Range<i64>) {
         let Some(partition) = self.replicas.remove(id) else { return };
         let directory = partition.log.directory().clone();
-        self.log_line(format!(
-            "{directory}: truncating {} to {}",
-            partition.log.end_offset(),
-            offsets.end.max(offsets.start)
-        ));
+        self.log_line(match offsets.end {
+            i64::MAX => format!("{directory}: starting again at offset {}, like the leader's log", offsets.start),
+            end => format!("{directory}: truncating {} to {}", partition.log.end_offset(), end.max(offsets.start)),
+        });
         self.replicas
             .record_high_watermark(directory.base_name(), Some(partition.log.high_watermark().min(offsets.end)));
+        self.emit(|| crate::event::Event::Truncated {
+            topic: partition.topic.clone(),
+            partition: id.partition,
+            to: offsets.end.max(offsets.start),
+            end: partition.log.end_offset(),
+            epochs: partition.log.epochs().to_vec(),
+        });
         self.reset_cleaning(id, &directory);
         self.reopening.insert(id, offsets);
         self.outputs.push_back(BrokerOutput::List { id, directory });

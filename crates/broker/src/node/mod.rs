@@ -308,6 +308,12 @@ impl Node {
         view
     }
 
+    /// The groups that this node coordinates. Cheaper than a whole view.
+    pub fn groups(&self) -> Vec<crate::group::GroupView> {
+        let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
+        broker.map(|broker| broker.groups.view()).unwrap_or_default()
+    }
+
     pub fn poll(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }

@@ -107,6 +107,7 @@ impl RecordChecker {
                 self.set_position(actor, (topic.clone(), *partition), *offset);
             }
             ActorEvent::Committed { .. }
+            | ActorEvent::Sending(_)
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }

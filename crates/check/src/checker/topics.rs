@@ -45,7 +45,10 @@ impl Topics {
             AdminAction::DeleteTopic { name } => self.changes_mut(name).deleted = true,
             AdminAction::CreatePartitions { topic, .. } => self.changes_mut(topic).grown = true,
             AdminAction::DeleteRecords { topic, .. } => self.changes_mut(topic).trimmed = true,
-            AdminAction::Reassign { .. } | AdminAction::SpreadPartitions | AdminAction::ResetOffsets { .. } => {}
+            AdminAction::Reassign { .. }
+            | AdminAction::ElectLeader { .. }
+            | AdminAction::SpreadPartitions
+            | AdminAction::ResetOffsets { .. } => {}
         }
     }
 

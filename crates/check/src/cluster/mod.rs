@@ -5,6 +5,7 @@
 //! the whole run, as it does with one node. `rules` and `in_sync` compare the nodes with each other.
 
 mod in_sync;
+mod ledger;
 mod requests;
 mod rules;
 mod setup;
@@ -151,11 +152,13 @@ impl Run {
         self.run_until(Instant::ZERO + START + TIME_WITH_FAULTS)?;
         self.repair(plan)?;
         self.wait_until(|_, views| find_unequal_replicas(views))?;
-        self.audit()
+        self.audit()?;
+        let compared = ledger::compare(&self.world, &self.setup.topics(), &self.checker.counts);
+        compared.map_err(|details| format!("{details} (rule \"the ledger agrees with the checker and the logs\")"))
     }
 
     fn start(&mut self) -> Outcome {
-        self.world.subscribe();
+        self.world.keep_ledger();
         for config in self.setup.node_configs() {
             self.world.boot(config, Disk::Model(DiskModel::default()));
         }

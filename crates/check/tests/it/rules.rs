@@ -117,7 +117,14 @@ fn batch() -> Bytes {
 }
 
 fn appended(last_offset: i64) -> NodeEvent {
-    NodeEvent::Appended { topic: "t".into(), partition: 0, base_offset: last_offset, last_offset, bytes: 70 }
+    NodeEvent::Appended {
+        topic: "t".into(),
+        partition: 0,
+        base_offset: last_offset,
+        last_offset,
+        bytes: 70,
+        request: None,
+    }
 }
 
 /// A client sends a batch to `t-0`. The node appends it or not, and responds without an offset.

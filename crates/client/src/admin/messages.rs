@@ -13,6 +13,7 @@ use shore_wire::messages::create_topics_request::{CreatableReplicaAssignment, Cr
 use shore_wire::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use shore_wire::messages::delete_topics_request::DeleteTopicState;
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
+use shore_wire::messages::elect_leaders_request::TopicPartitions;
 use shore_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -21,9 +22,9 @@ use shore_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, 
 use shore_wire::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use shore_wire::messages::{
     AlterConfigsRequest, AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
-    LeaveGroupRequest, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, OffsetCommitRequest,
-    OffsetFetchRequest, StrBytes,
+    DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, ElectLeadersRequest,
+    IncrementalAlterConfigsRequest, LeaveGroupRequest, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest,
+    OffsetCommitRequest, OffsetFetchRequest, StrBytes,
 };
 
 use super::{AdminCall, AdminResult, CALL_TIMEOUT, ConfigResource, NewTopic};
@@ -109,6 +110,17 @@ pub(super) fn delete_records(tp: &TopicPartition, offset: i64, timeout_ms: i32) 
     let mut request = DeleteRecordsRequest::default();
     request.timeout_ms = timeout_ms;
     request.topics = vec![topic];
+    request
+}
+
+pub(super) fn elect_leader(partition: &TopicPartition, is_unclean: bool, timeout_ms: i32) -> ElectLeadersRequest {
+    let mut topic = TopicPartitions::default();
+    topic.topic = StrBytes::from(partition.topic.as_str());
+    topic.partitions = vec![partition.partition];
+    let mut request = ElectLeadersRequest::default();
+    request.election_type = is_unclean.into();
+    request.topic_partitions = Some(vec![topic]);
+    request.timeout_ms = timeout_ms;
     request
 }
 
@@ -291,6 +303,7 @@ pub(super) fn decode_result(call: &AdminCall, version: i16, frame: Bytes) -> Res
         AdminCall::CreatePartitions { .. } => AdminResult::CreatePartitions(decode(version, frame)?),
         AdminCall::DeleteRecords { .. } => AdminResult::DeleteRecords(decode(version, frame)?),
         AdminCall::Reassign { .. } => AdminResult::Reassign(decode(version, frame)?),
+        AdminCall::ElectLeader { .. } => AdminResult::ElectLeader(decode(version, frame)?),
         AdminCall::AlterTopicConfigs { .. } => AdminResult::AlterConfigs(decode(version, frame)?),
         AdminCall::ReplaceConfigs { .. } => AdminResult::ReplaceConfigs(decode(version, frame)?),
         AdminCall::DescribeConfigs { .. } => AdminResult::DescribeConfigs(decode(version, frame)?),
@@ -354,6 +367,7 @@ pub(super) fn retriable_code(call: &AdminCall, result: &AdminResult) -> Option<i
             response.results.iter().map(|result| result.error_code).filter(is_not_controller).collect()
         }
         AdminResult::Reassign(response) => vec![response.error_code],
+        AdminResult::ElectLeader(response) => vec![response.error_code],
         AdminResult::AlterConfigs(response) => {
             response.responses.iter().map(|response| response.error_code).filter(is_not_controller).collect()
         }

@@ -12,18 +12,18 @@ use shore_wire::messages::{
     AlterConfigsResponse, AlterPartitionReassignmentsResponse, CreateAclsResponse, CreatePartitionsResponse,
     CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsResponse,
     DeleteTopicsResponse, DescribeAclsResponse, DescribeClusterRequest, DescribeClusterResponse,
-    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest,
-    IncrementalAlterConfigsResponse, KafkaMessage, KafkaRequest, LeaveGroupResponse, ListGroupsRequest,
-    ListGroupsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataResponse,
-    OffsetCommitResponse, OffsetFetchResponse, StrBytes,
+    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, ElectLeadersResponse,
+    FindCoordinatorRequest, IncrementalAlterConfigsResponse, KafkaMessage, KafkaRequest, LeaveGroupResponse,
+    ListGroupsRequest, ListGroupsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    MetadataResponse, OffsetCommitResponse, OffsetFetchResponse, StrBytes,
 };
 
 pub use self::acls::Acl;
 use self::acls::{create_acls, delete_acls, describe_acls};
 use self::messages::{
     LAST_COMMIT_VERSION_BY_NAME, LAST_SINGLE_GROUP_VERSION, TOPIC, alter_configs, alter_offsets, create_partitions,
-    create_topics, decode_result, delete_records, delete_topics, describe_configs, describe_topics, fetch_offsets,
-    list_offsets, reassign, remove_members, replace_configs, retriable_code,
+    create_topics, decode_result, delete_records, delete_topics, describe_configs, describe_topics, elect_leader,
+    fetch_offsets, list_offsets, reassign, remove_members, replace_configs, retriable_code,
 };
 use crate::cluster::{Cluster, TopicPartition};
 use crate::config::ClientConfig;
@@ -74,6 +74,11 @@ pub enum AdminCall {
     /// Moves partitions to other brokers. The first one becomes the preferred leader.
     Reassign {
         partitions: Vec<(TopicPartition, Vec<i32>)>,
+    },
+    /// Elects the preferred replica. With `unclean`, elects any running replica of a partition without a leader.
+    ElectLeader {
+        partition: TopicPartition,
+        unclean: bool,
     },
     /// Sets configs. `None` removes an override.
     AlterTopicConfigs {
@@ -159,6 +164,7 @@ pub enum AdminResult {
     CreatePartitions(CreatePartitionsResponse),
     DeleteRecords(DeleteRecordsResponse),
     Reassign(AlterPartitionReassignmentsResponse),
+    ElectLeader(ElectLeadersResponse),
     AlterConfigs(IncrementalAlterConfigsResponse),
     ReplaceConfigs(AlterConfigsResponse),
     DescribeAcls(DescribeAclsResponse),
@@ -344,6 +350,9 @@ impl Admin {
             }
             AdminCall::DeleteRecords { partition, offset } => self.delete_records(id, &partition, offset, timeout_ms),
             AdminCall::Reassign { partitions } => self.send_to_any(id, |_| reassign(&partitions, timeout_ms)),
+            AdminCall::ElectLeader { partition, unclean } => {
+                self.send_to_any(id, |_| elect_leader(&partition, unclean, timeout_ms))
+            }
             AdminCall::AlterTopicConfigs { topic, configs } => {
                 self.send_to_any(id, |_| alter_configs(TOPIC, &topic, &configs))
             }

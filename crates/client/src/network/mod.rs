@@ -202,6 +202,11 @@ impl<T> Network<T> {
         Ok(())
     }
 
+    /// The correlation id that the next request gets.
+    pub fn next_correlation_id(&self) -> i32 {
+        self.next_correlation
+    }
+
     /// Sends a request that gets no response (`acks=0`).
     pub fn send_without_response<M: KafkaRequest>(
         &mut self,

@@ -24,6 +24,7 @@ use core::fmt;
 use shore_base::{Instant, Random};
 
 pub use config::{Acks, ProducerConfig, SendOptions};
+pub use partitioner::key_hash;
 use partitioner::partition_for_key;
 pub use transactions::{TransactionCall, TransactionError, TransactionState};
 
@@ -77,6 +78,17 @@ pub enum ProducerEvent {
         call: TransactionCall,
         result: Result<(), ClientError>,
     },
+    /// Only with [`ClientConfig::tracks_records`](crate::ClientConfig::tracks_records).
+    Progress(SendProgress),
+}
+
+/// A step of some records before their result.
+#[derive(Clone, Debug, PartialEq)]
+pub enum SendProgress {
+    /// The application has sent records. `contents` has their keys and values, or is empty if these are unknown.
+    Queued { topic: String, records: Vec<SendId>, contents: Vec<(Option<Bytes>, Option<Bytes>)> },
+    /// The request with this correlation id contains a batch of these records.
+    Transmitted { partition: TopicPartition, records: Vec<SendId>, correlation_id: i32, acks: Acks },
 }
 
 /// Why the producer rejected a record.
@@ -216,6 +228,7 @@ impl Producer {
         if self.buffered + queued.size > self.config.buffer_memory {
             return Err(SendError::BufferFull);
         }
+        self.report_queued(topic, &queued);
         self.next_id += 1;
         self.unfinished += 1;
         self.buffered += queued.size;
@@ -258,6 +271,7 @@ impl Producer {
         let mut batch = Batch::new(BatchId(self.next_batch), self.now, queued.next()?);
         batch.records.reserve(count - 1);
         queued.for_each(|queued| batch.push(queued));
+        batch.records.iter().for_each(|queued| self.report_queued(&tp.topic, queued));
         batch.full = true;
         batch.options = Some(options);
         self.next_id += count as u64;
@@ -271,6 +285,23 @@ impl Producer {
             transactions.add_partition(tp);
         }
         Some(SendId(first))
+    }
+
+    fn report_queued(&mut self, topic: &str, queued: &QueuedRecord) {
+        if !self.config.client.tracks_records {
+            return;
+        }
+        let content = (queued.record.key.clone(), queued.record.value.clone());
+        match self.events.back_mut() {
+            Some(ProducerEvent::Progress(SendProgress::Queued { topic: last, records, contents })) if last == topic => {
+                records.push(queued.id);
+                contents.push(content);
+            }
+            _ => {
+                let (topic, records, contents) = (topic.to_owned(), vec![queued.id], vec![content]);
+                self.events.push_back(ProducerEvent::Progress(SendProgress::Queued { topic, records, contents }));
+            }
+        }
     }
 
     /// Sends all records without waiting for `linger`. Finished when [`Producer::unfinished`] is 0.

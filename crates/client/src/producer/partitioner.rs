@@ -24,7 +24,12 @@ fn murmur2(data: &[u8]) -> i32 {
 
 /// The partition of a record with a key.
 pub(super) fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
-    (murmur2(key) & i32::MAX) % partitions.max(1)
+    key_hash(key) % partitions.max(1)
+}
+
+/// The number whose remainder selects the partition of a key. It is not negative.
+pub fn key_hash(key: &[u8]) -> i32 {
+    murmur2(key) & i32::MAX
 }
 
 /// Chooses the partition of records without a key: the same one until it has received `batch.size` bytes, then another.

@@ -9,7 +9,7 @@ use shore_wire::messages::{KafkaMessage, ProduceRequest, StrBytes, Uuid};
 use super::batch::BatchId;
 use super::identity::ProducerIdentity;
 use super::queue::PartitionQueue;
-use super::{Acks, AppendInfo, Producer, Purpose};
+use super::{Acks, AppendInfo, Producer, ProducerEvent, Purpose, SendProgress};
 use crate::cluster::TopicPartition;
 use crate::error::ClientError;
 use crate::network::{ReportLevel, Target};
@@ -136,19 +136,31 @@ impl Producer {
             self.add_to_request(&mut request, version, &tp.topic, data);
             sent.push(InFlightBatch { tp, batch });
         }
+        let correlation_id = self.network.next_correlation_id();
+        let result = match options.acks {
+            Acks::None => self.network.send_without_response(self.now, target, version, &request),
+            _ => self.network.send(self.now, target, version, &request, Purpose::Produce(sent.clone())),
+        };
+        if result.is_ok() && self.config.client.tracks_records {
+            sent.iter().for_each(|sent| self.report_transmitted(sent, correlation_id, options.acks));
+        }
         if options.acks == Acks::None {
-            let result = self.network.send_without_response(self.now, target, version, &request);
             for sent in sent {
                 if let Some(batch) = self.take(&sent) {
                     self.finish(&sent.tp, batch, result.clone().map(|()| AppendInfo::NONE));
                 }
             }
-        } else if let Err(error) =
-            self.network.send(self.now, target, version, &request, Purpose::Produce(sent.clone()))
-        {
+        } else if let Err(error) = result {
             self.fail_sent(sent, &error);
         }
         true
+    }
+
+    fn report_transmitted(&mut self, sent: &InFlightBatch, correlation_id: i32, acks: Acks) {
+        let batch = self.queue(&sent.tp).batches.iter().find(|batch| batch.id == sent.batch);
+        let records = batch.iter().flat_map(|batch| &batch.records).map(|record| record.id).collect();
+        let progress = SendProgress::Transmitted { partition: sent.tp.clone(), records, correlation_id, acks };
+        self.events.push_back(ProducerEvent::Progress(progress));
     }
 
     fn produce_version(&self, target: Target, batches: &[(TopicPartition, usize)]) -> Option<i16> {

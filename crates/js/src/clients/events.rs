@@ -103,7 +103,7 @@ impl ClientEvent {
     /// `None` if JavaScript does not need the event. `start` is the wall clock at the start of the world.
     pub fn of(event: ProgramEvent, start: WallTime) -> Option<Self> {
         Some(match event {
-            ProgramEvent::Producer(event) => Self::from_producer_event(event),
+            ProgramEvent::Producer(event) => Self::from_producer_event(event)?,
             ProgramEvent::Consumer(event) => Self::Notification(Notification::from_consumer_event(event)?),
             ProgramEvent::Admin(event) => {
                 Self::completion(event.call.0 as f64, event.result.map(results).map(CallResult::Admin))
@@ -114,8 +114,9 @@ impl ClientEvent {
         })
     }
 
-    fn from_producer_event(event: ProducerEvent) -> Self {
-        match event {
+    fn from_producer_event(event: ProducerEvent) -> Option<Self> {
+        Some(match event {
+            ProducerEvent::Progress(_) => return None,
             ProducerEvent::Delivered { partition, base_offset, log_append_time, log_start_offset, records, .. } => {
                 let numbers = [partition.into(), base_offset, log_append_time, log_start_offset];
                 Self::completion(records[0].0 as f64, Ok(CallResult::Sent(numbers.map(|number| number as f64))))
@@ -124,7 +125,7 @@ impl ClientEvent {
             ProducerEvent::Transaction { result, .. } => {
                 Self::completion(TRANSACTION_CALL, result.map(|()| CallResult::Nothing))
             }
-        }
+        })
     }
 
     fn completion(call: f64, result: Result<CallResult, ClientError>) -> Self {

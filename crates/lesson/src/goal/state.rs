@@ -1,18 +1,17 @@
 //! The facts that goals can ask for, and the cluster state that they are computed from.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
-use shore_base::{Duration, Instant};
+use shore_base::Instant;
 use shore_broker::NodeView;
 use shore_broker::group::{GroupView, StateName};
 use shore_broker::view::{LogView, PartitionView, TopicView};
 use shore_sim::World;
+use shore_sim::ledger::{Counts, Ledger};
 use shore_sim::snapshot::NodeState;
 use shore_wire::error::ErrorCode;
 
 use super::{Query, Value};
-use crate::facts::{Facts, HandledRecords, RecordPosition, SentRecord};
+use crate::facts::{Facts, HandledRecord};
 use crate::records::{self, Record};
 
 /// Something that a goal can ask for, such as the number of records in a topic.
@@ -99,54 +98,33 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "lost",
         subject: "Lost records of {}",
-        doc: "`lost(t)`: records that were acknowledged at least 5 s ago, but that the leader does not have",
-        evaluate: |cluster, query| {
-            let stored: BTreeSet<Bytes> =
-                cluster.records_of(&query.argument).into_iter().filter_map(|(_, record)| record.value).collect();
-            // Newer records may be on their way to the leader, or to its followers.
-            let is_settled = |at: Instant| at + LOST_AFTER <= cluster.now();
-            let is_lost =
-                |sent: &&SentRecord| sent.acknowledged_at.is_some_and(is_settled) && !stored.contains(&sent.value);
-            Value::count(cluster.facts.sent_to(&query.argument).filter(is_lost).count())
-        },
+        doc: "`lost(t)`: records that the leader does not have, although their producer has reported no error",
+        evaluate: |cluster, query| Value::count(cluster.counts(query).lost()),
     },
     Fact {
         name: "doubled",
         subject: "Repeated records in {}",
         doc: "`doubled(t, by=c)`: records that a retry has duplicated",
-        evaluate: |cluster, query| {
-            let mut stored: BTreeMap<Bytes, i64> = BTreeMap::new();
-            for (_, record) in cluster.records_of(&query.argument) {
-                *stored.entry(record.value.unwrap_or_default()).or_default() += 1;
-            }
-            let by = query.option("by");
-            let mut sent: BTreeMap<&Bytes, i64> = BTreeMap::new();
-            for record in cluster.facts.sent_to(&query.argument).filter(|sent| by.is_none_or(|by| sent.client == by)) {
-                *sent.entry(&record.value).or_default() += 1;
-            }
-            let repeated =
-                sent.into_iter().map(|(value, count)| stored.get(value).map_or(0, |all| (all - count).max(0)));
-            Value::count(repeated.sum::<i64>())
-        },
+        evaluate: |cluster, query| Value::count(cluster.counts(query).duplicated),
     },
     Fact {
         name: "rate",
         subject: "Records per second of {}",
         doc: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
-        evaluate: |cluster, query| Value::Number(cluster.facts.rate(&query.argument, cluster.now())),
+        evaluate: |cluster, query| Value::Number(cluster.ledger.rate(&query.argument, cluster.now())),
     },
     Fact {
         name: "batch",
         subject: "Records per batch of {}",
         doc: "`batch(c)`: the average size of a producer's batches, in the last 10 s",
-        evaluate: |cluster, query| Value::Number(cluster.facts.records_per_batch(&query.argument, cluster.now())),
+        evaluate: |cluster, query| Value::Number(cluster.ledger.records_per_batch(&query.argument, cluster.now())),
     },
     Fact {
         name: "retried",
-        subject: "Batches that {} has sent again",
-        doc: "`retried(c)`: batches that a producer has sent again",
+        subject: "Records that {} has sent again",
+        doc: "`retried(c)`: records that a producer has sent again",
         evaluate: |cluster, query| {
-            Value::count(cluster.facts.retried.get(&query.argument).copied().unwrap_or_default())
+            Value::count(cluster.ledger.records().counts(|stream| *stream.producer == *query.argument).retried)
         },
     },
     Fact {
@@ -206,17 +184,13 @@ pub const FACTS: &[Fact] = &[
         name: "handled",
         subject: "Records that {} has read",
         doc: "`handled(g)`: records that the group has handled, each counted once",
-        evaluate: |cluster, query| {
-            Value::count(cluster.facts.handled.get(&query.argument).map_or(0, HandledRecords::count))
-        },
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).handled),
     },
     Fact {
         name: "repeated",
         subject: "Records that {} has read again",
         doc: "`repeated(g)`: how often the group has handled a record again",
-        evaluate: |cluster, query| {
-            Value::count(cluster.facts.handled.get(&query.argument).map_or(0, |handled| handled.repeated))
-        },
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).repeated),
     },
     Fact {
         name: "missed",
@@ -224,14 +198,11 @@ pub const FACTS: &[Fact] = &[
         doc: "`missed(g)`: records that the group has committed, but whose consumer crashed before it had handled them",
         evaluate: |cluster, query| {
             let offsets = cluster.group(&query.argument).map_or(&[][..], |group| &group.offsets);
-            let unhandled =
-                cluster.facts.handled.get(&query.argument).into_iter().flat_map(|handled| &handled.unhandled);
-            let is_committed = |(topic, partition, offset): &&RecordPosition| {
-                let committed =
-                    offsets.iter().find(|candidate| *candidate.topic == **topic && candidate.partition == *partition);
-                committed.is_some_and(|committed| *offset < committed.offset)
-            };
-            Value::count(unhandled.filter(is_committed).count())
+            let missed = offsets.iter().filter_map(|committed| {
+                let interrupted = cluster.ledger.interrupted(&query.argument, &committed.topic, committed.partition)?;
+                Some(interrupted.count_within(0..committed.offset))
+            });
+            Value::count(missed.sum::<i64>())
         },
     },
     Fact {
@@ -239,11 +210,15 @@ pub const FACTS: &[Fact] = &[
         subject: "Records among the last 50 of {}",
         doc: "`among(g, swapped)` and `among(g, aborted)`: of the last 50 records that the group has handled, those that came after a later step of their order, and those from aborted transactions",
         evaluate: |cluster, query| {
-            let group = &query.argument;
-            Value::count(match query.option("aborted") {
-                Some(_) => cluster.facts.aborted_among(group),
-                None => cluster.facts.handled.get(group).map_or(0, HandledRecords::out_of_order_count),
-            })
+            let is_aborted = |record: &HandledRecord| {
+                let found = cluster.ledger.record_at(&record.topic, record.partition, record.offset);
+                found.is_some_and(|(_, entry)| entry.is_aborted)
+            };
+            let is_match = |record: &&HandledRecord| match query.option("aborted") {
+                Some(_) => is_aborted(record),
+                None => record.is_out_of_order,
+            };
+            Value::count(cluster.facts.newest_handled(&query.argument).filter(is_match).count())
         },
     },
     Fact {
@@ -320,9 +295,6 @@ pub const FACTS: &[Fact] = &[
     },
 ];
 
-/// After this time, an acknowledged record that cannot be found is lost.
-const LOST_AFTER: Duration = Duration::from_secs(5);
-
 /// Matches a name against a pattern, in which a trailing `*` is a wildcard.
 fn matches(pattern: &str, name: &str) -> bool {
     pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
@@ -331,6 +303,7 @@ fn matches(pattern: &str, name: &str) -> bool {
 /// The state of a cluster at one point in time.
 pub(crate) struct ClusterState<'a> {
     world: &'a World,
+    ledger: &'a Ledger,
     facts: &'a Facts,
     views: Vec<NodeView>,
 }
@@ -338,7 +311,8 @@ pub(crate) struct ClusterState<'a> {
 impl<'a> ClusterState<'a> {
     pub fn new(world: &'a World, facts: &'a Facts) -> Self {
         let nodes = world.snapshot().nodes.into_iter();
-        Self { world, facts, views: nodes.filter_map(|node| Some(world.node(node.id)?.view())).collect() }
+        let ledger = world.ledger().expect("a world with goals keeps a ledger");
+        Self { world, ledger, facts, views: nodes.filter_map(|node| Some(world.node(node.id)?.view())).collect() }
     }
 
     pub fn now(&self) -> Instant {
@@ -369,8 +343,7 @@ impl<'a> ClusterState<'a> {
         let Some(id) = self.topic(topic).map(|topic| topic.id) else { return Vec::new() };
         let node = self.world.node(view.node_id);
         let Some(found) = node.and_then(|node| node.log(id, partition)) else { return Vec::new() };
-        let load = |range: &_| self.world.files_of(view.node_id)?.read(range).ok();
-        records::read(found, load, log.start_offset, log.last_stable_offset)
+        records::read(self.world, view.node_id, found, log.start_offset..log.last_stable_offset)
     }
 
     /// All records of a topic with their partitions.
@@ -383,13 +356,24 @@ impl<'a> ClusterState<'a> {
         partitions.iter().flat_map(read_partition).collect()
     }
 
+    /// The counts of a query's topic, for all producers or for the one in the option `by`.
+    fn counts(&self, query: &Query) -> Counts {
+        let is_selected = |producer: &str| query.option("by").is_none_or(|by| by == producer);
+        self.ledger.records().counts(|stream| *stream.topic == *query.argument && is_selected(&stream.producer))
+    }
+
     /// The newest record with the key of a query.
     fn newest(&self, query: &Query) -> Option<(i32, Record)> {
         let key = query.option("key")?;
         let by = query.option("by");
-        let is_from_client = |record: &Record| by.is_none_or(|by| self.facts.has_sent(by, record.batch_crc));
+        let producer = |partition: i32, record: &Record| {
+            let (_, entry) = self.ledger.record_at(&query.argument, partition, record.offset)?;
+            Some(&*self.ledger.records().stream_of(entry).producer)
+        };
         let mut records = self.records_of(&query.argument);
-        records.retain(|(_, record)| record.key.as_deref() == Some(key.as_bytes()) && is_from_client(record));
+        records.retain(|(partition, record)| {
+            record.key.as_deref() == Some(key.as_bytes()) && (by.is_none() || by == producer(*partition, record))
+        });
         records.into_iter().max_by_key(|(_, record)| record.timestamp)
     }
 

@@ -118,7 +118,11 @@ impl Recovery {
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
         let first_epoch = self.log.epochs.entries().first().filter(|_| self.is_start_checkpointed);
-        let start = first_epoch.map_or(first, |&(_, start)| start.min(first)).max(self.start_offset);
+        // A directory that was deleted under a running broker comes back with only the segments written since.
+        let was_deleted =
+            self.is_start_checkpointed && self.log.topic_id.is_none() && self.checkpointed_epochs.is_none();
+        let first_written = if was_deleted { 0 } else { first_epoch.map_or(first, |&(_, start)| start.min(first)) };
+        let start = first_written.max(self.start_offset);
         if start < first {
             self.log.add_gap(start..first);
         }
@@ -144,10 +148,12 @@ impl Recovery {
     /// Passes the gaps that compaction and deletions do not explain to the log.
     pub(super) fn report_gaps(&mut self) {
         if self.log.config.cleanup_policy.compact {
-            // Only its index shows that a compacted segment was longer.
+            // Only its indexes show that a compacted segment was longer.
             let closed = self.log.segments.iter().enumerate().take(self.log.segments.len() - 1);
             let short = closed.filter(|(index, segment)| {
-                self.last_index_entries.get(index).is_some_and(|entry| u64::from(entry.position) >= segment.size.max(1))
+                let last_entry = self.last_index_entries.get(index);
+                (segment.size == 0 && segment.max_timestamp >= 0)
+                    || last_entry.is_some_and(|entry| u64::from(entry.position) >= segment.size.max(1))
             });
             let gaps: Vec<_> = short.map(|(_, segment)| segment.base_offset..segment.end_offset).collect();
             gaps.into_iter().for_each(|gap| self.log.add_gap(gap));

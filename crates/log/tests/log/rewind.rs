@@ -4,7 +4,9 @@ use shore_log::{AbortedTransaction, LogConfig, Origin};
 use shore_wire::batch::{ControlKind, end_transaction_marker};
 
 use crate::crashing_store::CrashingStore;
-use crate::support::{Disk, NOW, at, batch_ranges, idempotent_batch, small_segments, transactional};
+use crate::support::{
+    Disk, NOW, at, batch_ranges, idempotent_batch, recover_without_flush, small_segments, transactional,
+};
 
 /// Executes a random number of the ops, as a failing store may do.
 fn execute_some(disk: &mut Disk, ops: Vec<StoreOp>, random: &mut Random) {
@@ -108,6 +110,23 @@ fn epochs_that_began_before_the_failed_append_are_kept() {
     disk.append_in_epoch(6, &idempotent_batch(1, 0, 2, 1));
     disk.log.store_failed();
     assert_eq!((disk.log.end_offset(), disk.log.latest_epoch()), (1, Some(4)));
+}
+
+/// A segment that stayed would hide the records that are appended before it.
+#[test]
+fn a_truncation_deletes_its_segments_although_an_append_failed_with_it() {
+    let mut disk = Disk::new(small_segments());
+    for sequence in 0..100 {
+        disk.append_in_epoch(0, &idempotent_batch(1, 0, sequence, 1));
+    }
+    disk.flush();
+    assert!(disk.log.segments().count() > 1);
+    let (mut disk, _) = recover_without_flush(disk.store, small_segments(), 0..1);
+    disk.append_in_epoch(1, &idempotent_batch(1, 0, 1, 1));
+    disk.log.take_ops();
+    disk.log.store_failed();
+    disk.flush();
+    assert_eq!(disk.reopen().0.log.end_offset(), 1);
 }
 
 #[test]

@@ -110,7 +110,17 @@ pub fn recover_from(store: CrashingStore, config: LogConfig, start_offset: i64) 
 }
 
 /// Opens a log and truncates it to these offsets.
-pub fn recover_range(mut store: CrashingStore, config: LogConfig, offsets: Range<i64>) -> (Disk, RecoveryReport) {
+pub fn recover_range(store: CrashingStore, config: LogConfig, offsets: Range<i64>) -> (Disk, RecoveryReport) {
+    let (mut disk, report) = recover_without_flush(store, config, offsets);
+    disk.flush();
+    (disk, report)
+}
+
+pub fn recover_without_flush(
+    mut store: CrashingStore,
+    config: LogConfig,
+    offsets: Range<i64>,
+) -> (Disk, RecoveryReport) {
     let files = store.current().list(&dir());
     let mut recovery = Recovery::truncate(dir(), config, offsets, &files, NOW);
     loop {
@@ -123,9 +133,7 @@ pub fn recover_range(mut store: CrashingStore, config: LogConfig, offsets: Range
         recovery.add_loaded(result.expect("loaded"));
     }
     let (log, report) = recovery.finish();
-    let mut disk = Disk { log, store };
-    disk.flush();
-    (disk, report)
+    (Disk { log, store }, report)
 }
 
 pub fn stored(reply: StoreReply) {

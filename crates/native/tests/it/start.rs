@@ -171,6 +171,20 @@ fn a_clean_restart_keeps_topics_records_and_the_cluster_id() {
 }
 
 #[test]
+fn a_lost_cluster_id_is_restored_from_the_nodes() {
+    let dir = TempDir::new();
+    let cluster_id = || {
+        let broker = Broker::start(&["--data", dir.as_str()]);
+        let id = broker.ready_line.split(' ').nth(3).unwrap().to_owned();
+        broker.stop();
+        id
+    };
+    let before = cluster_id();
+    std::fs::remove_file(std::path::Path::new(dir.as_str()).join("cluster.id")).unwrap();
+    assert_eq!(cluster_id(), before);
+}
+
+#[test]
 fn a_second_signal_ends_the_process_and_loses_nothing() {
     let dir = TempDir::new();
     let args = ["--data", dir.as_str(), "--topic", "many:200"];

@@ -36,6 +36,9 @@ actions! {
         "delete-records" => DeleteRecords { topic: String, partition: i32, offset: i64 = -1 },
         /// Moves a partition to these brokers. The first one becomes the preferred leader.
         "reassign" => Reassign { topic: String, partition: i32, replicas: Vec<i32> },
+        /// Makes the preferred replica the leader. With `unclean`, gives a partition without a leader any running
+        /// replica as its leader, which can lose records.
+        "elect-leader" => ElectLeader { topic: String, partition: i32, unclean: bool = false },
         /// Sets the next offset that a group without members reads in each partition of a topic. -2 is the first
         /// offset, -1 the high watermark.
         "reset-offsets" => ResetOffsets { group: String, topic: String, offset: i64 },
@@ -59,6 +62,7 @@ impl AdminAction {
                 format!("Deleted the records of {topic}-{partition} before offset {offset}")
             }
             Self::Reassign { topic, partition, .. } => format!("Moving {topic}-{partition}"),
+            Self::ElectLeader { topic, partition, .. } => format!("Elected a leader for {topic}-{partition}"),
             Self::ResetOffsets { group, topic, .. } => format!("Reset the offsets of {group} for {topic}"),
             Self::SpreadPartitions => "Spreading the partitions over all brokers".to_owned(),
         }
@@ -84,6 +88,9 @@ impl AdminAction {
             }
             Self::Reassign { topic, partition, replicas } => {
                 AdminCall::Reassign { partitions: vec![(TopicPartition::new(topic, partition), replicas)] }
+            }
+            Self::ElectLeader { topic, partition, unclean } => {
+                AdminCall::ElectLeader { partition: TopicPartition::new(topic, partition), unclean }
             }
             Self::ResetOffsets { group, topic, offset } => {
                 AdminCall::AlterGroupOffsets { group, offsets: world.resolve_offsets(&topic, offset) }

@@ -22,6 +22,10 @@ actions! {
         /// to the second.
         "cut-link" => Cut { from: LinkEnd, to: LinkEnd, oneway: bool = false },
         "heal-link" => Heal { from: LinkEnd, to: LinkEnd },
+        /// Cuts the links between one end and all other nodes. Clients can still reach an isolated node.
+        "isolate" => Isolate { of: LinkEnd },
+        /// Heals the links between one end and all other nodes.
+        "reconnect" => Reconnect { of: LinkEnd },
         /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With `responses`,
         /// breaks only the connection that carries a later response from `to`: 1 is the next one. The node has then
         /// executed the request, but `from` gets no response. Without `to`, this applies to all nodes.
@@ -50,6 +54,16 @@ impl World {
                     self.links.heal(&mut self.queue, self.now, route);
                 }
             }
+            LinkAction::Isolate { of } => {
+                for to in self.other_nodes(&of)? {
+                    self.act_on_link(LinkAction::Cut { from: of.clone(), to, oneway: false })?;
+                }
+            }
+            LinkAction::Reconnect { of } => {
+                for to in self.other_nodes(&of)? {
+                    self.act_on_link(LinkAction::Heal { from: of.clone(), to })?;
+                }
+            }
             LinkAction::DropConnections { from, to, responses: 0 } => {
                 let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
                 self.links.between(from, to).into_iter().for_each(|conn| self.drop_connection(conn));
@@ -76,6 +90,11 @@ impl World {
             }
         }
         Ok(())
+    }
+
+    fn other_nodes(&self, end: &LinkEnd) -> Result<Vec<LinkEnd>, String> {
+        self.endpoint(end)?;
+        Ok(self.nodes.keys().map(|&node| LinkEnd::Node(node)).filter(|other| other != end).collect())
     }
 
     fn endpoint(&self, end: &LinkEnd) -> Result<Endpoint, String> {

@@ -4,9 +4,10 @@ use core::time::Duration;
 use shore_base::NodeId;
 use shore_broker::Input;
 
-use super::Speed;
 use super::verbs::actions;
+use super::{Action, Speed};
 use crate::disk::DiskFault;
+use crate::node::{Lifecycle, RACK_CONFIG};
 use crate::world::World;
 
 actions! {
@@ -35,10 +36,18 @@ actions! {
         "replace-disk" => ReplaceDisk,
         /// Lets the node's clock run faster or slower than the others. It drives the node's timeouts and timestamps.
         "drift-clock" => DriftClock { speed: Speed },
+        /// Sets or removes a broker's `broker.rack`. A running broker restarts cleanly to read it.
+        "set-rack" => SetRack { rack: Option<String> = None },
     }
 }
 
 impl World {
+    /// The actions that give the brokers of another cluster the same racks.
+    pub fn rack_actions(&self) -> Vec<Action> {
+        let racks = self.nodes.iter().filter_map(|(&id, slot)| Some((id, slot.rack()?)));
+        racks.map(|(id, rack)| Action::Node(id, NodeAction::SetRack { rack: Some(rack) })).collect()
+    }
+
     pub(super) fn act_on_node(&mut self, id: NodeId, action: NodeAction) -> Result<(), String> {
         let slot = self.nodes.get_mut(&id).ok_or_else(|| format!("there is no node {id}"))?;
         match action {
@@ -63,6 +72,16 @@ impl World {
                 slot.model_disk()?.replace();
                 if !slot.is_down() {
                     self.kill_node(id, false);
+                }
+            }
+            NodeAction::SetRack { .. } if !slot.is_broker() => return Err(format!("node {id} is not a broker")),
+            NodeAction::SetRack { rack } if rack == slot.rack() => {}
+            NodeAction::SetRack { rack } => {
+                slot.config.static_configs.remove(RACK_CONFIG);
+                slot.config.static_configs.extend(rack.map(|rack| (RACK_CONFIG.to_owned(), rack)));
+                if matches!(slot.lifecycle, Lifecycle::Up { .. }) {
+                    slot.is_restarting = true;
+                    self.stop_node(id);
                 }
             }
             NodeAction::DriftClock { speed } => {

@@ -72,6 +72,11 @@ fn find_error(result: Result<AdminResult, ClientError>) -> Option<String> {
             let errors = partitions.map(|partition| (partition.error_code, partition.error_message.as_deref()));
             [(response.error_code, response.error_message.as_deref())].into_iter().chain(errors).collect()
         }
+        Ok(AdminResult::ElectLeader(response)) => {
+            let partitions = response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+            let errors = partitions.map(|partition| (partition.error_code, partition.error_message.as_deref()));
+            [(response.error_code, None)].into_iter().chain(errors).collect()
+        }
         Ok(_) => return None,
     };
     let (code, message) = errors.into_iter().find(|(code, _)| *code != 0)?;

@@ -282,5 +282,6 @@ pub(super) fn producer_event(
             ActorEvent::Failed { topic, partition, error: error.to_string(), numbers: numbers(records) }
         }
         ProducerEvent::Transaction { call, result } => handle_result(call, result),
+        ProducerEvent::Progress(progress) => ActorEvent::Sending(progress),
     }
 }

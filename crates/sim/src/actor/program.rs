@@ -64,9 +64,12 @@ impl ProgramActor {
         let Self { client, events } = self;
         loop {
             let output = match client {
-                ProgramClient::Producer(producer) => {
-                    divert_event(producer.poll()?, |event| events.push_back(ProgramEvent::Producer(event)))
-                }
+                ProgramClient::Producer(producer) => match producer.poll()? {
+                    Output::Event(ProducerEvent::Progress(progress)) => {
+                        Some(Output::Event(ActorEvent::Sending(progress)))
+                    }
+                    output => divert_event(output, |event| events.push_back(ProgramEvent::Producer(event))),
+                },
                 ProgramClient::Consumer(consumer) => {
                     divert_event(consumer.poll()?, |event| events.push_back(ProgramEvent::Consumer(event)))
                 }

@@ -84,6 +84,19 @@ pub enum Report {
     Disconnect {
         conn: u64,
     },
+    /// The program has sent records. The cluster reads their keys and values from the requests.
+    Queued {
+        #[serde(with = "short_string")]
+        topic: String,
+        numbers: Vec<RecordNumber>,
+    },
+    /// The request with this correlation id contains a batch of these records.
+    Transmitted {
+        partition: Partition,
+        numbers: Vec<RecordNumber>,
+        correlation_id: i32,
+        acks: i16,
+    },
     Acknowledged {
         #[serde(with = "short_string")]
         topic: String,

@@ -2,7 +2,7 @@
 
 use bytes::{BufMut, Bytes};
 use shore_base::{ConnId, NodeId};
-use shore_client::{Input, Output};
+use shore_client::{Acks, Input, Output, SendId, SendProgress, TopicPartition};
 use shore_wire::api::ApiKey;
 
 use super::{
@@ -74,6 +74,7 @@ impl World {
                 }
                 (None, _) => return Err("a client of the program has crashed".into()),
             }
+            self.update_ledger();
         }
         Ok(())
     }
@@ -144,7 +145,7 @@ impl World {
         (!matches!(proxy.status, Status::Admin)).then_some(&actor.name)
     }
 
-    fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
+    pub(crate) fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
         match self.links.get(conn)?.client {
             Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),
             _ => None,
@@ -219,6 +220,17 @@ impl World {
                 self.send_request(endpoint, ConnId(conn), frame);
             }
             Report::Disconnect { conn } => self.disconnect_client(endpoint, ConnId(conn)),
+            Report::Queued { topic, numbers } => {
+                let (records, contents) = (send_ids(numbers), Vec::new());
+                emit(ActorEvent::Sending(SendProgress::Queued { topic, records, contents }));
+            }
+            Report::Transmitted { partition, numbers, correlation_id, acks } => {
+                let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|known| known.code() == acks);
+                let (partition, records) =
+                    (TopicPartition::new(partition.topic, partition.partition), send_ids(numbers));
+                let acks = acks.ok_or(MALFORMED)?;
+                emit(ActorEvent::Sending(SendProgress::Transmitted { partition, records, correlation_id, acks }));
+            }
             Report::Acknowledged { topic, partition, base_offset, numbers } => {
                 proxy.finished += numbers.len() as u64;
                 proxy.topic.clone_from(&topic);
@@ -244,6 +256,10 @@ impl World {
 
 fn unwrap_numbers(numbers: Vec<RecordNumber>) -> Vec<u64> {
     numbers.into_iter().map(|number| number.0).collect()
+}
+
+fn send_ids(numbers: Vec<RecordNumber>) -> Vec<SendId> {
+    numbers.into_iter().map(|number| SendId(number.0)).collect()
 }
 
 fn pairs(partitions: Vec<Partition>) -> Vec<(String, i32)> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shore_base::{ConnId, Instant, WallTime};
-use shore_client::{ConsumerEvent, Input, Output, ProducerEvent, SendId, TopicPartition};
+use shore_client::{ConsumerEvent, Input, Output, ProducerEvent, SendId, SendProgress, TopicPartition};
 
 use super::{
     Arrival, MAX_RECORDS, MAX_REPORTS, Offset, Partition, PartitionStatus, RecordNumber, Report, Reports, Status, Tick,
@@ -126,6 +126,23 @@ impl Uplink {
         self.reports.push((id.0, Report::Opened { client_id: actor.name.clone(), status }));
     }
 
+    /// Progress must be reported before the request that it describes, so it cannot wait for the program's host.
+    fn report_progress(&mut self, id: ActorId, progress: SendProgress) {
+        let report = match progress {
+            SendProgress::Queued { topic, records, .. } => Report::Queued { topic, numbers: numbers(&records) },
+            SendProgress::Transmitted {
+                partition: TopicPartition { topic, partition },
+                records,
+                correlation_id,
+                acks,
+            } => {
+                let (partition, numbers) = (Partition { topic, partition }, numbers(&records));
+                Report::Transmitted { partition, numbers, correlation_id, acks: acks.code() }
+            }
+        };
+        self.reports.push((id.0, report));
+    }
+
     pub fn report_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
         let report = match output {
             Output::Dial { conn, host, port } => {
@@ -137,13 +154,13 @@ impl Uplink {
                 self.connections.remove(&(id, conn));
                 Report::Disconnect { conn: conn.0 }
             }
+            Output::Event(ActorEvent::Sending(progress)) => return self.report_progress(id, progress),
             Output::Event(_) => return,
         };
         self.reports.push((id.0, report));
     }
 
     fn report_event(&mut self, id: ActorId, event: &ProgramEvent) {
-        let numbers = |records: &[SendId]| records.iter().map(|record| RecordNumber(record.0)).collect();
         let convert = |all: &[TopicPartition]| {
             all.iter().map(|at| Partition { topic: at.topic.clone(), partition: at.partition }).collect()
         };
@@ -171,6 +188,10 @@ impl Uplink {
         };
         self.reports.push((id.0, report));
     }
+}
+
+fn numbers(records: &[SendId]) -> Vec<RecordNumber> {
+    records.iter().map(|record| RecordNumber(record.0)).collect()
 }
 
 fn client_of(actor: &Actor) -> Option<&ProgramClient> {

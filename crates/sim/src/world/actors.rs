@@ -30,6 +30,7 @@ impl World {
             client_id: name.to_owned(),
             seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),
             newest_versions: self.version_limits.get(name).cloned().unwrap_or_default(),
+            tracks_records: self.ledger.is_some() || self.uplink.is_some(),
             ..ClientConfig::default()
         }
     }

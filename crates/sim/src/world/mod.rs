@@ -3,6 +3,7 @@
 mod actors;
 mod clients;
 mod connections;
+mod logs;
 mod nodes;
 mod programs;
 
@@ -20,6 +21,7 @@ use crate::action::{Action, ActionId, Speed, TrackedAction};
 use crate::actor::{Actor, ActorId, ProgramEvent};
 use crate::disk::Disk;
 use crate::event::{Event, EventKind, EventRecorder};
+use crate::ledger::Ledger;
 use crate::links::Links;
 use crate::node::{NodeDisk, NodeSlot};
 use crate::queue::{Due, Pending, Queue, WakeTarget};
@@ -99,6 +101,7 @@ pub struct World {
     steps: u64,
     outputs: VecDeque<WorldOutput>,
     pub(crate) recorder: EventRecorder,
+    pub(crate) ledger: Option<Box<Ledger>>,
     pub(crate) trace: Trace,
     /// Decides which writes survive a crash.
     crashes: Random,
@@ -133,6 +136,7 @@ impl World {
             steps: 0,
             outputs: VecDeque::new(),
             recorder: EventRecorder::default(),
+            ledger: None,
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
             last_wake: (None, Instant::ZERO, 0),
@@ -243,13 +247,16 @@ impl World {
         self.observe(true);
     }
 
+    /// Also ends the ledger, which needs the events.
     pub fn unsubscribe(&mut self) {
+        self.ledger = None;
         self.recorder.unsubscribe();
         self.observe(false);
     }
 
     /// Takes the events since the last call. Empty without a subscription.
     pub fn events(&mut self) -> Vec<Event> {
+        self.update_ledger();
         self.recorder.take()
     }
 
@@ -341,6 +348,8 @@ impl World {
             }
         }
         self.recorder.cause = None;
+        self.update_ledger();
+        self.sample_metrics();
     }
 
     fn check_for_busy_loop(&mut self, target: WakeTarget, reason: &str) {

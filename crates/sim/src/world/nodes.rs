@@ -5,6 +5,7 @@ use shore_broker::{Input, Node, Output, Role};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 
 use super::{World, WorldOutput};
+use crate::action::{Action, NodeAction};
 use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
 use crate::links::Endpoint;
@@ -16,6 +17,7 @@ impl World {
     pub(crate) fn start_node(&mut self, node: NodeId) {
         let is_observed = self.recorder.is_enabled();
         let Some(slot) = self.nodes.get_mut(&node) else { return };
+        slot.is_restarting = false;
         let started = slot.start(self.now, self.wall, is_observed);
         self.trace.record(self.now, EntryKind::NodeUp, &[node.0 as u64], &[]);
         self.recorder.add(self.now, || EventKind::NodeStarted { node });
@@ -137,6 +139,9 @@ impl World {
                     self.recorder.add(self.now, || EventKind::NodeStopped { node });
                     self.outputs.push_back(WorldOutput::Stopped { node });
                     self.disconnect_node(node, "stopped");
+                    if self.nodes.get(&node).is_some_and(|slot| slot.is_restarting) && !self.is_shutting_down {
+                        self.act_at(self.now, Action::Node(node, NodeAction::Start));
+                    }
                     self.continue_shut_down();
                 }
             }

@@ -107,6 +107,40 @@ fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
     }
 }
 
+/// The first fetch has the offset from before the truncation, and arrives long after it.
+#[test]
+fn a_late_fetch_does_not_bring_a_truncated_replica_into_the_isr() {
+    let mut cluster = cluster_with_records(&[2, 3, 1]);
+    let complete = records(&cluster, 2);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    change_files(&mut cluster, |_, segments| delete(&segments[1]));
+    cluster.act("set-latency of=2 latency=1s");
+    cluster.act("start-node node=1");
+    for _ in 0..40 {
+        cluster.advance(1);
+        assert!(!cluster.state(2, "t").contains('1') || records(&cluster, 1) == complete, "{}", cluster.log.join("\n"));
+    }
+    assert!(records(&cluster, 1) == complete);
+}
+
+#[test]
+fn a_directory_that_was_deleted_under_a_running_broker_is_fetched_again() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    let complete = records(&cluster, 1);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    // Only the last segment was created after the deletion.
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    let last = segments(files, 1).pop().unwrap();
+    for entry in files.list(&FileName::new("n1/d0/t-0")).into_iter().filter(|entry| entry.file != last) {
+        cluster.world.change_files(NodeId(1), delete(&entry.file)).unwrap();
+    }
+    cluster.act("start-node node=1");
+    cluster.advance(20);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{}", cluster.log.join("\n"));
+}
+
 #[test]
 fn a_compacted_replica_with_a_missing_or_short_segment_is_fetched_again() {
     let cases: [Damage; 2] =

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::BatchState;
 
 pub use list::RecordList;
+pub(crate) use read::read_with_uncommitted;
 pub use read::{read, record_at};
 pub use source::RecoveredLogs;
 
@@ -109,6 +110,8 @@ pub struct RecordPage {
 pub struct Record {
     pub partition: i32,
     pub offset: i64,
+    /// The base offset of the record's batch.
+    pub batch_offset: i64,
     /// In milliseconds since 1970.
     pub timestamp: i64,
     pub key: Option<Content>,

@@ -45,6 +45,18 @@ pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut R
     Some(page)
 }
 
+/// Like [`read`] for one partition, and includes the records above the high watermark.
+pub(crate) fn read_with_uncommitted(
+    query: &RecordQuery,
+    world: &World,
+    nodes: &Nodes,
+    recovered: &mut RecoveredLogs,
+) -> Option<RecordPage> {
+    let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
+    let partition = topic.partitions.iter().find(|view| Some(view.partition) == query.partition)?;
+    Some(read_page(query, vec![Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted()]))
+}
+
 /// A single record, with its whole content. `None` if the log does not have it any more.
 pub fn record_at(
     topic: &str,
@@ -287,6 +299,7 @@ impl Cursor<'_> {
                 decoded.push(Record {
                     partition,
                     offset,
+                    batch_offset: batch.base_offset(),
                     timestamp: record.timestamp,
                     key: record.key.filter(|_| !batch.is_control()).map(content),
                     value: record.value.filter(|_| !batch.is_control()).map(content),

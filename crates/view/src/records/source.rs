@@ -90,6 +90,10 @@ impl<'a> Source<'a> {
         })
     }
 
+    pub fn with_uncommitted(self) -> Self {
+        Self { end: self.log.end_offset(), ..self }
+    }
+
     #[cfg(test)]
     pub fn of(partition: i32, log: &'a Log, disk: Option<&'a MemoryStore>) -> Self {
         let open_transactions =

@@ -2,88 +2,30 @@
 
 use std::rc::Rc;
 
-use serde::{Deserialize, Serialize};
 use shore_broker::event::Event;
 use shore_broker::group::{GroupEvent, RemovalReason, StateName};
 use shore_broker::txn::TxnEvent;
 use shore_wire::records::metadata::MetadataRecord;
 
+use super::{EventEntry, Kind, Subject};
 use crate::model::{Partition, Screen, Topic};
 use crate::text::{self, count, format_number, size};
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EventEntry {
-    pub id: u64,
-    pub at_micros: u64,
-    pub subject: Subject,
-    pub text: Rc<str>,
-    /// The old and the new state, if the event is a change of state.
-    pub transition: Option<(Rc<str>, Rc<str>)>,
-    /// Screen readers announce the event.
-    pub is_important: bool,
-}
-
-impl EventEntry {
-    /// An entry that still needs its id and time.
-    pub fn new(subject: Subject, text: String, is_important: bool) -> Self {
-        Self { id: 0, at_micros: 0, subject, text: text.into(), transition: None, is_important }
-    }
-
-    /// The whole event as text.
-    pub fn announcement(&self) -> String {
-        let subject = self.subject.label();
-        match &self.transition {
-            Some((_, to)) if self.text.is_empty() => format!("{subject}: {to}"),
-            Some((_, to)) => format!("{subject}: {to}, {}", self.text),
-            None => format!("{subject}: {}", self.text),
-        }
-    }
-}
-
-/// The subject of an event.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Subject {
-    /// A broker or controller, with its name.
-    Node(i32, Rc<str>),
-    Topic(Rc<str>),
-    Partition(Rc<str>, i32),
-    Group(Rc<str>),
-    Transaction(Rc<str>),
-}
-
-impl Subject {
-    pub fn label(&self) -> String {
-        match self {
-            Self::Node(_, name) | Self::Topic(name) => name.to_string(),
-            Self::Partition(topic, partition) => text::partition(topic, *partition),
-            Self::Group(id) | Self::Transaction(id) => id.to_string(),
-        }
-    }
-
-    /// The name that CSS classes use.
-    pub const fn slug(&self) -> &'static str {
-        match self {
-            Self::Node(..) => "metadata",
-            Self::Topic(_) => "admin",
-            Self::Partition(..) => "offsets",
-            Self::Group(_) => "group",
-            Self::Transaction(_) => "produce",
-        }
-    }
-}
-
 /// Describes an event on `node`. Returns `None` for very frequent events, and for those that the request list or
 /// [`changes`] already shows.
-pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
+pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry> {
     let (subject, text, transition) = match event {
-        Event::ControllerElected { epoch } => {
-            (node.clone(), format!("Active controller, elected in epoch {epoch}"), None)
-        }
+        Event::ControllerElected { epoch } => (node(), format!("Active controller, elected in epoch {epoch}"), None),
         Event::AppendRefused { topic, partition, error, message } => {
             (partition_subject(topic, *partition), format!("Rejected an append with {}: {message}", error.name()), None)
         }
         Event::LogStartMoved { topic, partition, from, to } => {
             let text = format!("Deleted offsets {} to {}", format_number(*from), format_number(*to - 1));
+            (partition_subject(topic, *partition), text, None)
+        }
+        Event::Truncated { topic, partition, to, end, .. } if to < end => {
+            let text =
+                format!("{} truncated {}, {}", node().label(), count(end - to, "record"), text::offsets(*to, end - 1));
             (partition_subject(topic, *partition), text, None)
         }
         Event::CleaningBegan { topic, partition, range } => {
@@ -112,7 +54,7 @@ pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
         Event::MetadataRecord { record: MetadataRecord::Config(record) } => {
             let subject = match record.resource_type {
                 TOPIC_RESOURCE_TYPE => Subject::Topic(record.resource_name.as_str().into()),
-                _ => node.clone(),
+                _ => node(),
             };
             let text = match &record.value {
                 Some(value) => format!("{} set to {value}", record.name),
@@ -122,19 +64,20 @@ pub fn describe(event: &Event, node: &Subject) -> Option<EventEntry> {
         }
         Event::Group(event) => describe_group_event(event)?,
         Event::Transaction(event) => describe_transaction_event(event),
-        Event::StoreFailed { reason } => (node.clone(), format!("Storage failed: {reason}"), None),
-        Event::StoreRecovered => (node.clone(), "Storage works again".into(), None),
+        Event::StoreFailed { reason } => (node(), format!("Storage failed: {reason}"), None),
+        Event::StoreRecovered => (node(), "Storage works again".into(), None),
         Event::RequestReceived { .. }
         | Event::ResponseSent { .. }
         | Event::BecameLeader { .. }
         | Event::StoppedLeading { .. }
         | Event::Appended { .. }
+        | Event::Truncated { .. }
         | Event::HighWatermarkMoved { .. }
         | Event::TopicCreated { .. }
         | Event::TopicDeleted { .. }
         | Event::MetadataRecord { .. } => return None,
     };
-    Some(EventEntry { transition, ..EventEntry::new(subject, text, is_important(event)) })
+    Some(EventEntry { transition, ..EventEntry::new(kind_of(event), subject, text) })
 }
 
 /// Describes how topics, leaders and in-sync replicas have changed between two screens. Every broker learns of these
@@ -147,13 +90,16 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
     for node in new.brokers() {
         let was_fenced = old.node(node.id).map(|old_node| old_node.is_fenced);
         if was_fenced.is_some_and(|was_fenced| was_fenced != node.is_fenced) {
-            let text = if node.is_fenced { "Fenced by the controller" } else { "Can lead partitions again" };
-            changes.push(EventEntry::new(Subject::Node(node.id, node.name().into()), text.into(), true));
+            let (kind, text) = match node.is_fenced {
+                true => (Kind::Fenced, "Fenced by the controller"),
+                false => (Kind::Unfenced, "Can lead partitions again"),
+            };
+            changes.push(EventEntry::new(kind, Subject::Node(node.id, node.name().into()), text.into()));
         }
     }
     let is_in = |topic: &Topic, screen: &Screen| screen.topics.iter().any(|other| other.id == topic.id);
     for topic in old.topics.iter().filter(|topic| !is_in(topic, new)) {
-        changes.push(EventEntry::new(Subject::Topic(topic.name.clone()), "Deleted".into(), true));
+        changes.push(EventEntry::new(Kind::TopicDeleted, Subject::Topic(topic.name.clone()), "Deleted".into()));
     }
     for topic in &new.topics {
         let Some(old_topic) = old.topics.iter().find(|old_topic| old_topic.id == topic.id) else {
@@ -165,57 +111,62 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
                 // The partitions of internal topics are hidden.
                 None => "Created".to_owned(),
             };
-            changes.push(EventEntry::new(Subject::Topic(topic.name.clone()), text, true));
+            changes.push(EventEntry::new(Kind::TopicCreated, Subject::Topic(topic.name.clone()), text));
             continue;
         };
         // Internal topics have many partitions, whose events would be repetitive.
         for (before, after) in old_topic.partitions.iter().zip(&topic.partitions).filter(|_| !topic.internal) {
-            if let Some(text) = describe_leadership_change(before, after) {
+            if let Some((kind, text)) = describe_leadership_change(before, after) {
                 let subject = Subject::Partition(topic.name.clone(), after.index);
-                changes.push(EventEntry::new(subject, text, after.leader < 0));
-            }
-            if let (None, Some((from, to))) = (before.lost, after.lost) {
-                let subject = Subject::Partition(topic.name.clone(), after.index);
-                let text = format!(
-                    "The new leader lacks {}, from offset {} on",
-                    count((to - from) as u64, "committed record"),
-                    format_number(from)
-                );
-                changes.push(EventEntry::new(subject, text, true));
+                changes.push(EventEntry::new(kind, subject, text));
             }
         }
     }
     changes
 }
 
-fn describe_leadership_change(before: &Partition, after: &Partition) -> Option<String> {
+fn describe_leadership_change(before: &Partition, after: &Partition) -> Option<(Kind, String)> {
     let in_sync = |partition: &Partition| {
         partition.replicas.iter().filter(|replica| replica.is_in_sync).map(|replica| replica.broker).collect::<Vec<_>>()
     };
-    let list = |brokers: &[i32]| brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(", ");
     let (old, new) = (in_sync(before), in_sync(after));
-    match (before.leader, after.leader) {
-        (from, to) if from == to && old == new => None,
-        (from, to) if from == to => {
-            let verb = if new.len() < old.len() { "shrank" } else { "grew" };
-            Some(format!("ISR {verb} from {} to {}", list(&old), list(&new)))
+    let (from, to, old_isr, isr) = (before.leader, after.leader, text::list(&old), text::list(&new));
+    let only_in = |one: &[i32], other: &[i32]| one.iter().copied().find(|broker| !other.contains(broker));
+    let moved = Kind::LeaderMoved { from, to };
+    Some(match (from, to) {
+        _ if from == to => match only_in(&old, &new) {
+            Some(broker) => (Kind::IsrShrank { broker, leader: to }, format!("ISR shrank from {old_isr} to {isr}")),
+            None => {
+                (Kind::IsrExpanded { broker: only_in(&new, &old)? }, format!("ISR expanded from {old_isr} to {isr}"))
+            }
+        },
+        (_, -1) => {
+            (moved, format!("Lost its leader, broker {from}. ISR is {}", if new.is_empty() { "empty" } else { &isr }))
         }
-        (from, -1) => Some(format!("Lost its leader, broker {from}. ISR is {}", list(&new))),
-        (-1, to) => Some(format!("Broker {to} leads again, ISR is {}", list(&new))),
-        (from, to) => Some(format!("Leader moved from broker {from} to broker {to}, ISR is {}", list(&new))),
-    }
+        (-1, _) => (moved, format!("Broker {to} leads again, ISR is {isr}")),
+        _ => (moved, format!("Leader moved from broker {from} to broker {to}, ISR is {isr}")),
+    })
 }
 
-/// Whether an event is important enough to announce, and rare enough.
-fn is_important(event: &Event) -> bool {
+fn kind_of(event: &Event) -> Kind {
     match event {
-        Event::StoreFailed { .. } | Event::StoreRecovered => true,
-        Event::Group(GroupEvent::StateChanged { to, .. }) => *to == StateName::PreparingRebalance,
-        Event::Group(event) => {
-            matches!(event, GroupEvent::GenerationStarted { .. } | GroupEvent::MemberRemoved { .. })
+        Event::ControllerElected { .. } => Kind::ControllerElected,
+        Event::StoreFailed { .. } => Kind::StoreFailed,
+        Event::StoreRecovered => Kind::StoreRecovered,
+        Event::AppendRefused { .. } => Kind::AppendRefused,
+        Event::LogStartMoved { .. } => Kind::RecordsDeleted,
+        Event::CleaningBegan { .. } => Kind::CleaningBegan,
+        Event::LogCleaned { .. } => Kind::LogCleaned,
+        Event::Truncated { .. } => Kind::Truncated,
+        Event::Group(GroupEvent::StateChanged { to: StateName::PreparingRebalance, .. }) => Kind::RebalanceBegan,
+        Event::Group(GroupEvent::GenerationStarted { .. }) => Kind::GenerationBegan,
+        Event::Group(GroupEvent::MemberRemoved { reason, .. }) => {
+            Kind::MemberRemoved { has_timed_out: *reason == RemovalReason::SessionTimeout }
         }
-        Event::Transaction(event) => matches!(event, TxnEvent::TimedOut { .. }),
-        _ => false,
+        Event::Group(_) => Kind::GroupChanged,
+        Event::Transaction(TxnEvent::TimedOut { .. }) => Kind::TransactionTimedOut,
+        Event::Transaction(_) => Kind::TransactionChanged,
+        _ => Kind::ConfigChanged,
     }
 }
 
@@ -326,7 +277,7 @@ mod tests {
             records_after: 20,
         };
         let (topic, group) = (std::sync::Arc::<str>::from("orders"), std::sync::Arc::<str>::from("billing"));
-        let node = Subject::Node(1, "Broker 1".into());
+        let node = || Subject::Node(1, "Broker 1".into());
         let cases = [
             (
                 Event::LogStartMoved { topic: topic.clone(), partition: 1, from: 0, to: 1_234 },
@@ -350,7 +301,7 @@ mod tests {
             ),
         ];
         for (event, expected) in cases {
-            let described = describe(&event, &node).expect(expected);
+            let described = describe(&event, node).expect(expected);
             assert_eq!(format!("{} {}", described.subject.label(), described.text), expected);
         }
         let change = GroupEvent::StateChanged {
@@ -359,10 +310,10 @@ mod tests {
             to: StateName::PreparingRebalance,
             reason: "m-2 joins".into(),
         };
-        let described = describe(&Event::Group(change), &node).expect("a change of state");
+        let described = describe(&Event::Group(change), node).expect("a change of state");
         assert_eq!(
-            (described.transition, described.is_important),
-            (Some(("Stable".into(), "PreparingRebalance".into())), true)
+            (described.transition, described.kind),
+            (Some(("Stable".into(), "PreparingRebalance".into())), Kind::RebalanceBegan)
         );
         let created = TxnEvent::StateChanged {
             transactional_id: "pay".into(),
@@ -372,13 +323,13 @@ mod tests {
             producer_epoch: 0,
             partitions: 0,
         };
-        let described = describe(&Event::Transaction(created), &node).expect("a new transactional id");
+        let described = describe(&Event::Transaction(created), node).expect("a new transactional id");
         assert_eq!(
             (described.transition, &*described.text),
             (Some(("new".into(), "Empty".into())), "producer 7, epoch 0, 0 partitions")
         );
         let commit = GroupEvent::OffsetsCommitted { group, member: "m-1".into(), partitions: 3 };
-        assert_eq!(describe(&Event::Group(commit), &node), None, "a request shows it");
+        assert_eq!(describe(&Event::Group(commit), node), None, "a request shows it");
     }
 
     #[test]
@@ -396,7 +347,7 @@ mod tests {
             (screen(3, &[3]), "ISR shrank from 1, 3 to 3"),
             (screen(-1, &[3]), "Lost its leader, broker 3. ISR is 3"),
             (screen(3, &[3]), "Broker 3 leads again, ISR is 3"),
-            (screen(3, &[1, 3]), "ISR grew from 3 to 1, 3"),
+            (screen(3, &[1, 3]), "ISR expanded from 3 to 1, 3"),
             (Screen { topics: Vec::new(), ..screen(3, &[]) }, "Deleted"),
         ];
         let mut old = Screen { topics: Vec::new(), ..screen(0, &[]) };

@@ -1,0 +1,72 @@
+//! Compares the world's ledger with the checker's counts and with the logs, at the end of a run.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use shore_sim::World;
+use shore_sim::ledger::{Ledger, Preview, RecordId};
+use shore_wire::compress::MAX_DECOMPRESSED;
+
+use super::setup::PARTITIONS;
+use crate::counts::Counts;
+
+/// Returns the first difference.
+pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Result<(), String> {
+    let ledger = world.ledger().expect("cluster runs keep a ledger");
+    let mut copies = BTreeMap::new();
+    for topic in topics {
+        (0..PARTITIONS).try_for_each(|partition| count_copies(world, ledger, topic, partition, &mut copies))?;
+    }
+    let all = ledger.records().counts(|_| true);
+    let in_topics = ledger.records().counts(|stream| topics.contains(&&*stream.topic));
+    let is_duplicated = |copies: &&u32| **copies > 1;
+    let figures = [
+        ("sent", all.sent, checker.produced as i64),
+        ("delivered", all.sent - all.pending - all.failed, checker.acknowledged as i64),
+        ("stored", in_topics.in_log, copies.len() as i64),
+    ];
+    if let Some((name, ledger, found)) = figures.into_iter().find(|(_, ledger, found)| ledger != found) {
+        return Err(format!("the ledger has {ledger} {name} records instead of {found}"));
+    }
+    // The ledger also counts duplicates that were deleted since.
+    let duplicated = copies.values().filter(is_duplicated).count() as i64;
+    if in_topics.duplicated < duplicated || (in_topics.removed == 0 && in_topics.duplicated > duplicated) {
+        return Err(format!("the ledger has {} duplicated records instead of {duplicated}", in_topics.duplicated));
+    }
+    match copies.keys().find(|&&id| ledger.records().get(id).is_some_and(|entry| entry.fate().is_lost())) {
+        Some(id) => Err(format!("the ledger calls {id:?} lost, but a log has it")),
+        None => Ok(()),
+    }
+}
+
+/// Checks that the ledger knows each record of a leader's log, and counts how often the log has it.
+fn count_copies(
+    world: &World,
+    ledger: &Ledger,
+    topic: &str,
+    partition: i32,
+    copies: &mut BTreeMap<RecordId, u32>,
+) -> Result<(), String> {
+    let known = ledger.partition(topic, partition);
+    let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(()) };
+    let mut result = Ok(());
+    world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
+        let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
+        for record in records.iter().flat_map(|records| records.iter().flatten()) {
+            let content = (record.key.map(Preview::new), record.value.map(Preview::new));
+            match ledger.record_at(topic, partition, record.offset) {
+                _ if record.offset < log.start_offset() => {}
+                Some((id, entry)) if entry.details.as_ref().is_none_or(|known| known.content == Some(content)) => {
+                    *copies.entry(id).or_default() += 1;
+                }
+                _ => {
+                    result =
+                        Err(format!("the ledger lacks the record at offset {} of {topic}-{partition}", record.offset));
+                    return ControlFlow::Break(());
+                }
+            }
+        }
+        ControlFlow::Continue(())
+    });
+    result
+}

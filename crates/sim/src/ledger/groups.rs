@@ -1,0 +1,210 @@
+//! What consumer groups have handled, and their lag.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::rc::Rc;
+
+use shore_base::{Duration, Instant};
+
+use super::{Ledger, OffsetSet, PartitionName, Step};
+use crate::actor::{ActorId, Role};
+use crate::snapshot::ActorState;
+use crate::world::World;
+
+#[derive(Clone, Default)]
+pub(super) struct GroupLedger {
+    counts: GroupCounts,
+    partitions: BTreeMap<(Rc<str>, i32), Progress>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct GroupCounts {
+    /// The records that the group has handled, each counted once.
+    pub handled: u64,
+    /// How often it has handled a record again.
+    pub repeated: u64,
+}
+
+#[derive(Clone, Default)]
+struct Progress {
+    handled: OffsetSet,
+    /// The records whose consumer crashed during its work, and that nobody has handled since.
+    interrupted: OffsetSet,
+}
+
+/// What a member of a group is working on.
+#[derive(Clone)]
+pub(super) struct Consumption {
+    group: Rc<str>,
+    /// The records that the consumer has received last, oldest first.
+    last: VecDeque<HandledRecord>,
+    /// The new records of a slow application, each with the time at which it is done.
+    in_progress: VecDeque<(Instant, HandledRecord)>,
+    busy_until: Instant,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HandledRecord {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
+}
+
+/// How far a group is behind in one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lag {
+    pub group: Rc<str>,
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// The next offset that the group will read: the position of the partition's consumer, or else the committed offset.
+    pub position: i64,
+    /// The offsets from there to the high watermark.
+    pub lag: i64,
+}
+
+const MAX_LAST_RECORDS: usize = 3;
+
+impl Ledger {
+    pub fn group_counts(&self, group: &str) -> GroupCounts {
+        self.groups.get(group).map(|group| group.counts).unwrap_or_default()
+    }
+
+    /// The offsets whose consumer crashed before it had handled them, and that the group has not handled since.
+    pub fn interrupted(&self, group: &str, topic: &str, partition: i32) -> Option<&OffsetSet> {
+        Some(&self.groups.get(group)?.partitions.get(&(topic.into(), partition))?.interrupted)
+    }
+
+    /// The records that a consumer has received last, oldest first.
+    pub fn last_handled(&self, consumer: &str) -> impl Iterator<Item = &HandledRecord> {
+        let client = self.clients.values().find(|client| *client.name == *consumer);
+        client.and_then(|client| client.consumption.as_ref()).into_iter().flat_map(|consumption| &consumption.last)
+    }
+
+    /// The lag of all groups, sorted by group, topic and partition.
+    pub fn lags(&self, world: &World) -> Vec<Lag> {
+        let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
+        let mut groups: Vec<_> =
+            world.nodes.keys().filter_map(|&id| world.node(id)).flat_map(|node| node.groups()).collect();
+        // A coordinator that is cut off has an old state of the group.
+        groups.sort_by_key(|group| (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max()));
+        for group in groups {
+            let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
+            positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
+        }
+        for actor in world.actors.values() {
+            let (ActorState::Consumer { group, partitions, .. } | ActorState::Processor { group, partitions, .. }) =
+                actor.state()
+            else {
+                continue;
+            };
+            positions.extend(partitions.into_iter().filter_map(|assigned| {
+                Some(((group.as_str().into(), assigned.topic.into(), assigned.partition), assigned.position?))
+            }));
+        }
+        let lag = |((group, topic, partition), position): ((Rc<str>, Rc<str>, i32), i64)| {
+            let lag = self.partition(&topic, partition)?.lag(position);
+            Some(Lag { group, topic, partition, position, lag })
+        };
+        positions.into_iter().filter_map(lag).collect()
+    }
+
+    pub(super) fn enter_consumed(
+        &mut self,
+        world: &World,
+        now: Instant,
+        actor: ActorId,
+        (topic, partition): PartitionName,
+        offsets: impl ExactSizeIterator<Item = i64>,
+    ) {
+        let Some(client) = self.clients.get_mut(&actor) else { return };
+        let Some(consumption) = &mut client.consumption else { return };
+        let (consumer, group_name, count) = (client.name.clone(), consumption.group.clone(), offsets.len());
+        let (topic, time_per_record): (Rc<str>, _) = (topic.into(), time_per_record(world, actor));
+        let group = self.groups.entry(group_name.clone()).or_default();
+        let progress = group.partitions.entry((topic.clone(), partition)).or_default();
+        let log = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition));
+        let traffic = self.metrics.traffic_at(now, &topic);
+        traffic.handled += count as u64;
+        consumption.in_progress.retain(|(done_at, _)| *done_at > now);
+        for offset in offsets {
+            let is_repeated = progress.handled.contains(offset);
+            let record = HandledRecord { topic: topic.clone(), partition, offset };
+            consumption.busy_until = consumption.busy_until.max(now) + time_per_record;
+            if is_repeated {
+                group.counts.repeated += 1;
+            } else {
+                group.counts.handled += 1;
+                progress.handled.insert(offset..offset.saturating_add(1));
+                progress.interrupted.remove(offset..offset.saturating_add(1));
+                if consumption.busy_until > now {
+                    consumption.in_progress.push_back((consumption.busy_until, record.clone()));
+                }
+            }
+            if consumption.last.len() == MAX_LAST_RECORDS {
+                consumption.last.pop_front();
+            }
+            consumption.last.push_back(record);
+            let Some(id) = log.and_then(|log| log.record_at(offset)) else { continue };
+            self.records.update(id, |entry| {
+                if !is_repeated {
+                    traffic.end_to_end_latency.add(now.since(entry.sent_at));
+                }
+                entry.add_step(
+                    now,
+                    Step::Handled { group: group_name.clone(), consumer: consumer.clone(), is_repeated },
+                );
+            });
+        }
+        self.add_recent_batch(now, consumer, count);
+        self.add_recent_batch(now, group_name, count);
+    }
+
+    /// A consumer that crashes has not handled the records that it was still working on.
+    pub(super) fn interrupt_consumer(&mut self, now: Instant, name: &str) {
+        let Some(client) = self.clients.values_mut().find(|client| *client.name == *name) else { return };
+        let Some(consumption) = &mut client.consumption else { return };
+        let Some(group) = self.groups.get_mut(&consumption.group) else { return };
+        for (_, record) in consumption.in_progress.drain(..).filter(|(done_at, _)| *done_at > now) {
+            let HandledRecord { topic, partition, offset } = record;
+            let id = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition)?.record_at(offset));
+            self.records.add_step(id.as_slice(), now, &Step::Interrupted { consumer: client.name.clone() });
+            let progress = group.partitions.entry((topic, partition)).or_default();
+            progress.handled.remove(offset..offset + 1);
+            progress.interrupted.insert(offset..offset + 1);
+            group.counts.handled -= 1;
+        }
+    }
+
+    /// Forgets offsets that no longer have their records. A new leader gives them to other records.
+    pub(super) fn forget_handled(&mut self, (topic, partition): PartitionName, offsets: Range<i64>) {
+        let key = (topic.into(), partition);
+        for progress in self.groups.values_mut().filter_map(|group| group.partitions.get_mut(&key)) {
+            progress.handled.remove(offsets.clone());
+        }
+    }
+}
+
+impl Consumption {
+    pub fn of(world: &World, actor: ActorId) -> Option<Self> {
+        let (ActorState::Consumer { group, .. } | ActorState::Processor { group, .. }) =
+            world.actors.get(&actor)?.state()
+        else {
+            return None;
+        };
+        Some(Self {
+            group: group.into(),
+            last: VecDeque::new(),
+            in_progress: VecDeque::new(),
+            busy_until: Instant::ZERO,
+        })
+    }
+}
+
+fn time_per_record(world: &World, actor: ActorId) -> Duration {
+    match world.actors.get(&actor).map(|actor| &actor.role) {
+        Some(Role::Consumer(consumer)) => {
+            Duration::from_micros(1_000_000_u64.checked_div(consumer.spec.records_per_second).unwrap_or(0))
+        }
+        _ => Duration::ZERO,
+    }
+}

@@ -1,0 +1,201 @@
+//! Throughput, latency, lag and under-replicated partitions over time, by topic.
+
+use std::rc::Rc;
+
+use shore_base::{Duration, Instant};
+
+use super::Lag;
+use super::shared_map::SharedMap;
+
+/// A bucket is a second at first. Whenever there are more buckets than this, pairs of them are merged.
+const MAX_BUCKETS: i64 = 8_192;
+
+#[derive(Clone, Default)]
+pub struct Metrics {
+    buckets: SharedMap<Bucket>,
+    /// A bucket has 2 to the power of this many seconds.
+    doublings: u32,
+    /// The first second without a sample.
+    next_sample: u64,
+}
+
+type Bucket = Vec<(Rc<str>, Traffic)>;
+
+/// What happened in some time to some topics.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// Records that leaders have appended.
+    pub written: u64,
+    /// Records that consumers have received, summed over all groups.
+    pub handled: u64,
+    /// From the send to the acknowledgement.
+    pub produce_latency: Histogram,
+    /// From the send to the first delivery to each group.
+    pub end_to_end_latency: Histogram,
+    /// The highest lag of each group.
+    pub lags: Vec<(Rc<str>, i64)>,
+    /// The highest number of under-replicated partitions.
+    pub under_replicated: u32,
+}
+
+/// Counts durations by their first six bits, so a percentile is at most 2 % off.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Histogram {
+    /// Rounded microseconds and their counts, sorted.
+    counts: Vec<(u64, u64)>,
+}
+
+const SIGNIFICANT_BITS: u32 = 6;
+
+impl Metrics {
+    /// The shortest time that has figures of its own.
+    pub fn resolution_seconds(&self) -> u64 {
+        1 << self.doublings
+    }
+
+    /// The traffic of one topic, or of all, in the buckets that begin within these seconds.
+    pub fn traffic(&self, seconds: std::ops::Range<u64>, topic: Option<&str>) -> Traffic {
+        let mut total = Traffic::default();
+        for bucket in self.buckets_in(seconds) {
+            let mut sum = Traffic::default();
+            for (_, traffic) in bucket.iter().filter(|(name, _)| topic.is_none_or(|topic| **name == *topic)) {
+                sum.merge(traffic, |one, other| one + other);
+            }
+            total.merge(&sum, i64::max);
+        }
+        total
+    }
+
+    /// Like [`Traffic::written`] of all topics, without the cost of merging histograms.
+    pub fn written(&self, seconds: std::ops::Range<u64>) -> u64 {
+        self.buckets_in(seconds).flatten().map(|(_, traffic)| traffic.written).sum()
+    }
+
+    fn buckets_in(&self, seconds: std::ops::Range<u64>) -> impl Iterator<Item = &Bucket> {
+        let bucket = |second: u64| second.div_ceil(self.resolution_seconds()) as i64;
+        self.buckets.range(bucket(seconds.start)..bucket(seconds.end)).map(|(_, bucket)| bucket)
+    }
+
+    pub(super) fn traffic_at(&mut self, at: Instant, topic: &str) -> &mut Traffic {
+        let second = at.since(Instant::ZERO).as_secs();
+        while (second >> self.doublings) as i64 >= MAX_BUCKETS {
+            self.halve_resolution();
+        }
+        let key = (second >> self.doublings) as i64;
+        if self.buckets.get(key).is_none() {
+            self.buckets.insert(key, Bucket::new());
+        }
+        entry(self.buckets.get_mut(key).expect("the bucket was added"), topic)
+    }
+
+    pub(super) fn is_sample_due(&self, now: Instant) -> bool {
+        now.since(Instant::ZERO).as_secs() >= self.next_sample
+    }
+
+    /// Adds the gauges to all seconds since the last sample: nothing has happened in between.
+    pub(super) fn add_sample(&mut self, now: Instant, lags: &[Lag], under_replicated: &[(Rc<str>, u32)]) {
+        let last = now.since(Instant::ZERO).as_secs();
+        for second in std::mem::replace(&mut self.next_sample, last + 1)..=last {
+            for (topic, count) in under_replicated {
+                let mut sample = Traffic { under_replicated: *count, ..Traffic::default() };
+                for lag in lags.iter().filter(|lag| lag.topic == *topic) {
+                    *entry(&mut sample.lags, &lag.group) += lag.lag;
+                }
+                self.traffic_at(Instant::ZERO + Duration::from_secs(second), topic).merge(&sample, i64::max);
+            }
+        }
+    }
+
+    fn halve_resolution(&mut self) {
+        let old = std::mem::take(&mut self.buckets);
+        for (key, bucket) in old.iter() {
+            let mut merged = self.buckets.remove(key / 2).unwrap_or_default();
+            bucket.iter().for_each(|(topic, traffic)| entry(&mut merged, topic).merge(traffic, i64::max));
+            self.buckets.insert(key / 2, merged);
+        }
+        self.doublings += 1;
+    }
+}
+
+impl Traffic {
+    /// Gauges add up over topics, but not over time, so `combine` decides.
+    fn merge(&mut self, other: &Self, combine: fn(i64, i64) -> i64) {
+        self.written += other.written;
+        self.handled += other.handled;
+        self.produce_latency.merge(&other.produce_latency);
+        self.end_to_end_latency.merge(&other.end_to_end_latency);
+        for (group, lag) in &other.lags {
+            let own = entry(&mut self.lags, group);
+            *own = combine(*own, *lag);
+        }
+        self.under_replicated = combine(self.under_replicated.into(), other.under_replicated.into()) as u32;
+    }
+}
+
+impl Histogram {
+    /// `None` without samples.
+    pub fn percentile(&self, percent: u64) -> Option<Duration> {
+        let mut rank = (self.counts.iter().map(|(_, count)| count).sum::<u64>() * percent).div_ceil(100);
+        let found = self.counts.iter().find(|(_, count)| {
+            rank = rank.saturating_sub(*count);
+            rank == 0
+        });
+        found.map(|(micros, _)| Duration::from_micros(*micros))
+    }
+
+    pub(super) fn add(&mut self, duration: Duration) {
+        let micros = duration.as_micros() as u64;
+        let unit = 1 << (u64::BITS - micros.leading_zeros()).saturating_sub(SIGNIFICANT_BITS);
+        self.add_count((micros + unit / 2) / unit * unit, 1);
+    }
+
+    fn merge(&mut self, other: &Self) {
+        other.counts.iter().for_each(|&(micros, count)| self.add_count(micros, count));
+    }
+
+    fn add_count(&mut self, micros: u64, count: u64) {
+        match self.counts.binary_search_by_key(&micros, |(micros, _)| *micros) {
+            Ok(index) => self.counts[index].1 += count,
+            Err(index) => self.counts.insert(index, (micros, count)),
+        }
+    }
+}
+
+/// Finds or adds a value in a short list. A map would take a kilobyte for its first entry.
+fn entry<'a, T: Default>(list: &'a mut Vec<(Rc<str>, T)>, name: &str) -> &'a mut T {
+    let index = list.iter().position(|(known, _)| **known == *name).unwrap_or_else(|| {
+        list.reserve_exact(1);
+        list.push((name.into(), T::default()));
+        list.len() - 1
+    });
+    &mut list[index].1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn percentiles_are_within_two_percent() {
+        let mut histogram = Histogram::default();
+        assert_eq!(histogram.percentile(50), None);
+        (1..=1_000).for_each(|millis| histogram.add(Duration::from_millis(millis)));
+        for (percent, exact) in [(50, 500_000), (99, 990_000), (100, 1_000_000)] {
+            let found = histogram.percentile(percent).unwrap().as_micros() as u64;
+            assert!(found.abs_diff(exact) * 50 <= exact, "p{percent} is {found}");
+        }
+    }
+
+    #[test]
+    fn a_long_history_has_coarser_buckets_and_the_same_totals() {
+        let mut metrics = Metrics::default();
+        for second in 0..20_000 {
+            let at = Instant::ZERO + Duration::from_secs(second);
+            metrics.traffic_at(at, "orders").written += 2;
+            metrics.add_sample(at, &[], &[("orders".into(), 1), ("clicks".into(), 2)]);
+        }
+        let total = metrics.traffic(0..20_000, None);
+        assert_eq!((metrics.resolution_seconds(), total.written, total.under_replicated), (4, 40_000, 3));
+        assert_eq!(metrics.traffic(8..12, Some("orders")).written, 8);
+    }
+}

@@ -1,0 +1,249 @@
+//! The ledger: what has happened to each record of a simulated client or of a program.
+//!
+//! Cards, lists, metrics and the goals of lessons all read it, so they cannot disagree. It is a part of the world, so it
+//! rewinds with the clock, and clones of the world share most of its memory. It is off until [`World::keep_ledger`].
+//!
+//! - `records`: the state and the history of each record, and the counts of each producer
+//! - `producing`: from a producer's `send` to the leader's log, and back
+//! - `partitions`: which records are in the leader's log, through elections, retention and compaction
+//! - `groups`: what consumers have handled, and their lag
+//! - `metrics`: the same over time
+
+mod groups;
+mod keys;
+mod metrics;
+mod offset_set;
+mod partitions;
+mod producing;
+mod records;
+mod shared_map;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+
+use shore_base::{ConnId, Duration, Instant, NodeId};
+use shore_broker::event::Event as NodeEvent;
+
+use self::groups::{Consumption, GroupLedger};
+pub use self::groups::{GroupCounts, HandledRecord, Lag};
+use self::keys::Keys;
+pub use self::keys::{HUES, KeyHue};
+pub use self::metrics::{Histogram, Metrics, Traffic};
+pub use self::offset_set::OffsetSet;
+pub use self::partitions::{Loss, PartitionLedger};
+use self::producing::{Connection, Sends};
+pub use self::records::{Counts, Details, Fate, Preview, RecordEntry, RecordId, Records, Step, Stream};
+use crate::action::{Action, ClientAction};
+use crate::actor::ActorId;
+use crate::event::{ActorEvent, Event, EventKind};
+use crate::world::World;
+
+#[derive(Clone, Default)]
+pub struct Ledger {
+    records: Records,
+    topics: BTreeMap<Rc<str>, TopicLedger>,
+    groups: BTreeMap<Rc<str>, GroupLedger>,
+    clients: BTreeMap<ActorId, Client>,
+    /// The connections on which producers have sent records.
+    connections: BTreeMap<ConnId, Connection>,
+    /// The newest losses, oldest first.
+    losses: VecDeque<Loss>,
+    /// When each node last went down.
+    downtimes: BTreeMap<NodeId, Instant>,
+    /// The batches that each client or group has finished within the [`RATE_WINDOW`].
+    recent: BTreeMap<Rc<str>, VecDeque<RecentBatches>>,
+    metrics: Metrics,
+}
+
+#[derive(Clone, Default)]
+struct TopicLedger {
+    partitions: BTreeMap<i32, PartitionLedger>,
+    keys: Rc<Keys>,
+}
+
+#[derive(Clone)]
+struct Client {
+    name: Rc<str>,
+    sends: Sends,
+    /// `None` unless the client is a member of a group.
+    consumption: Option<Consumption>,
+}
+
+/// Rates are averages over this sliding window.
+pub const RATE_WINDOW: Duration = Duration::from_secs(10);
+const RATE_RESOLUTION: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Copy)]
+struct RecentBatches {
+    at: Instant,
+    batches: u64,
+    records: u64,
+}
+
+impl World {
+    /// Starts the ledger, and subscribes to events. Call this before the first node boots.
+    pub fn keep_ledger(&mut self) {
+        self.subscribe();
+        self.ledger.get_or_insert_default();
+    }
+
+    /// `None` before [`World::keep_ledger`].
+    pub fn ledger(&self) -> Option<&Ledger> {
+        self.ledger.as_deref()
+    }
+
+    /// Enters the new events. This follows each step, because the ledger compares events with the logs of the nodes.
+    pub(crate) fn update_ledger(&mut self) {
+        let Some(mut ledger) = self.ledger.take() else { return };
+        let first = self.recorder.mark_entered();
+        for event in self.recorder.since(first) {
+            ledger.enter(self, event);
+        }
+        self.ledger = Some(ledger);
+    }
+
+    /// Samples the lag and the ISRs once a second. Only a step may do so, or else a replay would sample at other times.
+    pub(crate) fn sample_metrics(&mut self) {
+        let now = self.now;
+        let Some(mut ledger) = self.ledger.take_if(|ledger| ledger.metrics.is_sample_due(now)) else { return };
+        let (lags, under_replicated) = (ledger.lags(self), ledger.under_replicated(self));
+        ledger.metrics.add_sample(now, &lags, &under_replicated);
+        ledger.forget_closed_connections(now);
+        ledger.forget_untracked_records();
+        self.ledger = Some(ledger);
+    }
+}
+
+impl Ledger {
+    pub fn records(&self) -> &Records {
+        &self.records
+    }
+
+    pub fn metrics(&self) -> &Metrics {
+        &self.metrics
+    }
+
+    /// `None` until the partition has had a leader.
+    pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionLedger> {
+        self.topics.get(topic)?.partitions.get(&partition)
+    }
+
+    /// The record at an offset of the leader's log. `None` if it is too old, or from before the ledger began.
+    pub fn record_at(&self, topic: &str, partition: i32, offset: i64) -> Option<(RecordId, &RecordEntry)> {
+        let id = self.partition(topic, partition)?.record_at(offset)?;
+        Some((id, self.records.get(id)?))
+    }
+
+    /// The newest losses, oldest first. A loss grows while the same cause affects more records.
+    pub fn losses(&self) -> impl DoubleEndedIterator<Item = &Loss> {
+        self.losses.iter()
+    }
+
+    pub fn key_hue(&self, topic: &str, key: &[u8]) -> KeyHue {
+        self.topics.get(topic).map_or(KeyHue::Unknown, |topic| topic.keys.hue(key))
+    }
+
+    /// The records per second that a producer has delivered, or that a consumer or a group has handled.
+    pub fn rate(&self, name: &str, now: Instant) -> f64 {
+        self.recent_totals(name, now).1 as f64 / RATE_WINDOW.as_secs_f64()
+    }
+
+    /// A producer's average number of records per batch, within the [`RATE_WINDOW`].
+    pub fn records_per_batch(&self, name: &str, now: Instant) -> f64 {
+        let (batches, records) = self.recent_totals(name, now);
+        records as f64 / batches.max(1) as f64
+    }
+
+    fn recent_totals(&self, name: &str, now: Instant) -> (u64, u64) {
+        let recent = self.recent.get(name).into_iter().flatten().filter(|recent| recent.at + RATE_WINDOW > now);
+        recent.fold((0, 0), |(batches, records), recent| (batches + recent.batches, records + recent.records))
+    }
+
+    fn add_recent_batch(&mut self, now: Instant, name: Rc<str>, records: usize) {
+        let recent = self.recent.entry(name).or_default();
+        while recent.pop_front_if(|oldest| oldest.at + RATE_WINDOW < now).is_some() {}
+        if recent.back().is_none_or(|last| last.at + RATE_RESOLUTION <= now) {
+            recent.push_back(RecentBatches { at: now, batches: 0, records: 0 });
+        }
+        let last = recent.back_mut().expect("an entry was added");
+        last.batches += 1;
+        last.records += records as u64;
+    }
+
+    fn enter(&mut self, world: &World, event: &Event) {
+        let now = event.at;
+        match &event.kind {
+            EventKind::ActorAdded { actor, name } => {
+                let consumption = Consumption::of(world, *actor);
+                self.clients
+                    .insert(*actor, Client { name: name.as_str().into(), sends: Sends::default(), consumption });
+            }
+            EventKind::Actor { actor, event } => self.enter_client_event(world, now, *actor, event),
+            EventKind::Acted(Action::Client(name, ClientAction::Vanish)) => self.interrupt_consumer(now, name),
+            EventKind::RequestSent { conn, frame } => self.enter_request(world, now, *conn, frame),
+            EventKind::Response { conn, frame } => self.enter_response(now, *conn, frame),
+            EventKind::ResponseArrived { conn, frame } => self.enter_arrival(*conn, frame),
+            EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
+            EventKind::Closed { conn, .. } => self.break_connection(now, *conn, false),
+            EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } => {
+                self.downtimes.insert(*node, now);
+            }
+            EventKind::StoreDone { node, error: Some(_), .. } => self.enter_failed_write(world, now, *node),
+            EventKind::Node { node, event } => self.enter_node_event(world, now, *node, event),
+            _ => {}
+        }
+    }
+
+    fn enter_client_event(&mut self, world: &World, now: Instant, actor: ActorId, event: &ActorEvent) {
+        match event {
+            ActorEvent::Sending(progress) => self.enter_progress(now, actor, progress),
+            ActorEvent::Acknowledged { topic, numbers, .. } => self.enter_delivery(now, actor, topic, numbers),
+            ActorEvent::Failed { error, numbers, .. } => self.enter_failure(now, actor, numbers, error),
+            ActorEvent::Consumed { topic, partition, records } => {
+                let offsets = records.iter().map(|(offset, _)| *offset);
+                self.enter_consumed(world, now, actor, (topic, *partition), offsets);
+            }
+            ActorEvent::Gone => {
+                self.abandon_sends(now, actor);
+                self.clients.remove(&actor);
+            }
+            _ => {}
+        }
+    }
+
+    fn enter_node_event(&mut self, world: &World, now: Instant, node: NodeId, event: &NodeEvent) {
+        match event {
+            NodeEvent::BecameLeader { topic, partition, leader_epoch, .. } => {
+                self.enter_leader(world, now, node, (topic, *partition), *leader_epoch);
+            }
+            NodeEvent::Appended { topic, partition, base_offset, request: Some(request), bytes, .. } => {
+                let ids = self.take_transmitted(*request, (topic, *partition));
+                match bytes {
+                    0 => self.records.add_step(&ids, now, &Step::Deduplicated { broker: node }),
+                    _ => self.enter_append(world, now, node, (topic, *partition), *base_offset, &ids),
+                }
+                self.finish_if_unconfirmed(now, *request, &ids);
+            }
+            NodeEvent::Appended { topic, partition, base_offset, request: None, .. } => {
+                self.enter_marker(world, now, node, (topic, *partition), *base_offset);
+            }
+            NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
+                self.enter_high_watermark(now, node, (topic, *partition), *to);
+            }
+            NodeEvent::Truncated { topic, partition, to, end, epochs } => {
+                self.enter_truncation(now, node, (topic, *partition), *to..*end, epochs);
+            }
+            NodeEvent::LogStartMoved { topic, partition, to, .. } if self.is_leader(node, (topic, *partition)) => {
+                self.enter_log_start(now, (topic, *partition), *to);
+            }
+            NodeEvent::LogCleaned { topic, partition, .. } if self.is_leader(node, (topic, *partition)) => {
+                self.find_gaps(world, now, (topic, *partition));
+            }
+            NodeEvent::TopicDeleted { topic, id } => self.enter_deleted_topic(now, topic, *id),
+            _ => {}
+        }
+    }
+}
+
+/// A topic and the number of a partition.
+type PartitionName<'a> = (&'a str, i32);

@@ -1,0 +1,428 @@
+//! Tracks which records are in the log of a partition's leader, through elections, retention and compaction.
+//!
+//! An offset and a leader epoch identify an append: logs that have the same epoch at an offset have the same record there.
+
+use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
+use std::rc::Rc;
+
+use shore_base::{Duration, Instant, NodeId, Uuid};
+use shore_broker::is_internal_topic;
+use shore_log::Log;
+use shore_wire::batch::{BatchView, ControlKind};
+use shore_wire::compress::MAX_DECOMPRESSED;
+
+use super::shared_map::SharedMap;
+use super::{Fate, Ledger, OffsetSet, PartitionName, RecordEntry, RecordId, Step};
+use crate::world::World;
+
+#[derive(Clone)]
+pub struct PartitionLedger {
+    topic_id: Uuid,
+    /// The broker that has led the newest leader epoch. It may be down by now.
+    leader: NodeId,
+    leader_epoch: i32,
+    /// Where the log of the leader ended when it became the leader.
+    epoch_start: i64,
+    pub start_offset: i64,
+    pub high_watermark: i64,
+    /// The offsets without a record: transaction markers, and what compaction has removed.
+    pub gaps: OffsetSet,
+    /// The records in the leader's log, by offset.
+    appends: SharedMap<Append>,
+    /// The appends that the leader lacks, with their offsets. A later leader may have them.
+    orphans: Rc<Vec<(i64, Append)>>,
+    /// The offsets of the open transaction of each producer id.
+    transactions: BTreeMap<i64, OffsetSet>,
+}
+
+#[derive(Clone, Copy)]
+struct Append {
+    record: RecordId,
+    broker: NodeId,
+    leader_epoch: i32,
+}
+
+/// Records of one producer and partition that were lost for the same reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// Later losses have greater ids.
+    pub id: u64,
+    pub at: Instant,
+    pub last_at: Instant,
+    pub producer: Rc<str>,
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub fate: Fate,
+    pub count: u64,
+    /// One of the records.
+    pub example: RecordId,
+    /// The lowest and the highest offset that the records had, as far as these are known.
+    pub offsets: Option<(i64, i64)>,
+}
+
+const MAX_LOSSES: usize = 200;
+/// After this time without another lost record, the next one begins a new loss.
+const MAX_LOSS_PAUSE: Duration = Duration::from_secs(5);
+
+impl PartitionLedger {
+    pub fn record_at(&self, offset: i64) -> Option<RecordId> {
+        self.appends.get(offset).map(|append| append.record)
+    }
+
+    /// The offsets from a consumer's position to the high watermark.
+    pub fn lag(&self, position: i64) -> i64 {
+        (self.high_watermark - position.max(self.start_offset)).max(0)
+    }
+
+    /// The records that a former leader has appended and the current one lacks, with their offsets.
+    pub fn orphans(&self) -> impl Iterator<Item = (i64, RecordId)> {
+        self.orphans.iter().map(|(offset, append)| (*offset, append.record))
+    }
+
+    /// The leader and its log, if it runs.
+    pub fn leader_log<'a>(&self, world: &'a World, partition: i32) -> Option<(NodeId, &'a Log)> {
+        Some((self.leader, world.node(self.leader)?.log(self.topic_id, partition)?))
+    }
+}
+
+impl Ledger {
+    fn partition_mut(&mut self, (topic, partition): PartitionName) -> Option<&mut PartitionLedger> {
+        self.topics.get_mut(topic)?.partitions.get_mut(&partition)
+    }
+
+    pub(super) fn is_leader(&self, node: NodeId, (topic, partition): PartitionName) -> bool {
+        self.partition(topic, partition).is_some_and(|partition| partition.leader == node)
+    }
+
+    pub(super) fn enter_leader(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, epoch: i32) {
+        let Some((topic_id, log)) = replica(world, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
+        if let Some(old) = self.partition(name.0, name.1).map(|old| old.topic_id).filter(|old| *old != topic_id) {
+            self.enter_deleted_topic(now, name.0, old);
+        }
+        let partitions = &mut self.topics.entry(name.0.into()).or_default().partitions;
+        let is_new = !partitions.contains_key(&name.1);
+        let partition = partitions.entry(name.1).or_insert_with(|| PartitionLedger::new(topic_id, node));
+        if epoch < partition.leader_epoch {
+            return;
+        }
+        partition.leader = node;
+        partition.leader_epoch = epoch;
+        partition.epoch_start = log.end_offset();
+        // A new leader learns the high watermark again from its followers.
+        partition.high_watermark = partition.high_watermark.min(log.end_offset()).max(log.high_watermark());
+        let may_have_gaps = is_new || partition.gaps.count() > 0 || log.config().cleanup_policy.compact;
+        self.remove_missing_records(now, name, log);
+        self.restore_orphans(now, name, log);
+        self.enter_log_start(now, name, log.start_offset());
+        if may_have_gaps {
+            self.find_gaps(world, now, name);
+        }
+    }
+
+    /// Makes orphans of the records that a new leader lacks.
+    fn remove_missing_records(&mut self, now: Instant, name: PartitionName, log: &Log) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        let is_missing =
+            |(offset, append): &(i64, &Append)| *offset >= log.start_offset() && !has(log, *offset, append);
+        let first_missing = partition.appends.iter().rev().take_while(is_missing).last().map(|(offset, _)| offset);
+        let from = first_missing.unwrap_or(log.end_offset());
+        let (leader, missing) = (partition.leader, partition.appends.remove_range(from..i64::MAX));
+        Rc::make_mut(&mut partition.orphans).extend(&missing);
+        self.forget_handled(name, from..i64::MAX);
+        for (offset, append) in missing {
+            let down_at = self.downtimes.get(&append.broker).copied();
+            self.update_and_track_loss(now, append.record, |entry| {
+                entry.remove_copy();
+                if let Some(at) = down_at.filter(|at| *at >= entry.sent_at) {
+                    entry.add_step(at, Step::BrokerDown { broker: append.broker });
+                }
+                entry.add_step(now, Step::Missing { leader, offset, leader_end: log.end_offset() });
+            });
+        }
+    }
+
+    fn restore_orphans(&mut self, now: Instant, name: PartitionName, log: &Log) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        let is_restored = |(offset, append): &mut (i64, Append)| has(log, *offset, append);
+        let restored: Vec<_> = Rc::make_mut(&mut partition.orphans).extract_if(.., is_restored).collect();
+        restored.iter().for_each(|(offset, append)| partition.appends.insert(*offset, *append));
+        let leader = partition.leader;
+        for (offset, append) in restored {
+            self.records.update(append.record, |entry| {
+                entry.add_copy();
+                entry.add_step(now, Step::Restored { leader, offset });
+            });
+        }
+    }
+
+    pub(super) fn enter_append(
+        &mut self,
+        world: &World,
+        now: Instant,
+        broker: NodeId,
+        name: PartitionName,
+        base_offset: i64,
+        ids: &[RecordId],
+    ) {
+        // A broker that crashed in the same step has not stored the batch.
+        let Some((_, log)) = replica(world, broker, name) else { return };
+        let (Some(leader_epoch), Some(topic)) = (log.epoch_at(base_offset), self.topics.get_mut(name.0)) else {
+            return;
+        };
+        let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
+        self.metrics.traffic_at(now, name.0).written += ids.len() as u64;
+        // A deposed leader appends until it learns of its successor.
+        let is_orphan = leader_epoch < partition.leader_epoch;
+        let (leader, leader_end) = (partition.leader, partition.epoch_start);
+        let header = log.batches(base_offset, base_offset + 1, 1).pop();
+        if let Some(header) = header.filter(|header| header.is_transactional() && !is_orphan) {
+            partition.transactions.entry(header.producer_id).or_default().insert(base_offset..header.last_offset + 1);
+        }
+        for (offset, &record) in (base_offset..).zip(ids) {
+            let append = Append { record, broker, leader_epoch };
+            if is_orphan {
+                Rc::make_mut(&mut partition.orphans).push((offset, append));
+            } else {
+                partition.appends.insert(offset, append);
+            }
+            self.records.update(record, |entry| {
+                entry.was_appended = true;
+                entry.add_step(now, Step::Appended { broker, offset, leader_epoch });
+                if is_orphan {
+                    entry.add_step(now, Step::Missing { leader, offset, leader_end });
+                } else {
+                    entry.add_copy();
+                }
+                let key = entry.details.as_ref().and_then(|details| details.content.as_ref()?.0.as_ref());
+                if let Some(key) = key.filter(|key| topic.keys.is_new(key)) {
+                    Rc::make_mut(&mut topic.keys).add(key.clone(), name.1);
+                }
+            });
+        }
+    }
+
+    pub(super) fn enter_marker(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, offset: i64) {
+        let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
+        let bytes = world.node(node).and_then(|node| node.batch_at(partition.topic_id, name.1, offset));
+        let Some(batch) = bytes.as_deref().and_then(|bytes| BatchView::parse(bytes).ok()) else { return };
+        partition.gaps.insert(offset..offset + 1);
+        let is_committed = batch.records(MAX_DECOMPRESSED).is_ok_and(|records| {
+            records.iter().flatten().any(|record| ControlKind::of(&record) == Some(ControlKind::Commit))
+        });
+        let offsets = partition.transactions.remove(&batch.producer_id()).unwrap_or_default();
+        let ids: Vec<RecordId> = offsets.within(0..offset).flatten().filter_map(|at| partition.record_at(at)).collect();
+        for id in ids {
+            self.records.update(id, |entry| {
+                entry.is_aborted = !is_committed;
+                entry.add_step(now, Step::TransactionEnded { is_committed });
+            });
+        }
+    }
+
+    pub(super) fn enter_high_watermark(&mut self, now: Instant, node: NodeId, name: PartitionName, to: i64) {
+        let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
+        let from = partition.high_watermark;
+        partition.high_watermark = from.max(to);
+        let ids: Vec<RecordId> = partition.appends.range(from..to).map(|(_, append)| append.record).collect();
+        self.records.add_step(&ids, now, &Step::Replicated);
+    }
+
+    /// `epochs` are those of the log before the truncation.
+    pub(super) fn enter_truncation(
+        &mut self,
+        now: Instant,
+        broker: NodeId,
+        name: PartitionName,
+        offsets: Range<i64>,
+        epochs: &[(i32, i64)],
+    ) {
+        let Some(partition) = self.partition(name.0, name.1) else { return };
+        let epoch_at = |offset: i64| epochs.iter().rfind(|(_, start)| *start <= offset).map(|(epoch, _)| *epoch);
+        let was_in_log = |(offset, append): &&(i64, Append)| {
+            offsets.contains(offset) && epoch_at(*offset) == Some(append.leader_epoch)
+        };
+        let ids: Vec<RecordId> = partition.orphans.iter().filter(was_in_log).map(|(_, append)| append.record).collect();
+        self.records.add_step(&ids, now, &Step::Truncated { broker });
+    }
+
+    /// After a failed write, a leader removes the records that are not on its disk.
+    pub(super) fn enter_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
+        let mut removed = Vec::new();
+        for (&index, partition) in self.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
+            if let Some((_, log)) = partition.leader_log(world, index).filter(|(leader, _)| *leader == broker) {
+                removed.append(&mut partition.appends.remove_range(log.end_offset()..i64::MAX));
+                partition.gaps.remove(log.end_offset()..i64::MAX);
+                partition.transactions.values_mut().for_each(|open| open.remove(log.end_offset()..i64::MAX));
+            }
+        }
+        for (_, append) in removed {
+            self.update_and_track_loss(now, append.record, |entry| {
+                entry.remove_copy();
+                entry.add_step(now, Step::RolledBack { broker });
+            });
+        }
+    }
+
+    pub(super) fn enter_log_start(&mut self, now: Instant, name: PartitionName, start: i64) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        partition.start_offset = start;
+        partition.gaps.remove(0..start);
+        let deleted = partition.appends.remove_range(0..start);
+        self.forget_handled(name, 0..start);
+        self.enter_removal(now, deleted, &Step::Deleted);
+    }
+
+    /// Reads the leader's log to find the offsets without a record.
+    pub(super) fn find_gaps(&mut self, world: &World, now: Instant, name: PartitionName) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        let Some((leader, log)) = partition.leader_log(world, name.1) else { return };
+        let (mut gaps, mut next) = (OffsetSet::default(), log.start_offset());
+        let mut add_records = |offsets: Range<i64>| {
+            gaps.insert(next..offsets.start);
+            next = next.max(offsets.end);
+        };
+        let is_complete = world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
+            if !batch.is_control() && batch.count() > batch.last_offset_delta() {
+                add_records(batch.base_offset()..batch.next_offset());
+            } else if let Some(records) = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control()) {
+                records.iter().flatten().for_each(|record| add_records(record.offset..record.offset + 1));
+            }
+            ControlFlow::Continue(())
+        });
+        if is_complete {
+            add_records(log.end_offset()..log.end_offset());
+        }
+        let compacted = gaps.within(0..i64::MAX).flat_map(|gap| partition.appends.remove_range(gap)).collect();
+        partition.gaps = gaps;
+        self.enter_removal(now, compacted, &Step::Compacted);
+    }
+
+    /// Every broker reports a deletion, also of an earlier topic with the same name.
+    pub(super) fn enter_deleted_topic(&mut self, now: Instant, name: &str, id: Uuid) {
+        let is_deleted = |partition: &PartitionLedger| partition.topic_id == id;
+        let Some(topic) = self.topics.get(name).filter(|topic| topic.partitions.values().any(is_deleted)) else {
+            return;
+        };
+        for index in topic.partitions.keys().copied().collect::<Vec<_>>() {
+            self.enter_log_start(now, (name, index), i64::MAX);
+        }
+        self.topics.remove(name);
+    }
+
+    fn enter_removal(&mut self, now: Instant, removed: Vec<(i64, Append)>, step: &Step) {
+        for (_, append) in removed {
+            self.records.update(append.record, |entry| {
+                entry.remaining_copies = entry.remaining_copies.saturating_sub(1);
+                entry.was_compacted = *step == Step::Compacted;
+                entry.add_step(now, step.clone());
+            });
+        }
+    }
+
+    /// Changes a record, and adds it to a [`Loss`] if it is lost now.
+    pub(super) fn update_and_track_loss(&mut self, now: Instant, id: RecordId, change: impl FnOnce(&mut RecordEntry)) {
+        let Some(fate) = self.records.update(id, change).filter(|fate| fate.is_lost()) else { return };
+        let Some(entry) = self.records.get(id) else { return };
+        let (stream, partition) = (self.records.stream_of(entry), entry.partition.unwrap_or_default());
+        let is_same = |loss: &Loss| {
+            (&loss.producer, &loss.topic, loss.partition, loss.fate)
+                == (&stream.producer, &stream.topic, partition, fate)
+                && now <= loss.last_at + MAX_LOSS_PAUSE
+        };
+        let index = self.losses.iter().rposition(is_same).unwrap_or_else(|| {
+            let (producer, topic) = (stream.producer.clone(), stream.topic.clone());
+            let loss_id = self.losses.back().map_or(0, |last| last.id + 1);
+            if self.losses.len() == MAX_LOSSES {
+                self.losses.pop_front();
+            }
+            self.losses.push_back(Loss {
+                id: loss_id,
+                at: now,
+                last_at: now,
+                producer,
+                topic,
+                partition,
+                fate,
+                count: 0,
+                example: id,
+                offsets: None,
+            });
+            self.losses.len() - 1
+        });
+        let loss = &mut self.losses[index];
+        loss.count += 1;
+        loss.last_at = now;
+        if let Some((offset, _)) = entry.appends().next_back() {
+            loss.offsets =
+                Some(loss.offsets.map_or((offset, offset), |(low, high)| (low.min(offset), high.max(offset))));
+        }
+    }
+
+    pub(super) fn forget_untracked_records(&mut self) {
+        let is_untracked = |append: &Append| !self.records.is_tracked(append.record);
+        for partition in self.topics.values_mut().flat_map(|topic| topic.partitions.values_mut()) {
+            let last = partition.appends.iter().take_while(|(_, append)| is_untracked(append)).last();
+            if let Some((last, _)) = last {
+                partition.appends.remove_range(0..last + 1);
+            }
+            if partition.orphans.first().is_some_and(|(_, append)| is_untracked(append)) {
+                Rc::make_mut(&mut partition.orphans).retain(|(_, append)| !is_untracked(append));
+            }
+        }
+    }
+
+    /// The number of partitions of each topic whose ISR is not complete.
+    pub(super) fn under_replicated(&self, world: &World) -> Vec<(Rc<str>, u32)> {
+        // A broker that is cut off from the controllers has old metadata.
+        let nodes: Vec<_> = world.nodes.keys().filter_map(|&id| world.node(id)).collect();
+        let is_under_replicated = |topic: &str, index: i32| {
+            let records = nodes.iter().filter_map(|node| node.partition(topic, index));
+            let newest = records.max_by_key(|record| record.partition_epoch);
+            newest.is_none_or(|record| record.isr.len() < record.replicas.len())
+        };
+        let count = |(name, topic): (&Rc<str>, &super::TopicLedger)| {
+            (name.clone(), topic.partitions.keys().filter(|&&index| is_under_replicated(name, index)).count() as u32)
+        };
+        self.topics.iter().map(count).collect()
+    }
+}
+
+impl PartitionLedger {
+    fn new(topic_id: Uuid, leader: NodeId) -> Self {
+        Self {
+            topic_id,
+            leader,
+            leader_epoch: -1,
+            epoch_start: 0,
+            start_offset: 0,
+            high_watermark: 0,
+            gaps: OffsetSet::default(),
+            appends: SharedMap::default(),
+            orphans: Rc::default(),
+            transactions: BTreeMap::new(),
+        }
+    }
+}
+
+impl RecordEntry {
+    fn add_copy(&mut self) {
+        self.copies = self.copies.saturating_add(1);
+        self.remaining_copies = self.remaining_copies.saturating_add(1);
+    }
+
+    fn remove_copy(&mut self) {
+        self.copies = self.copies.saturating_sub(1);
+        self.remaining_copies = self.remaining_copies.saturating_sub(1);
+    }
+}
+
+fn replica<'a>(world: &'a World, node: NodeId, (topic, partition): PartitionName) -> Option<(Uuid, &'a Log)> {
+    let node = world.node(node)?;
+    let topic_id = node.partition(topic, partition)?.topic_id;
+    Some((topic_id, node.log(topic_id, partition)?))
+}
+
+fn has(log: &Log, offset: i64, append: &Append) -> bool {
+    (log.start_offset()..log.end_offset()).contains(&offset) && log.epoch_at(offset) == Some(append.leader_epoch)
+}

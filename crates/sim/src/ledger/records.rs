@@ -1,0 +1,469 @@
+//! The state and the history of each record, and the counts of each producer.
+
+use std::collections::VecDeque;
+use std::ops::AddAssign;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_base::{Instant, NodeId};
+use shore_client::Acks;
+
+use super::shared_map::SharedMap;
+
+/// Identifies a record within its world. Later sends have greater ids.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RecordId(pub i64);
+
+/// This many of the newest records keep their details, and so do [`MAX_UNUSUAL`] older ones with an unusual fate.
+const MAX_DETAILED: i64 = 10_000;
+const MAX_UNUSUAL: usize = 1_000;
+/// The ledger follows this many of the newest records. Older ones stay in the counts as they were last seen.
+const MAX_TRACKED: i64 = 100_000;
+/// The same for records whose producer still waits for a result. A producer's buffer holds fewer.
+const MAX_UNFINISHED: i64 = 500_000;
+/// A consumer that reads a record again and again must not grow its history for ever.
+const MAX_STEPS: usize = 40;
+const MAX_PREVIEW_BYTES: usize = 256;
+
+#[derive(Clone, Default)]
+pub struct Records {
+    entries: SharedMap<RecordEntry>,
+    streams: Vec<Stream>,
+    next_id: i64,
+    /// Of the records before this id, only those in `unusual` are left.
+    first_tracked: i64,
+    /// The old records that keep their details, oldest first.
+    unusual: Rc<VecDeque<RecordId>>,
+}
+
+/// The records that the producers with one name have sent to one topic.
+#[derive(Clone, Debug)]
+pub struct Stream {
+    pub producer: Rc<str>,
+    pub topic: Rc<str>,
+    /// Of the last request.
+    pub acks: Option<Acks>,
+    pub counts: Counts,
+    pub newest: RecordId,
+}
+
+#[derive(Clone, Debug)]
+pub struct RecordEntry {
+    stream: u32,
+    pub sent_at: Instant,
+    /// Known from the first request on, and so is `acks`.
+    pub partition: Option<i32>,
+    pub acks: Option<Acks>,
+    pub(super) result: SendResult,
+    /// The number of requests that contained the record.
+    pub attempts: u16,
+    /// With `acks=0`: the request may still reach its broker.
+    pub(super) is_in_transit: bool,
+    pub(super) was_appended: bool,
+    /// How often the record is in the leader's log, including copies that were compacted or deleted since.
+    pub(super) copies: u16,
+    /// The same without those.
+    pub(super) remaining_copies: u16,
+    pub(super) was_compacted: bool,
+    pub is_aborted: bool,
+    pub details: Option<Rc<Details>>,
+}
+
+/// What the producer has told its application.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SendResult {
+    Pending,
+    Acknowledged,
+    /// Sent with `acks=0`.
+    Unconfirmed,
+    Failed,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Details {
+    /// `None` for a record of a program until it is in a request.
+    pub content: Option<(Option<Preview>, Option<Preview>)>,
+    /// Everything after the send, in order.
+    pub steps: Vec<(Instant, Step)>,
+}
+
+/// The first bytes of a key or a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Preview {
+    pub bytes: Rc<[u8]>,
+    /// The full length.
+    pub len: usize,
+}
+
+/// Something that happened to a record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// The producer sent a request with the record.
+    Transmitted {
+        broker: NodeId,
+    },
+    Appended {
+        broker: NodeId,
+        offset: i64,
+        leader_epoch: i32,
+    },
+    /// The broker recognized a retry by its sequence number.
+    Deduplicated {
+        broker: NodeId,
+    },
+    Rejected {
+        broker: NodeId,
+        error: &'static str,
+    },
+    /// The connection ended before the producer had a response.
+    Disconnected {
+        broker: NodeId,
+    },
+    /// The high watermark passed the record.
+    Replicated,
+    Acknowledged,
+    Failed {
+        error: Rc<str>,
+    },
+    /// The broker that appended the record went down.
+    BrokerDown {
+        broker: NodeId,
+    },
+    /// The partition has a leader that lacks the record at `offset`. The leader's log ended at `leader_end`.
+    Missing {
+        leader: NodeId,
+        offset: i64,
+        leader_end: i64,
+    },
+    /// A later leader has the record after all.
+    Restored {
+        leader: NodeId,
+        offset: i64,
+    },
+    /// The leader could not write the record to its disk.
+    RolledBack {
+        broker: NodeId,
+    },
+    Truncated {
+        broker: NodeId,
+    },
+    TransactionEnded {
+        is_committed: bool,
+    },
+    Compacted,
+    Deleted,
+    Handled {
+        group: Rc<str>,
+        consumer: Rc<str>,
+        is_repeated: bool,
+    },
+    /// The consumer crashed before it had finished its work on the record.
+    Interrupted {
+        consumer: Rc<str>,
+    },
+}
+
+/// The most important fact about a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fate {
+    Sending,
+    Acknowledged,
+    /// Sent with `acks=0`, and in the leader's log.
+    Stored,
+    /// Acknowledged after more than one request, and in the log once.
+    Retried,
+    Duplicated,
+    AcknowledgedThenLost,
+    /// Sent with `acks=0` and appended by a former leader.
+    SentThenLost,
+    /// Sent with `acks=0`, but no broker appended it.
+    NeverStored,
+    Failed,
+    /// The producer reported an error, but the record is in the log.
+    FailedButStored,
+    Aborted,
+    Compacted,
+    Deleted,
+}
+
+/// Numbers of records. A record can count in several.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counts {
+    pub sent: i64,
+    /// Records without a result.
+    pub pending: i64,
+    pub acknowledged: i64,
+    pub failed: i64,
+    /// Records that are in the leader's log.
+    pub in_log: i64,
+    /// Records that retention, compaction or a deletion removed from it.
+    pub removed: i64,
+    pub acknowledged_then_lost: i64,
+    pub sent_then_lost: i64,
+    pub never_stored: i64,
+    pub duplicated: i64,
+    pub retried: i64,
+}
+
+impl Records {
+    pub fn get(&self, id: RecordId) -> Option<&RecordEntry> {
+        self.entries.get(id.0)
+    }
+
+    pub fn newest_first(&self) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
+        self.entries.iter().rev().map(|(id, entry)| (RecordId(id), entry))
+    }
+
+    pub fn stream_of(&self, entry: &RecordEntry) -> &Stream {
+        &self.streams[entry.stream as usize]
+    }
+
+    pub fn streams(&self) -> &[Stream] {
+        &self.streams
+    }
+
+    /// The sum over some producers and topics.
+    pub fn counts(&self, is_included: impl Fn(&Stream) -> bool) -> Counts {
+        let mut sum = Counts::default();
+        self.streams.iter().filter(|stream| is_included(stream)).for_each(|stream| sum += stream.counts);
+        sum
+    }
+
+    pub(super) fn is_tracked(&self, id: RecordId) -> bool {
+        id.0 >= self.first_tracked
+    }
+
+    pub(super) fn add(&mut self, now: Instant, producer: &Rc<str>, topic: &str, details: Details) -> RecordId {
+        let known = self.streams.iter().position(|stream| stream.producer == *producer && *stream.topic == *topic);
+        let stream = known.unwrap_or_else(|| {
+            let (producer, topic) = (producer.clone(), topic.into());
+            self.streams.push(Stream {
+                producer,
+                topic,
+                acks: None,
+                counts: Counts::default(),
+                newest: RecordId::default(),
+            });
+            self.streams.len() - 1
+        });
+        let entry = RecordEntry {
+            stream: stream as u32,
+            sent_at: now,
+            partition: None,
+            acks: None,
+            result: SendResult::Pending,
+            attempts: 0,
+            is_in_transit: false,
+            was_appended: false,
+            copies: 0,
+            remaining_copies: 0,
+            was_compacted: false,
+            is_aborted: false,
+            details: Some(Rc::new(details)),
+        };
+        self.streams[stream].counts += entry.counts();
+        let id = RecordId(self.next_id);
+        self.streams[stream].newest = id;
+        self.entries.insert(id.0, entry);
+        self.next_id += 1;
+        self.evict();
+        id
+    }
+
+    /// Changes a record, and the counts with it. Returns the record's new fate if that has changed.
+    pub(super) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Fate> {
+        let entry = self.entries.get_mut(id.0)?;
+        let (stream, fate) = (&mut self.streams[entry.stream as usize], entry.fate());
+        stream.counts.add(entry.counts(), -1);
+        change(entry);
+        stream.counts += entry.counts();
+        Some(entry.fate()).filter(|new| *new != fate)
+    }
+
+    pub(super) fn set_acks(&mut self, id: RecordId, acks: Acks) {
+        if let Some(entry) = self.entries.get_mut(id.0) {
+            entry.acks = Some(acks);
+            self.streams[entry.stream as usize].acks = Some(acks);
+        }
+    }
+
+    pub(super) fn add_step(&mut self, ids: &[RecordId], now: Instant, step: &Step) {
+        for id in ids {
+            self.entries.get_mut(id.0).into_iter().for_each(|entry| entry.add_step(now, step.clone()));
+        }
+    }
+
+    /// Drops the details and the entries that a new record has pushed out of their limits.
+    fn evict(&mut self) {
+        let old = RecordId(self.next_id - MAX_DETAILED - 1);
+        if self.get(old).is_some_and(RecordEntry::is_unusual) {
+            let unusual = Rc::make_mut(&mut self.unusual);
+            unusual.push_back(old);
+            if unusual.len() > MAX_UNUSUAL {
+                let oldest = unusual.pop_front().expect("the queue is not empty");
+                self.drop_details(oldest);
+            }
+        } else {
+            self.drop_details(old);
+        }
+        while self.next_id - self.first_tracked > MAX_TRACKED {
+            let entry = self.entries.get(self.first_tracked).expect("tracked records have an entry");
+            if entry.fate() == Fate::Sending && self.next_id - self.first_tracked <= MAX_UNFINISHED {
+                break;
+            }
+            if entry.details.is_none() {
+                self.entries.remove(self.first_tracked);
+            }
+            self.first_tracked += 1;
+        }
+    }
+
+    fn drop_details(&mut self, id: RecordId) {
+        if !self.is_tracked(id) {
+            self.entries.remove(id.0);
+        } else if let Some(entry) = self.entries.get_mut(id.0) {
+            entry.details = None;
+        }
+    }
+}
+
+impl RecordEntry {
+    pub fn fate(&self) -> Fate {
+        match (self.result, self.copies) {
+            (_, 2..) => Fate::Duplicated,
+            (SendResult::Pending, _) => Fate::Sending,
+            (SendResult::Acknowledged, 0) => Fate::AcknowledgedThenLost,
+            (SendResult::Unconfirmed, 0) if self.is_in_transit => Fate::Sending,
+            (SendResult::Unconfirmed, 0) if self.was_appended => Fate::SentThenLost,
+            (SendResult::Unconfirmed, 0) => Fate::NeverStored,
+            (SendResult::Failed, 0) => Fate::Failed,
+            _ if self.is_aborted => Fate::Aborted,
+            (SendResult::Failed, _) => Fate::FailedButStored,
+            _ if self.remaining_copies == 0 && self.was_compacted => Fate::Compacted,
+            _ if self.remaining_copies == 0 => Fate::Deleted,
+            _ if self.is_retried() => Fate::Retried,
+            (SendResult::Unconfirmed, _) => Fate::Stored,
+            (SendResult::Acknowledged, _) => Fate::Acknowledged,
+        }
+    }
+
+    /// Whether the producer has reported an error.
+    pub fn has_failed(&self) -> bool {
+        self.result == SendResult::Failed
+    }
+
+    pub fn is_retried(&self) -> bool {
+        self.attempts > 1
+    }
+
+    fn is_unusual(&self) -> bool {
+        let is_usual = matches!(self.fate(), Fate::Acknowledged | Fate::Stored | Fate::Compacted | Fate::Deleted);
+        !is_usual || self.is_retried()
+    }
+
+    /// The offset and the leader epoch of each append, if the record has its details.
+    pub fn appends(&self) -> impl DoubleEndedIterator<Item = (i64, i32)> {
+        self.details.iter().flat_map(|details| &details.steps).filter_map(|(_, step)| match step {
+            Step::Appended { offset, leader_epoch, .. } => Some((*offset, *leader_epoch)),
+            _ => None,
+        })
+    }
+
+    pub(super) fn add_step(&mut self, now: Instant, step: Step) {
+        let Some(details) = &mut self.details else { return };
+        let steps = &mut Rc::make_mut(details).steps;
+        if steps.len() == MAX_STEPS {
+            // The appends say where the record is, and the last steps explain its fate.
+            let is_repetition = |(_, step): &(Instant, Step)| !matches!(step, Step::Appended { .. });
+            let index = steps.iter().skip(MAX_STEPS / 2).position(is_repetition).unwrap_or(0);
+            steps.remove(MAX_STEPS / 2 + index);
+        }
+        steps.insert(steps.partition_point(|(at, _)| *at <= now), (now, step));
+    }
+
+    fn counts(&self) -> Counts {
+        let fate = self.fate();
+        Counts {
+            sent: 1,
+            pending: (self.result == SendResult::Pending).into(),
+            acknowledged: (self.result == SendResult::Acknowledged).into(),
+            failed: (self.result == SendResult::Failed).into(),
+            in_log: (self.remaining_copies > 0).into(),
+            removed: (self.copies > 0 && self.remaining_copies == 0).into(),
+            acknowledged_then_lost: (fate == Fate::AcknowledgedThenLost).into(),
+            sent_then_lost: (fate == Fate::SentThenLost).into(),
+            never_stored: (fate == Fate::NeverStored).into(),
+            duplicated: (fate == Fate::Duplicated).into(),
+            retried: self.is_retried().into(),
+        }
+    }
+}
+
+impl Fate {
+    /// Whether the record is gone although its producer reported no error.
+    pub fn is_lost(self) -> bool {
+        matches!(self, Self::AcknowledgedThenLost | Self::SentThenLost | Self::NeverStored)
+    }
+}
+
+impl Counts {
+    /// The records for which [`Fate::is_lost`] holds.
+    pub fn lost(&self) -> i64 {
+        self.acknowledged_then_lost + self.sent_then_lost + self.never_stored
+    }
+
+    fn add(&mut self, other: Self, factor: i64) {
+        self.sent += factor * other.sent;
+        self.pending += factor * other.pending;
+        self.acknowledged += factor * other.acknowledged;
+        self.failed += factor * other.failed;
+        self.in_log += factor * other.in_log;
+        self.removed += factor * other.removed;
+        self.acknowledged_then_lost += factor * other.acknowledged_then_lost;
+        self.sent_then_lost += factor * other.sent_then_lost;
+        self.never_stored += factor * other.never_stored;
+        self.duplicated += factor * other.duplicated;
+        self.retried += factor * other.retried;
+    }
+}
+
+impl AddAssign for Counts {
+    fn add_assign(&mut self, other: Self) {
+        self.add(other, 1);
+    }
+}
+
+impl Preview {
+    pub fn new(bytes: &[u8]) -> Self {
+        Self { bytes: bytes[..bytes.len().min(MAX_PREVIEW_BYTES)].into(), len: bytes.len() }
+    }
+
+    /// Whether this is the preview of these bytes, or of bytes that they are a preview of.
+    pub(super) fn is_of(&self, bytes: &[u8]) -> bool {
+        *self.bytes == bytes[..bytes.len().min(MAX_PREVIEW_BYTES)]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counts_stay_exact_when_details_and_entries_are_dropped() {
+        let (mut records, total) = (Records::default(), MAX_TRACKED + 20_000);
+        for number in 0..total {
+            let id = records.add(Instant::ZERO, &"shop".into(), "orders", Details::default());
+            records.update(id, |entry| {
+                entry.result = SendResult::Acknowledged;
+                // The first 1,500 records are lost.
+                entry.copies = (number >= 1_500).into();
+                entry.remaining_copies = entry.copies;
+            });
+        }
+        let counts = records.counts(|_| true);
+        assert_eq!((counts.sent, counts.in_log, counts.lost()), (total, total - 1_500, 1_500));
+        let detailed = records.newest_first().filter(|(_, entry)| entry.details.is_some()).map(|(id, _)| id.0);
+        assert!(detailed.eq((500..1_500).chain(total - MAX_DETAILED..total).rev()));
+        assert_eq!(records.newest_first().count(), MAX_TRACKED as usize + MAX_UNUSUAL);
+    }
+}

@@ -1,0 +1,192 @@
+//! The bytes of a recording: postcard, compressed with gzip.
+//!
+//! Every version must be able to read every other one, so these types must not change. Actions are text, and the reports
+//! of programs are opaque bytes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use shore_base::{Instant, NodeId, Uuid, WallTime};
+use shore_broker::{Durability, NodeConfig};
+use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
+
+use super::{Recording, Setup, VERSION, empty_disk};
+use crate::action::ParseActionError;
+use crate::disk::Disk;
+use crate::remote::{Message, ProgramId, Reports};
+use crate::script::{format_script, parse_script};
+use crate::timeline::{Input, Position};
+
+/// A link must not exhaust the memory of a tab.
+const MAX_NODES: usize = 32;
+/// About 30 years. Later times could overflow.
+const MAX_MICROS: u64 = 1 << 50;
+const DAMAGED: &str = "it is incomplete or damaged";
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    version: u32,
+    seed: u64,
+    wall_millis: i64,
+    nodes: Vec<StoredNode>,
+    disk_capacity: Option<u64>,
+    script: String,
+    inputs: Vec<(StoredPosition, StoredInput)>,
+    end: StoredPosition,
+    shown: StoredPosition,
+}
+
+/// Steps and microseconds.
+type StoredPosition = (u64, u64);
+
+#[derive(Serialize, Deserialize)]
+struct StoredNode {
+    id: i32,
+    cluster_id: [u8; 16],
+    directory: String,
+    host: String,
+    port: u16,
+    configs: BTreeMap<String, String>,
+    /// An index of [`DURABILITIES`].
+    durability: u8,
+    cache_bytes: u64,
+    memory_ceiling_bytes: Option<u64>,
+    seed: u64,
+}
+
+const DURABILITIES: [Durability; 3] = [Durability::Memory, Durability::Written, Durability::Synced];
+
+#[derive(Serialize, Deserialize)]
+enum StoredInput {
+    Act(String),
+    SetWall(i64),
+    Boot(StoredNode, Option<u64>),
+    Reports(u32, Vec<u8>),
+    EndProgram(u32),
+}
+
+impl Recording {
+    pub fn encode(&self) -> Result<Vec<u8>, String> {
+        let position = |position: &Position| (position.steps, position.at.as_micros());
+        let input = |(at, input): &(Position, Input)| Ok((position(at), store_input(input)?));
+        let stored = Stored {
+            version: self.version,
+            seed: self.setup.seed,
+            wall_millis: self.setup.wall.as_millis(),
+            nodes: self.setup.nodes.iter().map(store_node).collect(),
+            disk_capacity: self.setup.disk_capacity,
+            script: format_script(&self.setup.script),
+            inputs: self.inputs.iter().map(input).collect::<Result<_, String>>()?,
+            end: position(&self.end),
+            shown: position(&self.shown),
+        };
+        let bytes = postcard::to_allocvec(&stored).expect("plain data can always be encoded");
+        if bytes.len() > MAX_DECOMPRESSED {
+            return Err("its programs have sent too much data".to_owned());
+        }
+        Codec::Gzip.compress(&bytes, None).map_err(|error| error.to_string())
+    }
+
+    /// A recording of another version keeps its actions and their times. It loses the reports of programs, which only fit
+    /// the original run.
+    pub fn decode(bytes: &[u8]) -> Result<Self, String> {
+        let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| DAMAGED)?;
+        let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;
+        if !stored.is_valid() {
+            return Err(DAMAGED.to_owned());
+        }
+        let is_exact = stored.version == VERSION;
+        let position = |(steps, micros)| Position {
+            steps: if is_exact { steps } else { u64::MAX },
+            at: Instant::from_micros(micros),
+        };
+        let is_kept = |(_, input): &(_, StoredInput)| {
+            is_exact || !matches!(input, StoredInput::Reports(..) | StoredInput::EndProgram(_))
+        };
+        let inputs =
+            stored.inputs.into_iter().filter(is_kept).map(|(at, input)| Ok((position(at), load_input(input)?)));
+        let setup = Setup {
+            seed: stored.seed,
+            wall: WallTime::from_millis(stored.wall_millis),
+            nodes: stored.nodes.into_iter().map(load_node).collect::<Result<_, _>>()?,
+            disk_capacity: stored.disk_capacity,
+            script: parse_script(&stored.script).map_err(|error| format!("in its script, {error}"))?,
+        };
+        let inputs = inputs.collect::<Result<_, String>>()?;
+        Ok(Self { version: stored.version, setup, inputs, end: position(stored.end), shown: position(stored.shown) })
+    }
+}
+
+impl Stored {
+    fn is_valid(&self) -> bool {
+        let added = self.inputs.iter().filter_map(|(_, input)| match input {
+            StoredInput::Boot(node, _) => Some(node),
+            _ => None,
+        });
+        let ids: Vec<i32> = self.nodes.iter().chain(added).map(|node| node.id).collect();
+        let positions = self.inputs.iter().map(|(position, _)| *position).chain([self.end]);
+        (1..=MAX_NODES).contains(&ids.len())
+            && BTreeSet::from_iter(&ids).len() == ids.len()
+            && positions.is_sorted_by(|one, next| one.0 <= next.0 && one.1 <= next.1)
+            && self.end.1 < MAX_MICROS
+            && self.shown.1 <= self.end.1
+    }
+}
+
+fn store_input(input: &Input) -> Result<StoredInput, String> {
+    Ok(match input {
+        Input::Act(action) => StoredInput::Act(action.to_string()),
+        Input::SetWall(wall) => StoredInput::SetWall(wall.as_millis()),
+        Input::Boot(node, Disk::Model(model)) if model.fault.is_none() => {
+            StoredInput::Boot(store_node(node), model.capacity)
+        }
+        Input::Boot(..) => return Err("a broker was added with a disk that was not new".to_owned()),
+        Input::Reports(program, reports) => StoredInput::Reports(program.0, reports.encode()),
+        Input::EndProgram(program) => StoredInput::EndProgram(program.0),
+    })
+}
+
+fn load_input(input: StoredInput) -> Result<Input, String> {
+    Ok(match input {
+        StoredInput::Act(text) => {
+            Input::Act(text.parse().map_err(|error: ParseActionError| format!("in `{text}`, {}", error.message))?)
+        }
+        StoredInput::SetWall(millis) => Input::SetWall(WallTime::from_millis(millis)),
+        StoredInput::Boot(node, capacity) => Input::Boot(Box::new(load_node(node)?), empty_disk(capacity)),
+        StoredInput::Reports(program, bytes) => {
+            Input::Reports(ProgramId(program), Reports::decode(&bytes).ok_or(DAMAGED)?.into())
+        }
+        StoredInput::EndProgram(program) => Input::EndProgram(ProgramId(program)),
+    })
+}
+
+fn store_node(config: &NodeConfig) -> StoredNode {
+    StoredNode {
+        id: config.node_id.0,
+        cluster_id: config.cluster_id.0,
+        directory: config.directory.as_str().to_owned(),
+        host: config.advertised_host.clone(),
+        port: config.advertised_port,
+        configs: config.static_configs.clone(),
+        durability: DURABILITIES.iter().position(|known| *known == config.durability).expect("the list is complete")
+            as u8,
+        cache_bytes: config.cache_bytes,
+        memory_ceiling_bytes: config.memory_ceiling_bytes,
+        seed: config.seed,
+    }
+}
+
+fn load_node(node: StoredNode) -> Result<NodeConfig, String> {
+    Ok(NodeConfig {
+        node_id: NodeId(node.id),
+        cluster_id: Uuid(node.cluster_id),
+        directory: node.directory.as_str().into(),
+        advertised_host: node.host,
+        advertised_port: node.port,
+        static_configs: node.configs,
+        durability: *DURABILITIES.get(usize::from(node.durability)).ok_or(DAMAGED)?,
+        cache_bytes: node.cache_bytes,
+        memory_ceiling_bytes: node.memory_ceiling_bytes,
+        seed: node.seed,
+    })
+}

@@ -1,0 +1,91 @@
+//! Recordings: a run as its seed and its timed inputs, for links and files.
+//!
+//! A world is determined by its [`Setup`] and its inputs, so a recording replays the same run, with the same leaders and
+//! offsets. That holds for all builds with the same [`VERSION`].
+
+mod format;
+
+use std::collections::VecDeque;
+
+use shore_base::{Duration, WallTime};
+use shore_broker::NodeConfig;
+
+use crate::disk::{Disk, DiskModel};
+use crate::event::Event;
+use crate::script::ScriptLine;
+use crate::timeline::{Input, Position, Timeline, Watcher};
+use crate::world::World;
+
+/// Increases whenever the same inputs give another run. A test compares it with the hash of a fixed run.
+pub const VERSION: u32 = 1;
+
+/// A run that can be replayed.
+#[derive(Clone, Debug)]
+pub struct Recording {
+    /// The [`VERSION`] that has recorded the run.
+    pub version: u32,
+    pub setup: Setup,
+    inputs: VecDeque<(Position, Input)>,
+    end: Position,
+    /// The point in time that was shown.
+    shown: Position,
+}
+
+/// How a world begins, with empty disks.
+#[derive(Clone, Debug)]
+pub struct Setup {
+    pub seed: u64,
+    pub wall: WallTime,
+    pub nodes: Vec<NodeConfig>,
+    /// The capacity of each disk, in bytes.
+    pub disk_capacity: Option<u64>,
+    /// Runs when the nodes are ready.
+    pub script: Vec<ScriptLine>,
+}
+
+impl Setup {
+    /// Starts a world that keeps a ledger, and runs the script. `on_events` gets all events.
+    pub fn start(&self, on_events: impl FnMut(&World, &[Event])) -> Result<World, String> {
+        let mut world = World::new(self.seed);
+        world.keep_ledger();
+        world.allow_speed_changes();
+        world.set_wall(self.wall);
+        for node in &self.nodes {
+            world.boot(node.clone(), empty_disk(self.disk_capacity));
+        }
+        world.start(&self.script, on_events)?;
+        Ok(world)
+    }
+}
+
+impl Recording {
+    /// Records the current branch of a timeline that has begun with `setup`.
+    pub fn new<W: Watcher>(setup: Setup, timeline: &Timeline<W>) -> Self {
+        let inputs = timeline.inputs().iter().cloned().collect();
+        Self { version: VERSION, setup, inputs, end: timeline.end(), shown: timeline.position() }
+    }
+
+    /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run is
+    /// complete. The timeline is then at the point in time that was shown.
+    pub fn replay<W: Watcher>(&mut self, timeline: &mut Timeline<W>, time: Duration) -> bool {
+        let limit = timeline.world().now() + time;
+        while let Some((position, input)) = self.inputs.pop_front_if(|(position, _)| position.at <= limit) {
+            timeline.advance_to(position);
+            // An input that was refused is refused again.
+            let _ = timeline.input(input);
+        }
+        if limit < self.end.at {
+            timeline.advance(limit);
+            return true;
+        }
+        timeline.advance_to(self.end);
+        if self.shown != self.end {
+            timeline.seek(self.shown);
+        }
+        false
+    }
+}
+
+fn empty_disk(capacity: Option<u64>) -> Disk {
+    Disk::Model(DiskModel { capacity, ..DiskModel::default() })
+}

@@ -1,0 +1,114 @@
+//! Describes the faults that actions inject, and the records that are lost.
+
+use shore_sim::ledger::{Fate, Loss};
+use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction};
+
+use super::{EventEntry, Kind, Subject};
+use crate::model::Screen;
+use crate::screen::SLOW_LINK;
+use crate::text::{self, format_number};
+
+/// `None` for actions that are no faults, and for those whose effects are events themselves.
+pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
+    let requested = |topic: &str, partition, text| {
+        EventEntry::new(Kind::MoveRequested, Subject::Partition(topic.into(), partition), text)
+    };
+    match action {
+        Action::Link(action) => describe_link_action(action, screen),
+        Action::Node(node, action) => {
+            let (kind, text) = describe_node_action(action)?;
+            Some(EventEntry::new(kind, screen.node_subject(node.0), text))
+        }
+        Action::Client(name, ClientAction::Vanish) => {
+            Some(EventEntry::new(Kind::ClientCrashed, Subject::Client(name.as_str().into()), "Crashed".into()))
+        }
+        Action::Admin(AdminAction::Reassign { topic, partition, replicas }) => Some(requested(
+            topic,
+            *partition,
+            format!("Reassignment requested, to the brokers {}", text::list(replicas)),
+        )),
+        Action::Admin(AdminAction::ElectLeader { topic, partition, unclean }) => {
+            let kind = if *unclean { "Unclean" } else { "Preferred" };
+            Some(requested(topic, *partition, format!("{kind} leader election requested")))
+        }
+        _ => None,
+    }
+}
+
+fn describe_node_action(action: &NodeAction) -> Option<(Kind, String)> {
+    let text = match action {
+        NodeAction::SlowDisk { latency } => {
+            format!("Each disk access takes {}", text::duration(latency.as_micros() as u64))
+        }
+        NodeAction::FillDisk => "The disk is full".to_owned(),
+        NodeAction::FailDisk => "The disk fails".to_owned(),
+        NodeAction::LockDisk => "The disk is read-only".to_owned(),
+        NodeAction::ReplaceDisk => "The disk was replaced by an empty one".to_owned(),
+        NodeAction::DriftClock { speed } => format!("The clock runs at {} % of the normal speed", speed.0),
+        NodeAction::SetRack { rack } => {
+            return Some((
+                Kind::ConfigChanged,
+                rack.as_ref().map_or("Has no rack".to_owned(), |rack| format!("Moved to rack {rack}")),
+            ));
+        }
+        NodeAction::HealDisk => {
+            return Some((Kind::FaultCleared { other: None }, "The disk is normal again".to_owned()));
+        }
+        NodeAction::Kill
+        | NodeAction::LosePower
+        | NodeAction::Stop
+        | NodeAction::Start
+        | NodeAction::CrashInCalls { .. } => {
+            return None;
+        }
+    };
+    Some((Kind::FaultSet { other: None }, text))
+}
+
+fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEntry> {
+    let subject = |end: &LinkEnd| match end {
+        LinkEnd::Node(node) => screen.node_subject(node.0),
+        LinkEnd::Client(name) => Subject::Client(name.as_str().into()),
+    };
+    let name = |end: &LinkEnd| match end {
+        LinkEnd::Node(_) => subject(end).label().to_lowercase(),
+        LinkEnd::Client(name) => name.clone(),
+    };
+    let (end, to, is_fault, text) = match action {
+        LinkAction::Cut { from, to, .. } => (from, Some(to), true, format!("The link to {} is cut", name(to))),
+        LinkAction::Heal { from, to } => (from, Some(to), false, format!("The link to {} works again", name(to))),
+        LinkAction::Isolate { of } => (of, None, true, "Isolated from all other nodes".to_owned()),
+        LinkAction::Reconnect { of } => (of, None, false, "Connected to all other nodes again".to_owned()),
+        LinkAction::DropConnections { from, to, responses: 0 } => {
+            (from, to.as_ref(), true, "Its connections broke".to_owned())
+        }
+        LinkAction::DropConnections { from, to, .. } => (from, to.as_ref(), true, "A response will be lost".to_owned()),
+        LinkAction::SetLatency { of, latency, .. } => {
+            let text = format!("Its links have a latency of {}", text::duration(latency.as_micros() as u64));
+            (of.as_ref()?, None, *latency >= SLOW_LINK, text)
+        }
+    };
+    let other = match to {
+        Some(LinkEnd::Node(node)) => Some(node.0),
+        Some(LinkEnd::Client(_)) | None => None,
+    };
+    let kind = if is_fault { Kind::FaultSet { other } } else { Kind::FaultCleared { other } };
+    Some(EventEntry::new(kind, subject(end), text))
+}
+
+pub fn describe_loss(loss: &Loss) -> EventEntry {
+    let (noun, verb) = if loss.count == 1 { ("record", "was") } else { ("records", "were") };
+    let (count, producer) = (format_number(loss.count as i64), &loss.producer);
+    let text = match loss.fate {
+        Fate::AcknowledgedThenLost => format!("{count} acknowledged {noun} of {producer} {verb} lost"),
+        Fate::NeverStored => format!("{count} {noun} of {producer} {verb} never stored"),
+        _ => format!("{count} {noun} of {producer} {verb} lost"),
+    };
+    let offsets = loss.offsets.map(|(first, last)| text::offsets(first, last)).unwrap_or_default();
+    let kind = Kind::RecordsLost { loss: loss.id, fate: loss.fate };
+    EventEntry::new(
+        kind,
+        Subject::Partition(loss.topic.clone(), loss.partition),
+        text::join_non_empty([&text, &offsets]),
+    )
+}

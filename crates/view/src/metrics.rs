@@ -1,0 +1,167 @@
+//! The charts of the Metrics tab, and the same figures as CSV.
+
+use std::fmt::Write;
+use std::ops::Range;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::ledger::{Histogram, Metrics, Traffic};
+
+use crate::text;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Charts {
+    /// The second at which the first point begins.
+    pub first_second: u64,
+    pub seconds_per_point: u64,
+    pub charts: Vec<Chart>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Chart {
+    pub title: Rc<str>,
+    pub subtitle: Rc<str>,
+    pub unit: Unit,
+    pub series: Vec<Series>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Unit {
+    Count,
+    /// Drawn on a logarithmic axis.
+    Millis,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Series {
+    pub name: Rc<str>,
+    /// The name of its column in a CSV file.
+    pub column: Rc<str>,
+    /// `None` where there are no samples.
+    pub points: Vec<Option<f32>>,
+}
+
+/// The figures of a topic, or of all, in at most `max_points` points. Leaves out the last point if it is incomplete.
+pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_points: u64) -> Charts {
+    // Powers of two keep the old points in place while the history grows.
+    let length = seconds.end.saturating_sub(seconds.start);
+    let step = length.div_ceil(max_points.max(1)).next_power_of_two().max(metrics.resolution_seconds());
+    let first_second = seconds.start / step * step;
+    let starts = (first_second / step..seconds.end / step).map(|index| index * step);
+    let points: Vec<Traffic> = starts.map(|start| metrics.traffic(start..start + step, topic)).collect();
+    let series = |name: &str, column: &str, value: &dyn Fn(&Traffic) -> Option<f32>| Series {
+        name: name.into(),
+        column: column.into(),
+        points: points.iter().map(value).collect(),
+    };
+    let percentiles = |column: &str, histogram: fn(&Traffic) -> &Histogram| {
+        let of = |percent: u64| {
+            let millis = |point: &Traffic| Some(histogram(point).percentile(percent)?.as_micros() as f32 / 1_000.0);
+            series(&format!("p{percent}"), &format!("{column}_p{percent}_ms"), &millis)
+        };
+        vec![of(50), of(99)]
+    };
+    let mut groups: Vec<&Rc<str>> = points.iter().flat_map(|point| &point.lags).map(|(group, _)| group).collect();
+    groups.sort_unstable();
+    groups.dedup();
+    let lag = |group: &Rc<str>| {
+        let lag = |point: &Traffic| point.lags.iter().find(|(name, _)| name == group).map(|(_, lag)| *lag as f32);
+        series(group, &format!("lag_{group}"), &lag)
+    };
+    let throughput = vec![
+        series("In", "records_in_per_second", &|point| Some(point.written as f32 / step as f32)),
+        series("Out, all groups", "records_out_per_second", &|point| Some(point.handled as f32 / step as f32)),
+    ];
+    let under_replicated =
+        series("Partitions", "under_replicated_partitions", &|point| Some(point.under_replicated as f32));
+    let chart = |title: &str, subtitle: &str, unit, series| Chart {
+        title: title.into(),
+        subtitle: subtitle.into(),
+        unit,
+        series,
+    };
+    let charts = vec![
+        chart("Throughput", "Records per second", Unit::Count, throughput),
+        chart(
+            "Produce latency",
+            "From send to acknowledgement",
+            Unit::Millis,
+            percentiles("produce_latency", |point| &point.produce_latency),
+        ),
+        chart(
+            "End-to-end latency",
+            "From send to consumer",
+            Unit::Millis,
+            percentiles("end_to_end_latency", |point| &point.end_to_end_latency),
+        ),
+        chart("Consumer lag", "Records, by group", Unit::Count, groups.into_iter().map(lag).collect()),
+        chart("Under-replicated partitions", "With a replica outside the ISR", Unit::Count, vec![under_replicated]),
+    ];
+    Charts { first_second, seconds_per_point: step, charts }
+}
+
+impl Charts {
+    pub fn point_count(&self) -> usize {
+        self.charts.iter().flat_map(|chart| &chart.series).map(|series| series.points.len()).next().unwrap_or(0)
+    }
+
+    /// The index of the point that contains this time, or of the nearest one.
+    pub fn point_at(&self, micros: u64) -> usize {
+        let index = (micros / 1_000_000).saturating_sub(self.first_second) / self.seconds_per_point.max(1);
+        (index as usize).min(self.point_count().saturating_sub(1))
+    }
+
+    pub fn start_micros(&self, point: usize) -> u64 {
+        (self.first_second + point as u64 * self.seconds_per_point) * 1_000_000
+    }
+
+    pub fn to_csv(&self) -> String {
+        let all = || self.charts.iter().flat_map(|chart| &chart.series);
+        let mut csv = "second".to_owned();
+        for column in all().map(|series| &series.column) {
+            let _ = match column.contains([',', '"', '\n', '\r']) {
+                true => write!(csv, ",\"{}\"", column.replace('"', "\"\"")),
+                false => write!(csv, ",{column}"),
+            };
+        }
+        for index in 0..self.point_count() {
+            let _ = write!(csv, "\n{}", self.start_micros(index) / 1_000_000);
+            for series in all() {
+                let _ = write!(csv, ",{}", series.points[index].map(|value| value.to_string()).unwrap_or_default());
+            }
+        }
+        csv + "\n"
+    }
+}
+
+impl Chart {
+    /// The values at the bottom and at the top of the axis: round numbers, or powers of ten for a logarithmic axis.
+    pub fn axis(&self) -> (f32, f32) {
+        let values = || self.series.iter().flat_map(|series| &series.points).flatten().copied();
+        let max = values().fold(1.0, f32::max);
+        let magnitude = 10_f32.powf(max.log10().floor());
+        match self.unit {
+            Unit::Count => (
+                0.0,
+                [1.0, 2.0, 5.0, 10.0].map(|step| step * magnitude).into_iter().find(|top| *top >= max).unwrap_or(max),
+            ),
+            Unit::Millis => (1.0, 10_f32.powf(max.log10().ceil().max(1.0))),
+        }
+    }
+
+    /// The height of a value on an axis, from 0 to 1.
+    pub fn height(&self, (bottom, top): (f32, f32), value: f32) -> f32 {
+        match self.unit {
+            Unit::Count => value / top,
+            Unit::Millis => (value.max(bottom) / bottom).log10() / (top / bottom).log10(),
+        }
+    }
+
+    pub fn format(&self, value: f32) -> String {
+        match self.unit {
+            Unit::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),
+            Unit::Count => text::format_number(value.round() as i64),
+            Unit::Millis => text::duration((value * 1_000.0).round() as u64),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! A part of a partition's log, record by record.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use shore_sim::World;
+use shore_sim::ledger::{Fate, Ledger, PartitionLedger, RecordId};
+
+use crate::model::BatchState;
+use crate::nodes::Nodes;
+use crate::records::{self, Direction, Record, RecordFilter, RecordQuery, RecoveredLogs, SeekTarget};
+use crate::sent::RecordText;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TapeQuery {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// The first offset. `None` follows the end of the log.
+    pub from: Option<i64>,
+    /// The number of cells that fit.
+    pub cells: usize,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordTape {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    /// Oldest first.
+    pub cells: Vec<Cell>,
+    /// The base offset of each segment.
+    pub segments: Vec<i64>,
+    /// What compaction has left of the cleaned offsets, as half-open ranges. Close ranges are merged.
+    pub kept: Vec<(i64, i64)>,
+    /// The number of records in these ranges.
+    pub kept_records: i64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cell {
+    Record(TapeRecord),
+    /// Compaction has removed the offsets from `first` to `last`.
+    Gap {
+        first: i64,
+        last: i64,
+    },
+    /// A record that a former leader had, and this one lacks.
+    Lost {
+        id: RecordId,
+        offset: i64,
+        text: RecordText,
+        fate: Fate,
+    },
+    /// More lost records, which are left out.
+    Break {
+        first: i64,
+        last: i64,
+        count: usize,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TapeRecord {
+    pub offset: i64,
+    pub batch_offset: i64,
+    pub text: RecordText,
+    pub state: BatchState,
+    /// The offset at which a retry has found this record in the log already.
+    pub duplicate_of: Option<i64>,
+}
+
+/// More lost records in a row would push the log off the tape.
+const MAX_LOST_CELLS: usize = 2;
+/// Ranges that are closer than this share of the log are drawn as one.
+const KEPT_RESOLUTION: i64 = 200;
+
+pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> RecordTape {
+    let mut tape = RecordTape { topic: query.topic.clone(), partition: query.partition, ..RecordTape::default() };
+    let (Some(ledger), Some((_, _, log))) = (world.ledger(), nodes.find(&query.topic, query.partition)) else {
+        return tape;
+    };
+    let mut read = |from, direction| {
+        let (topic, partition, filter) = (query.topic.clone(), Some(query.partition), RecordFilter::default());
+        let query = RecordQuery { topic, partition, from, direction, limit: query.cells, filter };
+        records::read_with_uncommitted(&query, world, nodes, recovered).unwrap_or_default().records
+    };
+    // A tape that begins near the end would stay partly empty.
+    let moved = query.from.map(|from| read(SeekTarget::Offset(from), Direction::Newer));
+    let moved = moved.filter(|records| records.len() == query.cells);
+    let is_at_end = moved.is_none();
+    let records = moved.unwrap_or_else(|| read(SeekTarget::End, Direction::Older));
+    let first = records.first().filter(|_| records.len() == query.cells).map_or(log.start_offset, |first| first.offset);
+    let mut next = first;
+    for record in &records {
+        if record.offset > next {
+            tape.cells.push(Cell::Gap { first: next, last: record.offset - 1 });
+        }
+        tape.cells.push(Cell::Record(tape_record(record, &query.topic, ledger)));
+        next = record.offset + 1;
+    }
+    if let Some(partition) = ledger.partition(&query.topic, query.partition) {
+        insert_lost(&mut tape.cells, first..if is_at_end { i64::MAX } else { next }, partition, ledger);
+        if let Some(cleaning) = log.cleaning {
+            add_kept(&mut tape, partition, log.start_offset..cleaning.range.first_dirty);
+        }
+    }
+    let excess = tape.cells.len().saturating_sub(query.cells);
+    tape.cells.drain(if is_at_end { 0..excess } else { tape.cells.len() - excess..tape.cells.len() });
+    tape.segments = log.segments.iter().map(|segment| segment.base_offset).collect();
+    tape
+}
+
+impl Cell {
+    /// The half-open range of the leader's offsets that the cell shows. Empty for lost records.
+    pub fn offsets(&self) -> (i64, i64) {
+        match self {
+            Self::Record(record) => (record.offset, record.offset + 1),
+            Self::Gap { first, last } => (*first, last + 1),
+            Self::Lost { offset, .. } | Self::Break { first: offset, .. } => (*offset, *offset),
+        }
+    }
+}
+
+impl RecordTape {
+    /// The half-open range of offsets that the tape shows.
+    pub fn offsets(&self) -> Option<(i64, i64)> {
+        let mut ranges = self.cells.iter().map(Cell::offsets).filter(|(from, to)| from < to);
+        let first = ranges.next()?;
+        Some((first.0, ranges.next_back().unwrap_or(first).1))
+    }
+
+    /// The number of cells before the one that a consumer at this offset reads next. `None` if it is not on the tape.
+    pub fn index_of(&self, offset: i64) -> Option<usize> {
+        let (first, end) = self.offsets().unwrap_or((offset, offset));
+        let is_ahead = |cell: &Cell| matches!(cell.offsets(), (from, to) if from < to && offset < to);
+        (first..=end).contains(&offset).then(|| self.cells.iter().position(is_ahead).unwrap_or(self.cells.len()))
+    }
+}
+
+fn tape_record(record: &Record, topic: &str, ledger: &Ledger) -> TapeRecord {
+    let duplicate_of = ledger.record_at(topic, record.partition, record.offset).and_then(|(id, entry)| {
+        let is_copy =
+            |offset: &i64| ledger.record_at(topic, record.partition, *offset).is_some_and(|(other, _)| other == id);
+        entry.appends().map(|(offset, _)| offset).filter(|offset| *offset < record.offset).find(is_copy)
+    });
+    let text = RecordText::new(topic, record.key.as_ref(), record.value.as_ref(), ledger);
+    TapeRecord { offset: record.offset, batch_offset: record.batch_offset, text, state: record.state, duplicate_of }
+}
+
+/// Inserts the lost records within `offsets` in front of the records that have their offsets now.
+fn insert_lost(cells: &mut Vec<Cell>, offsets: std::ops::Range<i64>, partition: &PartitionLedger, ledger: &Ledger) {
+    let is_lost = |id: RecordId| ledger.records().get(id).is_some_and(|entry| entry.fate().is_lost());
+    let mut lost: Vec<(i64, RecordId)> = partition.orphans().filter(|(_, id)| is_lost(*id)).collect();
+    lost.sort_unstable();
+    for run in lost.chunk_by(|one, next| next.0 <= one.0 + 1).filter(|run| offsets.contains(&run[0].0)) {
+        let (shown, hidden) = run.split_at(if run.len() > MAX_LOST_CELLS + 1 { MAX_LOST_CELLS } else { run.len() });
+        let shown = shown.iter().filter_map(|&(offset, id)| {
+            let entry = ledger.records().get(id)?;
+            let text = RecordText::of_entry(entry, ledger).unwrap_or_default();
+            Some(Cell::Lost { id, offset, text, fate: entry.fate() })
+        });
+        let ends = hidden.first().zip(hidden.last());
+        let hidden = ends.map(|(first, last)| Cell::Break { first: first.0, last: last.0, count: hidden.len() });
+        let index = cells.iter().position(|cell| cell.offsets().1 > run[0].0).unwrap_or(cells.len());
+        cells.splice(index..index, shown.chain(hidden));
+    }
+}
+
+fn add_kept(tape: &mut RecordTape, partition: &PartitionLedger, cleaned: std::ops::Range<i64>) {
+    let (mut next, min_gap) = (cleaned.start, (cleaned.end - cleaned.start) / KEPT_RESOLUTION);
+    for gap in partition.gaps.within(cleaned.clone()).chain(std::iter::once(cleaned.end..cleaned.end)) {
+        tape.kept_records += (gap.start - next).max(0);
+        match tape.kept.last_mut() {
+            _ if gap.start <= next => {}
+            Some(last) if next - last.1 <= min_gap => last.1 = gap.start,
+            _ => tape.kept.push((next, gap.start)),
+        }
+        next = gap.end;
+    }
+}

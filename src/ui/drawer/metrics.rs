@@ -1,0 +1,141 @@
+//! The Metrics tab: charts on the axis of the time bar, with one cursor through all of them.
+
+use std::fmt::Write;
+use std::rc::Rc;
+
+use shore_view::history::History;
+use shore_view::message::{Command, Query};
+use shore_view::metrics::{Chart, Charts, Series};
+use shore_view::text;
+use web_sys::Element;
+use yew::prelude::*;
+
+use crate::ui::context::{use_query, use_ui};
+
+/// The colours and dashes of the lines repeat after this many.
+const STYLES: usize = 4;
+const TICKS: u64 = 4;
+
+#[derive(PartialEq, Properties)]
+pub struct MetricsProps {
+    pub charts: Option<Rc<Charts>>,
+    pub topic: Option<Rc<str>>,
+    pub history: Rc<History>,
+    /// The point in time that is shown. `None` at the live end.
+    pub shown_micros: Option<u64>,
+    pub refresh: (u32, u64),
+}
+
+#[component]
+pub fn MetricCharts(props: &MetricsProps) -> Html {
+    let ui = use_ui();
+    use_query(Query::Metrics { topic: props.topic.clone() }, props.refresh);
+    let (overlay, hovered) = (use_node_ref(), use_state_eq(|| None::<u64>));
+    let history = &props.history;
+    let (begin, end) = (history.begin_micros, history.end_micros);
+    let length = history.bar_end(end) - begin;
+    let percent = move |micros: u64| (micros as f64 - begin as f64) * 100.0 / length as f64;
+    let time_at = {
+        let overlay = overlay.clone();
+        move |event: &MouseEvent| {
+            let area = overlay.cast::<Element>()?.get_bounding_client_rect();
+            let ratio = (f64::from(event.client_x()) - area.left()) / area.width();
+            (0.0..=1.0).contains(&ratio).then(|| (begin + (ratio * length as f64) as u64).min(end))
+        }
+    };
+    let onmousemove = {
+        let (hovered, time_at) = (hovered.setter(), time_at.clone());
+        Callback::from(move |event: MouseEvent| hovered.set(time_at(&event)))
+    };
+    let onmouseleave = {
+        let hovered = hovered.setter();
+        Callback::from(move |_| hovered.set(None))
+    };
+    let onclick = Callback::from(move |event: MouseEvent| {
+        if let Some(micros) = time_at(&event) {
+            ui.command(Command::GoTo { micros });
+        }
+    });
+    let charts = props.charts.clone().unwrap_or_default();
+    let cursor = hovered.or(props.shown_micros);
+    let point = charts.point_at(cursor.unwrap_or(u64::MAX));
+    // All charts scale with their box, so a growing axis does not redraw their lines.
+    let (left, right) = (percent(charts.start_micros(0)), percent(charts.start_micros(charts.point_count())));
+    let placement: AttrValue = format!("--left:{left:.2}%;--width:{:.2}%", right - left).into();
+    let at = |micros: u64| format!("left:{:.2}%", percent(micros));
+    html! {
+        <div class="drawer-list" id="drawer-list" tabindex="0" role="tabpanel" aria-label="Metrics">
+            <div class="charts" style={placement} {onmousemove} {onmouseleave} {onclick}>
+                <div class="chart-axis">
+                    <div aria-hidden="true">
+                        <>{ for (0..=TICKS).map(|tick| begin + length * tick / TICKS).map(|micros| html! {
+                            <span style={at(micros)}>{ text::clock_in_seconds(micros) }</span>
+                        }) }</>
+                        if let Some(micros) = cursor {
+                            <b style={at(micros)}>{ text::clock_in_seconds(micros) }</b>
+                        }
+                    </div>
+                    <p>{ format!("Values at {}", text::clock_in_seconds(charts.start_micros(point))) }</p>
+                </div>
+                <>{ for (0..charts.charts.len()).map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
+                <div class="chart-rules" ref={overlay} aria-hidden="true">
+                    <>{ for history.marks.iter().map(|mark| html! { <i class={format!("kind-{}", mark.kind)} style={at(mark.at_micros)}></i> }) }</>
+                    if let Some(micros) = cursor {
+                        <i class="cursor" style={at(micros)}></i>
+                    }
+                </div>
+            </div>
+        </div>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct ChartProps {
+    charts: Rc<Charts>,
+    index: usize,
+    /// The point whose values are listed.
+    point: usize,
+}
+
+#[component]
+fn ChartRow(props: &ChartProps) -> Html {
+    let chart = &props.charts.charts[props.index];
+    let axis = chart.axis();
+    let style = |index: usize| format!("series-{}", index % STYLES);
+    let value = |series: &Series| series.points.get(props.point).copied().flatten();
+    html! {
+        <section class="chart" aria-label={chart.title.to_string()}>
+            <div><h3>{ chart.title.clone() }</h3><p class="small muted">{ chart.subtitle.clone() }</p></div>
+            <div class="plot" aria-hidden="true">
+                <small class="top">{ chart.format(axis.1) }</small>
+                <small class="bottom">{ chart.format(axis.0) }</small>
+                <div>
+                    <svg viewBox={format!("0 0 {} 100", props.charts.point_count().max(1))} preserveAspectRatio="none">
+                        { for chart.series.iter().enumerate().map(|(index, series)| html! { <path class={style(index)} d={line(chart, axis, series)} /> }) }
+                    </svg>
+                </div>
+            </div>
+            <ul class="chart-values">
+                { for chart.series.iter().enumerate().map(|(index, series)| html! {
+                    <li class={style(index)}>
+                        <span>{ series.name.clone() }</span>{ " " }<b>{ value(series).map_or("none".into(), |value| chart.format(value)) }</b>
+                    </li>
+                }) }
+            </ul>
+        </section>
+    }
+}
+
+/// The SVG path of a step chart, with gaps where there are no samples.
+fn line(chart: &Chart, axis: (f32, f32), series: &Series) -> String {
+    let mut path = String::new();
+    let mut is_drawing = false;
+    for (index, point) in series.points.iter().enumerate() {
+        if let Some(value) = point {
+            let y = 100.0 - chart.height(axis, *value) * 100.0;
+            let _ = if is_drawing { write!(path, "V{y:.1}h1") } else { write!(path, "M{index} {y:.1}h1") };
+        }
+        is_drawing = point.is_some();
+    }
+    path
+}

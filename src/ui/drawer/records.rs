@@ -1,0 +1,88 @@
+//! The list of the records that producers have sent, with their fates.
+
+use std::rc::Rc;
+
+use shore_view::message::Query;
+use shore_view::sent::{FateFilter, RecordId, SentPage, SentQuery, SentRecord, describe_fate};
+use shore_view::state::{Filter, Selection};
+use shore_view::text;
+use yew::prelude::*;
+
+use super::use_row_count;
+use crate::ui::context::{use_query, use_ui};
+use crate::ui::record_text;
+
+#[derive(PartialEq, Properties)]
+pub struct SentListProps {
+    pub page: Option<Rc<SentPage>>,
+    pub filter: Filter,
+    pub selected: Option<RecordId>,
+    pub refresh: (u32, u64),
+}
+
+#[component]
+pub fn SentList(props: &SentListProps) -> Html {
+    let scroll = use_node_ref();
+    let (limit, onscroll) = use_row_count(&scroll);
+    let filter = &props.filter;
+    let query = SentQuery { filter: filter.fate, topic: filter.topic.clone(), text: filter.text.clone(), limit };
+    use_query(Query::Sent(query), (!filter.is_frozen).then_some(props.refresh));
+    let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
+    let empty_text = match props.page.as_ref().map(|page| filter.fate.count(&page.counts)) {
+        None => "Loading",
+        Some(0) if filter.fate == FateFilter::All => "No records were sent since this page was loaded",
+        Some(1..) if filter.text.is_empty() => "These records are too old. Rewind the clock to see them.",
+        Some(_) => "No records match the filter",
+    };
+    html! {
+        <div class="drawer-list" id="drawer-list" ref={scroll} {onscroll} tabindex="0" role="tabpanel" aria-label="Sent records, newest first">
+            <table class="log sent">
+                <thead>
+                    <tr>
+                        <th class="col-time">{ "Sent" }</th>
+                        <th class="col-name wide">{ "Producer" }</th>
+                        <th class="col-name wide">{ "Partition" }</th>
+                        <th class="col-offset number wide">{ "Offset" }</th>
+                        <th class="col-name">{ "Key" }</th>
+                        <th class="wide">{ "Value" }</th>
+                        <th class="col-outcome">{ "Outcome" }</th>
+                        <th class="col-stored wide">{ "Stored on" }</th>
+                    </tr>
+                </thead>
+                <tbody>
+                    { for rows.iter().map(|record| html! {
+                        <SentRow key={record.id.0} record={record.clone()} selected={props.selected == Some(record.id)} />
+                    }) }
+                </tbody>
+            </table>
+            if rows.is_empty() {
+                <p class="empty-list">{ empty_text }</p>
+            }
+        </div>
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct RowProps {
+    record: Rc<SentRecord>,
+    selected: bool,
+}
+
+#[component]
+fn SentRow(props: &RowProps) -> Html {
+    let ui = use_ui();
+    let record = &props.record;
+    let (outcome, tone) = describe_fate(record.fate);
+    html! {
+        <tr class={classes!(props.selected.then_some("selected"))} onclick={ui.on_select(Selection::Sent { id: record.id })}>
+            <td class="mono muted">{ text::clock(record.sent_micros) }</td>
+            <td class="wide">{ record.producer.clone() }</td>
+            <td class="mono wide">{ record.partition_name() }</td>
+            <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>
+            <td>{ record.content.as_ref().map(record_text::key) }</td>
+            <td class="wide">{ record.content.as_ref().map(record_text::value) }</td>
+            <td><button class={tone.slug()}>{ outcome }</button></td>
+            <td class="muted wide">{ record.stored_on_text() }</td>
+        </tr>
+    }
+}

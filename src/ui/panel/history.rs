@@ -1,0 +1,102 @@
+//! The history of a record, from its producer to each consumer.
+
+use std::rc::Rc;
+
+use shore_view::message::{Query, RecordRef};
+use shore_view::sent::{RecordHistory, RecordId, describe_fate};
+use shore_view::state::{App, Selection};
+use shore_view::text;
+use yew::prelude::*;
+
+use super::Sheet;
+use crate::ui::context::{use_query, use_ui};
+use crate::ui::record_text;
+
+const REFRESH_MILLIS: u64 = 250;
+
+/// The panel of a record from the Records tab.
+pub fn sent_record(app: &App, id: RecordId) -> Html {
+    let record = RecordRef::Sent(id);
+    let known = loaded(app, &record).flatten();
+    let title = match known.as_ref().map(|history| (history.record.offset, history.record.partition_name())) {
+        Some((Some(offset), partition)) => format!("Record {} of {partition}", text::format_number(offset)),
+        Some((None, partition)) => format!("Record for {partition}"),
+        None => "Record".to_owned(),
+    };
+    html! { <Sheet {title}>{ section(app, record) }</Sheet> }
+}
+
+pub fn section(app: &App, record: RecordRef) -> Html {
+    html! { <HistorySection history={loaded(app, &record)} {record} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
+}
+
+fn loaded(app: &App, record: &RecordRef) -> Option<Option<Rc<RecordHistory>>> {
+    app.history.as_ref().filter(|(loaded, _)| loaded == record).map(|(_, history)| history.clone())
+}
+
+#[derive(PartialEq, Properties)]
+struct HistoryProps {
+    record: RecordRef,
+    /// `None` while it loads, and `Some(None)` if it is unknown.
+    history: Option<Option<Rc<RecordHistory>>>,
+    refresh: (u32, u64),
+}
+
+#[component]
+fn HistorySection(props: &HistoryProps) -> Html {
+    let ui = use_ui();
+    use_query(Query::History(props.record.clone()), props.refresh);
+    let is_stored = matches!(props.record, RecordRef::Stored { .. });
+    let history = match &props.history {
+        None => return Html::default(),
+        Some(None) => {
+            let reason = if is_stored {
+                "was written before this page was loaded"
+            } else {
+                "has not been sent at this point in time"
+            };
+            return html! { <p class="muted">{ format!("The history of this record is unknown. It {reason}, or is older than the last 10,000 records.") }</p> };
+        }
+        Some(Some(history)) => history,
+    };
+    let record = &history.record;
+    let (outcome, tone) = describe_fate(record.fate);
+    let in_log = record
+        .partition
+        .zip(record.offset)
+        .filter(|_| !is_stored && !record.fate.is_lost() && !record.stored_on.is_empty());
+    html! {
+        <>
+            <p class={classes!("fate", tone.slug())}>{ outcome }</p>
+            <dl class="facts">
+                if let Some(content) = record.content.as_ref().filter(|_| !is_stored) {
+                    <dt>{ "Key" }</dt><dd>{ record_text::key(content) }</dd>
+                    <dt>{ "Value" }</dt><dd class="long">{ record_text::value(content) }</dd>
+                }
+                <dt>{ "Producer" }</dt>
+                <dd>
+                    { record.producer.clone() }
+                    if let Some(acks) = &history.acks {
+                        { ", " }<code>{ format!("acks={acks}") }</code>
+                    }
+                </dd>
+                <dt>{ "Stored on" }</dt><dd>{ record.stored_on_text() }</dd>
+            </dl>
+            <section>
+                <h3>{ "History" }</h3>
+                <ol class="record-history">
+                    { for history.steps.iter().map(|(micros, step)| html! {
+                        <li><time class="mono small muted">{ text::clock(*micros) }</time><p>{ step.clone() }</p></li>
+                    }) }
+                </ol>
+            </section>
+            if let Some((partition, offset)) = in_log {
+                <div class="actions">
+                    <button class="button" onclick={ui.on_select(Selection::Record { topic: record.topic.clone(), partition, offset })}>
+                        { "Show its whole content" }
+                    </button>
+                </div>
+            }
+        </>
+    }
+}

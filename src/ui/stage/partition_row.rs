@@ -1,0 +1,182 @@
+//! A partition as a row of records with their keys and values.
+
+use std::rc::Rc;
+
+use shore_view::message::Query;
+use shore_view::model::{BatchState, Partition};
+use shore_view::record_tape::{Cell, RecordTape, TapeQuery, TapeRecord};
+use shore_view::sent::{RecordText, describe_fate};
+use shore_view::state::Selection;
+use shore_view::text;
+use yew::prelude::*;
+
+use super::member_color;
+use super::overview::LogOverview;
+use super::replica::{ConsumerPosition, move_focus};
+use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::record_text;
+
+/// The width of a cell with the gap after it, and the padding of a row and its tape. `records.css` has the same.
+const CELL_WIDTH: f64 = 88.0;
+const PADDING: f64 = 36.0;
+/// This much of a key fits into a cell.
+const KEY_CHARS: usize = 9;
+
+#[derive(PartialEq, Properties)]
+pub struct PartitionRowProps {
+    pub topic: Rc<str>,
+    pub partition: Rc<Partition>,
+    /// `None` until the worker has sent it.
+    pub tape: Option<Rc<RecordTape>>,
+    pub consumers: Vec<ConsumerPosition>,
+    /// The committed offset of each group.
+    pub commits: Vec<(String, i64)>,
+    /// Empty for a healthy partition.
+    pub status: String,
+    pub width: f64,
+    /// No heading above the row names the topic.
+    pub with_topic: bool,
+    pub selection: Option<Selection>,
+    pub jumps: u32,
+}
+
+#[component]
+pub fn PartitionRow(props: &PartitionRowProps) -> Html {
+    let ui = use_ui();
+    let (partition, from) = (&props.partition, use_state_eq(|| None::<i64>));
+    let cells = (((props.width - PADDING) / CELL_WIDTH) as usize).max(1);
+    let query = TapeQuery { topic: props.topic.clone(), partition: partition.index, from: *from, cells };
+    use_query(Query::Tape(query), (partition.clone(), props.jumps));
+    let tape = props.tape.clone().unwrap_or_default();
+    let name = text::partition(&props.topic, partition.index);
+    let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
+    let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
+    let has_overview = !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty();
+    let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
+    let on_move = {
+        let from = from.setter();
+        Callback::from(move |offset| from.set(offset))
+    };
+    html! {
+        <div class="partition-row">
+            <header title={partition.offsets_text()}>
+                <button class="button plain slim" onclick={ui.on_select(selection)}>{ title }</button>
+                <span class="small failing">{ &props.status }</span>
+                if from.is_some() {
+                    <button class="button slim" onclick={on_move.reform(|_| None)}>{ "Follow the end" }</button>
+                }
+                <span class="small muted">{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
+            </header>
+            <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={Callback::from(move_focus)}>
+                <>{ for (0..tape.cells.len()).map(|index| cell(&ui, props, &tape.cells, index)) }</>
+                if props.tape.is_some() && tape.cells.is_empty() {
+                    <span class="small muted">{ if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) } }</span>
+                }
+            </div>
+            <div class="positions">{ positions(&props.consumers, &tape) }</div>
+            if has_overview {
+                <LogOverview {name} partition={partition.clone()} {tape} commits={props.commits.clone()} width={props.width - PADDING}
+                    from={*from} {on_move} />
+            }
+        </div>
+    }
+}
+
+fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[Cell], index: usize) -> Html {
+    // The Tab key reaches one cell of a tape, and the arrow keys reach the others.
+    let is_button = |cell: &Cell| matches!(cell, Cell::Record(_) | Cell::Lost { .. });
+    let tabindex = if cells.iter().rposition(is_button) == Some(index) { "0" } else { "-1" };
+    let range =
+        |first: i64, last: i64| if first == last { first.to_string() } else { format!("{first}\u{2013}{last}") };
+    let (key, offset, content, mut class, note, selection) = match &cells[index] {
+        Cell::Gap { first, last } => {
+            return html! { <p key={format!("gap {first}")} class="cell gap"><span>{ range(*first, *last) }</span><span>{ "compacted" }</span></p> };
+        }
+        Cell::Break { first, last, count } => {
+            return html! { <p key={format!("break {first}")} class="cell break"><span>{ range(*first, *last) }</span><span>{ format!("{count} more lost") }</span></p> };
+        }
+        Cell::Lost { id, offset, text, fate } => {
+            let note = describe_fate(*fate).0.to_lowercase();
+            (format!("lost {}", id.0), *offset, text, classes!("lost"), note, Selection::Sent { id: *id })
+        }
+        Cell::Record(record) => {
+            let (class, note) = state(record, props, cells, index);
+            let selection = Selection::Record {
+                topic: props.topic.clone(),
+                partition: props.partition.index,
+                offset: record.offset,
+            };
+            (record.offset.to_string(), record.offset, &record.text, class, note, selection)
+        }
+    };
+    if props.selection.as_ref() == Some(&selection) {
+        class.push("selected");
+    }
+    let is_marker = class.contains("marker");
+    let shown_note = if class.contains("lost") { "lost" } else { &note };
+    let label = label(offset, content, is_marker, &note);
+    html! {
+        <button {key} class={classes!("cell", record_text::hue(content), class)} {tabindex} onclick={ui.on_select(selection)}
+            title={label.clone()}>
+            <small aria-hidden="true">{ offset }</small>
+            if is_marker {
+                <b aria-hidden="true">{ shown_note }</b>
+            } else {
+                <b aria-hidden="true" class={classes!(content.key.is_none().then_some("null"))}>{ text::shorten(content.key.as_deref().unwrap_or("no key"), KEY_CHARS) }</b>
+                <span aria-hidden="true" class={classes!(content.value.is_none().then_some("null"))}>{ content.value.as_deref().unwrap_or("null") }</span>
+                if !shown_note.is_empty() {
+                    <em aria-hidden="true">{ shown_note }</em>
+                }
+            }
+            <i class="sr-only">{ label }</i>
+        </button>
+    }
+}
+
+/// The classes of a record, and the word for its exceptional state.
+fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[Cell], index: usize) -> (Classes, String) {
+    let (class, note) = match (record.state, record.duplicate_of) {
+        (BatchState::CommitMarker, _) => ("marker", "commit".to_owned()),
+        (BatchState::AbortMarker, _) => ("marker abort", "abort".to_owned()),
+        (_, Some(original)) => ("duplicate", format!("duplicate of {original}")),
+        (BatchState::Aborted, _) => ("aborted", "aborted".to_owned()),
+        (BatchState::Open, _) => ("in-transaction", "open".to_owned()),
+        _ if record.text.key.is_some() && record.text.value.is_none() => ("tombstone", "tombstone".to_owned()),
+        _ => ("", String::new()),
+    };
+    let is_same_batch =
+        |cell: Option<&Cell>| matches!(cell, Some(Cell::Record(other)) if other.batch_offset == record.batch_offset);
+    let class = classes!(
+        class,
+        (record.offset >= props.partition.high_watermark).then_some("uncommitted"),
+        is_same_batch(cells.get(index + 1)).then_some("joined"),
+        (record.offset + 1 == props.partition.log_end).then_some("newest"),
+    );
+    (class, note)
+}
+
+fn label(offset: i64, content: &RecordText, is_marker: bool, note: &str) -> String {
+    if is_marker {
+        return format!("Offset {offset}, {note} marker");
+    }
+    let key = content.key.as_ref().map_or("no key".to_owned(), |key| format!("key {key}"));
+    let record = format!("Offset {offset}, {key}, value {}", content.value.as_deref().unwrap_or("null"));
+    text::join_non_empty([&record, note])
+}
+
+/// A triangle in front of the record that each consumer reads next. Only the first one has room for a label.
+fn positions(consumers: &[ConsumerPosition], tape: &RecordTape) -> Html {
+    let on_tape = consumers.iter().filter_map(|consumer| Some((consumer, tape.index_of(consumer.offset)?)));
+    let position = |(number, (consumer, index)): (usize, (&ConsumerPosition, usize))| {
+        let label = format!("{} reads offset {} next", consumer.name, text::format_number(consumer.offset));
+        html! {
+            <p class={classes!((index < 3).then_some("leading"))} style={format!("--at:{index}")} title={label.clone()}>
+                <i class={classes!("mark", member_color(consumer.index))}></i>
+                if number == 0 {
+                    <span>{ label }</span>
+                }
+            </p>
+        }
+    };
+    html! { { for on_tape.enumerate().map(position) } }
+}

@@ -1,0 +1,81 @@
+//! The card that offers three ways in on the first visit. It never takes the focus.
+
+use shore_base::NodeId;
+use shore_sim::{Action, NodeAction};
+use shore_view::model::{NodeState, Screen};
+use shore_view::state::{Msg, Tab};
+use yew::prelude::*;
+use yew_router::hooks::use_navigator;
+
+use super::browser;
+use super::context::use_ui;
+use super::icons::icon;
+use super::site::Route;
+
+const SEEN_KEY: &str = "kafka-shore welcomed";
+const FIRST_LESSON: &str = "first-record";
+
+#[derive(PartialEq, Properties)]
+pub struct WelcomeProps {
+    /// The card would cover what the visitor has opened.
+    pub is_hidden: bool,
+    /// The broker to kill.
+    pub leader: Option<i32>,
+}
+
+/// A running broker that leads a partition.
+pub fn leader(screen: &Screen) -> Option<i32> {
+    let mut leaders = screen.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
+    leaders.find(|&id| screen.node(id).is_some_and(|node| node.state == NodeState::Running))
+}
+
+#[component]
+pub fn Welcome(props: &WelcomeProps) -> Html {
+    let (ui, navigator) = (use_ui(), use_navigator().expect("the site has a router"));
+    let was_seen =
+        use_state(|| browser::local_storage().is_some_and(|storage| matches!(storage.get_item(SEEN_KEY), Ok(Some(_)))));
+    if *was_seen || props.is_hidden {
+        return Html::default();
+    }
+    let close_and = |then: Box<dyn Fn()>| {
+        let was_seen = was_seen.setter();
+        Callback::from(move |_: MouseEvent| {
+            if let Some(storage) = browser::local_storage() {
+                let _ = storage.set_item(SEEN_KEY, "yes");
+            }
+            was_seen.set(true);
+            then();
+        })
+    };
+    let learn = close_and(Box::new(move || navigator.push(&Route::Lesson { name: FIRST_LESSON.to_owned() })));
+    let kill = {
+        let (ui, leader) = (ui.clone(), props.leader);
+        close_and(Box::new(move || {
+            leader.into_iter().for_each(|id| ui.command(Action::Node(NodeId(id), NodeAction::Kill)));
+            ui.send(Msg::ShowTab(Tab::Events));
+        }))
+    };
+    let code = close_and(Box::new(move || ui.send(Msg::ShowTab(Tab::Code))));
+    let ways = [
+        (
+            "M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1v14",
+            "Learn Kafka",
+            "Begin with a short lesson on records.",
+            learn,
+        ),
+        ("M13 3L5 14h6l-1 7 8-11h-6z", "Break this cluster", "Take a broker down and watch the leader election.", kill),
+        ("M9 7l-5 5 5 5M15 7l5 5-5 5", "Run your code", "Write a producer or a consumer for this cluster.", code),
+    ];
+    html! {
+        <section class="card welcome" aria-label="Welcome">
+            <header>
+                <h2>{ "Welcome to kafka-shore" }</h2>
+                <button class="button plain icon" aria-label="Hide the welcome card" onclick={close_and(Box::new(|| {}))}>{ icon("M6 6l12 12M18 6L6 18") }</button>
+            </header>
+            <p>{ "This Kafka cluster runs in your browser tab. You can change anything and rewind afterwards." }</p>
+            <>{ for ways.map(|(path, title, text, onclick)| html! {
+                <button class="way" {onclick}>{ icon(path) }<span><b>{ title }</b><small>{ text }</small></span></button>
+            }) }</>
+        </section>
+    }
+}

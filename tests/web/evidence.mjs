@@ -1,0 +1,250 @@
+// The page shows what happens to each record. These tests compare its figures with the logs.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import axe from 'axe-core';
+import { axeViolations, lowContrastText } from './accessibility.mjs';
+import {
+  addProducer, addTopic, broker, card, clock, dialog, download, fact, fill, open, panel, pause, rows, setSpeed,
+  showPartition, showTab, tape, topic, until, waitForDialogClose, waitForDialogError, waitForNewRecords,
+  waitUntilCaughtUp,
+} from './page.mjs';
+
+export const evidence = {
+  'an isolated leader loses the records that it has acknowledged with acks=1': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, url));
+    await waitForNewRecords(page);
+    await addTopic(page, 'risky', 1);
+    await addProducer(page, 'risky', { 'Records per second': '5' }, { 'Acknowledged by': '1' });
+    const producer = card(page, 'Producer risky-producer-1');
+    await producer.getByText('acks=1').waitFor();
+    await until(async () => (await figure(producer, 'acknowledged')) > 3);
+    const leader = await leaderOf(page, 'risky-0');
+    await page.getByRole('button', { name: `Isolate broker ${leader}` }).click();
+    await setSpeed(page, 5);
+    await producer.getByRole('button', { name: /acknowledged, then lost/ }).waitFor();
+    await page.getByRole('button', { name: `Reconnect broker ${leader}` }).click();
+    await showTab(page, 'Events');
+    const truncation = rows(page).filter({ hasText: /risky-0.*truncated/ });
+    await truncation.waitFor();
+    await stopProducer(page, producer);
+
+    const [acknowledged, lost] = [await figure(producer, 'acknowledged\n'), await figure(producer, 'acknowledged, then lost')];
+    assert.equal(acknowledged - lost, await highWatermark(page, 'risky'));
+    assert.ok((await figure(truncation, 'records')) >= lost);
+    const loss = rows(page).filter({ hasText: `${lost} acknowledged records of risky-producer-1 were lost` });
+    await loss.getByRole('button', { name: 'the new leader' }).click();
+    await page.locator('tr.selected').getByText(`Leader moved from broker ${leader}`).waitFor();
+    await checkAppearance(page, join(shots, 'loss-events'));
+
+    await loss.getByRole('button', { name: 'Show the records' }).click();
+    await page.getByRole('button', { name: `Lost ${lost}`, pressed: true }).waitFor();
+    await rows(page).filter({ hasText: 'Acknowledged, then lost' }).first().click();
+    for (const step of [`Broker ${leader} appended it`, 'received the acknowledgement', 'does not have it', `Broker ${leader} truncated it`]) {
+      await panel(page).getByText(step).waitFor();
+    }
+    await fact(page, 'Stored on').getByText('No broker').waitFor();
+    await checkAppearance(page, join(shots, 'loss-record'));
+  },
+
+  'a lost response duplicates a record without idempotence': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    await broker(page, 1).waitFor();
+    await addProducer(page, 'orders', { 'Records per second': '1', 'Different keys': '3' }, { Idempotence: 'off' });
+    const producer = card(page, 'Producer orders-producer-1');
+    await until(async () => (await figure(producer, 'acknowledged')) > 0);
+    await producer.getByRole('button', { name: /^Producer/ }).click();
+    await panel(page).getByRole('button', { name: 'Lose the next response' }).click();
+    await producer.getByRole('button', { name: '1 duplicated' }).waitFor();
+    await stopProducer(page, producer);
+    assert.equal(await highWatermark(page, 'orders'), (await figure(producer, 'sent')) + 1);
+    await showTab(page, 'Requests');
+    await rows(page).filter({ hasText: /Produce.*response lost/ }).waitFor();
+    await tape(page, 'orders-0').getByRole('button', { name: /duplicate of \d+$/ }).click();
+    await panel(page).getByText(/retried, with a request/).waitFor();
+    assert.equal(await panel(page).getByText(/appended it at offset/).count(), 2);
+    await checkAppearance(page, join(shots, 'duplicate'));
+  },
+
+  'a compacted log has the same number of records everywhere': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    await broker(page, 1).waitFor();
+    await page.getByRole('button', { name: 'New topic' }).click();
+    await dialog(page).getByLabel('Preset').selectOption('Fast compaction');
+    await fill(page, { Name: 'latest', Partitions: '1' }, 'Create');
+    await waitForDialogClose(page);
+    await addProducer(page, 'latest', { 'Records per second': '0.5', 'Different keys': '3' });
+    const producer = card(page, 'Producer latest-producer-1');
+    const overview = page.getByRole('group', { name: 'Overview of latest-0' });
+    await setSpeed(page, 20);
+    await overview.getByText(/^compacted: [1-3] of/).waitFor({ state: 'attached' });
+    await stopProducer(page, producer);
+    const count = await figure(topic(page, 'latest').locator('header').first(), 'records');
+    assert.ok(count < (await highWatermark(page, 'latest')));
+    await overview.getByRole('slider').press('Home');
+    await tape(page, 'latest-0').getByText('compacted').first().waitFor();
+    await checkAppearance(page, join(shots, 'compacted'));
+    await producer.getByRole('button', { name: /^Producer/ }).click();
+    assert.equal(await fact(page, "In the leader's log").innerText(), `${count}`);
+    await page.getByRole('link', { name: 'Topics', exact: true }).click();
+    await page.getByRole('link', { name: 'latest', exact: true }).click();
+    await page.getByText(`${count} records`, { exact: true }).first().waitFor();
+    await until(async () => (await page.getByRole('button', { name: /^Record \d+ of partition 0$/ }).count()) === count);
+  },
+
+  'a record is sent from the stage, and a malformed header is refused': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    const form = page.getByRole('form', { name: 'Your record' });
+    await form.getByLabel('Key').fill('alice');
+    for (const value of ['created', 'paid']) {
+      await form.getByLabel('Value').fill(value);
+      await page.keyboard.press('Enter');
+      await tape(page, 'orders-0').getByRole('button', { name: `key alice, value ${value}` }).waitFor();
+    }
+    await form.getByText('hash % 1 = 0').waitFor();
+    await page.getByRole('button', { name: 'Send a record' }).click();
+    await fill(page, { Headers: 'trace 42' }, 'Send');
+    await waitForDialogError(page, 'has no colon');
+  },
+
+  'metrics show an outage, also in the past and as CSV': async ({ browser, url, watch, shots }) => {
+    const page = watch(await open(browser, url));
+    await waitUntilCaughtUp(page);
+    await page.getByRole('button', { name: 'Break this cluster' }).click();
+    await showTab(page, 'Metrics');
+    await setSpeed(page, 5);
+    const underReplicated = page.getByRole('region', { name: 'Under-replicated partitions' }).getByRole('listitem');
+    await underReplicated.getByText('3', { exact: true }).waitFor();
+    await page.getByRole('region', { name: 'End-to-end latency' }).getByText(/\d m?s$/).nth(3).waitFor();
+    await pause(page);
+    await checkAppearance(page, join(shots, 'metrics'));
+    const [header, ...lines] = readFileSync(await download(page, page.getByRole('button', { name: 'Save as CSV' })), 'utf8').trim().split('\n');
+    assert.match(header, /^second,records_in_per_second,.*,lag_billing,under_replicated_partitions$/);
+    assert.deepEqual([lines[1].at(-1), lines.at(-1).at(-1)], ['0', '3']);
+
+    const [scrubber, plot] = [await page.locator('.scrubber').boundingBox(), await page.locator('.plot').first().boundingBox()];
+    assert.ok(Math.abs(scrubber.x - plot.x) < 2 && Math.abs(scrubber.width - plot.width) < 2, 'the charts have the axis of the time bar');
+    const end = await clock(page);
+    await page.mouse.click(plot.x + plot.width * 0.1, plot.y + 10);
+    await until(async () => (await clock(page)) < end);
+    await underReplicated.getByText('0', { exact: true }).waitFor();
+  },
+
+  'a partition is reassigned, and gets its preferred leader': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    await waitForNewRecords(page);
+    const leader = await leaderOf(page, 'orders-0');
+    const [preferred, removed] = [(leader % 3) + 1, ((leader + 1) % 3) + 1];
+    await showPartition(page, 'orders', 0);
+    await tape(page, 'orders-0').waitFor();
+    await panel(page).getByRole('button', { name: 'Reassign' }).click();
+    await dialog(page).getByRole('checkbox', { name: `Broker ${removed}` }).uncheck();
+    await dialog(page).getByLabel('Preferred leader').selectOption(`${preferred}`);
+    await fill(page, {}, 'Reassign');
+    await page.getByRole('group', { name: `orders-0 on broker ${removed}` }).waitFor({ state: 'detached' });
+    await panel(page).getByRole('button', { name: 'Elect the preferred leader' }).click();
+    await until(async () => (await leaderOf(page, 'orders-0')) === preferred);
+  },
+
+  'brokers keep their racks after a reload, and a rack can be killed': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    await waitForNewRecords(page);
+    const show = (id) => broker(page, id).getByRole('button', { name: `Broker ${id}`, exact: true }).click();
+    for (const id of [1, 2]) {
+      await show(id);
+      await panel(page).getByRole('combobox').selectOption('a');
+      await panel(page).getByText('Started', { exact: true }).waitFor();
+      await broker(page, id).getByText('rack a', { exact: true }).waitFor();
+    }
+    await page.reload();
+    await page.getByText('3 of 3 running').waitFor();
+    await show(1);
+    await panel(page).getByRole('button', { name: 'Kill rack a' }).click();
+    await page.getByText('1 of 3 running').waitFor();
+  },
+
+  'big clusters fit without scrolling': async ({ browser, url, watch, shots }) => {
+    const topics = Object.entries({ clicks: 24, orders: 3, payments: 1 });
+    const script = [
+      'shore-script 1',
+      ...topics.map(([name, partitions]) => `create-topic name=${name} partitions=${partitions} replication=3`),
+      ...['clicks', 'clicks', 'orders', 'payments'].map((name) => `add-producer topic=${name} rate=1`),
+      ...topics.flatMap(([name]) => Array(3).fill(`add-consumer group=${name}-readers topics=${name}`)),
+    ];
+    const page = watch(await open(browser, url));
+    const overflow = () => page.locator('.stage-region').evaluate((stage) => [stage.scrollWidth - stage.clientWidth, stage.scrollHeight - stage.clientHeight]);
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await waitUntilCaughtUp(page);
+    assert.deepEqual(await overflow(), [0, 0]);
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await page.goto(`${url}#/shared/6/${Buffer.from(script.join('\n')).toString('base64url')}`);
+    await page.getByText('6 of 6 running').waitFor();
+    await page.getByText('stable', { exact: true }).nth(2).waitFor();
+    await page.getByRole('figure').first().waitFor({ state: 'detached' });
+    assert.deepEqual(await overflow(), [0, 0]);
+    await page.screenshot({ path: join(shots, 'big.png') });
+  },
+
+  'the sandbox waits while a lesson is open': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, url));
+    await waitForNewRecords(page);
+    await page.getByRole('button', { name: 'Kill broker 2' }).click();
+    await setSpeed(page, 20);
+    await until(async () => (await clock(page)) > '00:30');
+    await setSpeed(page, 0.5);
+    await page.getByRole('button', { name: 'Learn Kafka' }).click();
+    await panel(page).getByText('This is a topic called orders.').waitFor();
+    await page.getByRole('link', { name: 'Sandbox' }).click();
+    await page.getByRole('button', { name: 'Start broker 2' }).waitFor();
+    const returned = await clock(page);
+    assert.ok(returned > '00:30', returned);
+    await until(async () => (await clock(page)) > returned);
+    await rows(page).first().waitFor();
+    assert.equal(await page.getByRole('region', { name: 'Welcome' }).count(), 0, 'the welcome card does not return');
+  },
+};
+
+/** The number in front of a label, within an element. */
+async function figure(element, label) {
+  const [, number] = `${await element.innerText()}\n`.match(new RegExp(`([\\d,]+) ${label}`)) ?? [];
+  return Number(number?.replaceAll(',', ''));
+}
+
+async function highWatermark(page, name) {
+  const title = await topic(page, name).getByTitle(/high watermark/).getAttribute('title');
+  return Number(title.match(/high watermark (\d+)/)[1]);
+}
+
+async function leaderOf(page, partition) {
+  const label = await page.getByRole('group', { name: new RegExp(`^${partition} on broker \\d: Leader`) }).getAttribute('aria-label');
+  return Number(label.match(/broker (\d)/)[1]);
+}
+
+/** Sets a producer's rate to 0, waits for its last records, and pauses. */
+async function stopProducer(page, producer) {
+  const rate = producer.getByRole('status');
+  while ((await rate.innerText()) !== '0/s') {
+    const before = await rate.innerText();
+    await producer.getByRole('button', { name: 'Slower' }).click();
+    await until(async () => (await rate.innerText()) !== before);
+  }
+  const seconds = async () => (await clock(page)).split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
+  const stopped = await seconds();
+  await until(async () => (await seconds()) > stopped + 1);
+  await pause(page);
+}
+
+/** Checks names and contrast, and takes screenshots. */
+async function checkAppearance(page, path) {
+  const viewport = page.viewportSize();
+  await page.evaluate(axe.source);
+  assert.deepEqual(await page.evaluate(axeViolations), []);
+  for (const [width, height, colorScheme] of [[390, 844, 'dark'], [1440, 900, 'light']]) {
+    await page.setViewportSize({ width, height });
+    await page.emulateMedia({ colorScheme });
+    await until(() => page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    assert.deepEqual(await page.evaluate(lowContrastText), []);
+    await page.screenshot({ path: `${path}-${width}.png`, fullPage: true });
+  }
+  await page.setViewportSize(viewport);
+}
