@@ -9,9 +9,9 @@ use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::recording::Setup;
 use shore_sim::timeline::{CHECK_INTERVAL, Watcher};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
-use shore_view::demo;
 use shore_view::message::StartError;
 use shore_view::observer::Observer;
+use shore_view::{demo, share};
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
 use shore_web::store::{CLUSTER_ID, OpenError, Store};
@@ -25,8 +25,8 @@ const BROKERS: i32 = 3;
 const DISK_BYTES: u64 = 160 << 20;
 /// The size of a node's log cache. Its modelled disk is in memory too.
 const CACHE_BYTES: u64 = 8 << 20;
-/// The broker limit for shared links. More would exceed a tab's memory.
-const MAX_BROKERS: i32 = 9;
+/// More brokers would exceed a tab's memory.
+pub const MAX_BROKERS: i32 = 16;
 
 /// An open store and its contents.
 pub struct Opened {
@@ -75,9 +75,15 @@ pub async fn open_in_memory(reason: &str) -> Opened {
 
 /// Opens the cluster of a shared link, in memory.
 pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
+    if !(1..=MAX_BROKERS).contains(&brokers) {
+        return Err(format!("The link is invalid: it has {brokers} brokers, and a tab runs 1 to {MAX_BROKERS}."));
+    }
+    if share::is_truncated(script) {
+        return Err("The link is invalid: its end is missing. Copy the whole link.".into());
+    }
     let script = parse_script(script).map_err(|error| format!("The link is invalid. In its script, {error}."))?;
     let reason = "This cluster was opened from a shared link. Your sandbox is unchanged.";
-    Ok(Opened { layout: Layout::new(brokers.clamp(1, MAX_BROKERS)), script, ..open_in_memory(reason).await })
+    Ok(Opened { layout: Layout::new(brokers), script, ..open_in_memory(reason).await })
 }
 
 /// Replaces the cluster in a store by this one.

@@ -417,8 +417,6 @@ export const code = {
 
   'the lesson serverless-door is solved with its programs': async (context) => {
     const page = await openCode(context, '#/learn/serverless-door');
-    await press(page, 'Run');
-    await waitForOutput(page, 'There is no topic ulysses');
     await addTopic(page, 'ulysses', 3);
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');

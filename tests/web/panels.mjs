@@ -47,7 +47,7 @@ export const panels = {
     for (let click = 0; click < 5; click += 1) {
       const box = await page.getByRole('tabpanel').boundingBox();
       const x = box.x + 200;
-      const y = box.y + 150;
+      const y = box.y + 70;
       await page.mouse.move(x, y);
       await page.mouse.down();
       const time = await page.evaluate(([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent, [x, y]);

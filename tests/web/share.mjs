@@ -56,7 +56,7 @@ export const share = {
     // A truncated link shows an error.
     const [, route] = link.split('#');
     const truncated = watch(await open(browser, link.replace(route, route.slice(0, 40))));
-    await truncated.getByText(/The link is invalid/).waitFor();
+    await truncated.getByText(/The link (or file )?is invalid/).waitFor();
     assert.equal(await truncated.getByRole('button', { name: /Reset|Try again/ }).count(), 0, 'it cannot touch the stored cluster');
     assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 

@@ -88,7 +88,10 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
     let moved = moved.filter(|records| records.len() == query.cells);
     let is_at_end = moved.is_none();
     let records = moved.unwrap_or_else(|| read(SeekTarget::End, Direction::Older));
-    let first = records.first().filter(|_| records.len() == query.cells).map_or(log.start_offset, |first| first.offset);
+    let first = match query.from.filter(|_| !is_at_end) {
+        Some(from) => from.max(log.start_offset),
+        None => records.first().filter(|_| records.len() == query.cells).map_or(log.start_offset, |first| first.offset),
+    };
     let mut next = first;
     for record in &records {
         if record.offset > next {

@@ -21,7 +21,14 @@ pub fn script(world: &World, screen: &Screen) -> String {
     let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
     let faults = nodes.iter().flat_map(|node| faults(node, &nodes));
     let faults = faults.map(|action| ScriptLine { at: start + FAULT_DELAY, action });
-    format_script(&setup.chain(faults).collect::<Vec<_>>())
+    let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
+    format!("# {} bytes\n{script}", script.len())
+}
+
+/// Whether a script is shorter than its first line says. A script that is cut between two words is still valid.
+pub fn is_truncated(script: &str) -> bool {
+    let declared = script.strip_prefix("# ").and_then(|rest| rest.split_once(" bytes\n"));
+    declared.is_some_and(|(len, rest)| len.parse().is_ok_and(|len: usize| rest.len() < len))
 }
 
 fn create_topic_action(topic: &Topic) -> Action {
@@ -76,10 +83,12 @@ mod tests {
         };
         let script_of = |world: &World| script(world, &Observer::for_existing_cluster(world).capture(world, true).1);
         let script = script_of(&start_world(text));
-        let lines: Vec<&str> = script.lines().map(|line| line.split(" rate").next().unwrap_or_default()).collect();
+        let lines: Vec<&str> =
+            script.lines().skip(1).map(|line| line.split(" rate").next().unwrap_or_default()).collect();
         assert!(lines[1].starts_with("@0s create-topic name=orders partitions=2 replication=1"), "{script}");
         assert_eq!(lines[2], "@0s add-producer name=shop topic=orders");
         assert_eq!(lines.last(), Some(&"@5s slow-disk node=1 latency=40ms"));
         assert_eq!(script_of(&start_world(&script)), script);
+        assert!(!is_truncated(&script) && is_truncated(&script[..script.len() - 2]));
     }
 }

@@ -31,7 +31,7 @@ fn is_invisible(ch: char) -> bool {
 }
 
 /// Joins the non-empty strings with commas.
-pub fn join_non_empty(parts: [&str; 2]) -> String {
+pub fn join_non_empty<const N: usize>(parts: [&str; N]) -> String {
     parts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
 }
 

@@ -71,7 +71,7 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
                 <small>{ "Records with the same key go to the same partition. With 0 they have no key." }</small>
             </label>
             { select_field("idempotence", "Idempotence", &idempotence, if spec.idempotence { ON } else { OFF }) }
-            <p class="small muted">{ "Idempotence prevents duplicates after a retry. It requires acks from all in-sync replicas." }</p>
+            <p class="small muted">{ "Idempotence prevents duplicates after a retry. It is always off unless all in-sync replicas acknowledge." }</p>
             <div class="pair">
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
                     <Input kind="number" name="batch" min="1" max="1048576" value={spec.batch_bytes.to_string()} />

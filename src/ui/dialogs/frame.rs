@@ -120,10 +120,10 @@ pub fn Frame(props: &FrameProps) -> Html {
                 if let Some(error) = error {
                     <p class="form-error" role="alert">{ error }</p>
                 } else if is_pending && pending.paused {
-                    <p class="small muted" role="status">{ "The cluster is paused. It will respond when you press Play." }</p>
+                    <p class="small muted" role="status">{ "The request is sent, but the cluster is paused. It will respond when you press Play." }</p>
                 }
                 <footer>
-                    <button type="button" class="button" onclick={close}>{ if props.action.is_some() { "Cancel" } else { "Close" } }</button>
+                    <button type="button" class="button" onclick={close}>{ if props.action.is_some() && !is_pending { "Cancel" } else { "Close" } }</button>
                     if is_pending && pending.paused {
                         <button type="button" class="button primary" onclick={ui.on_command(Action::Clock(ClockAction::Resume))}>{ "Play" }</button>
                     } else if let Some(action) = &props.action {

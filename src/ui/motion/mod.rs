@@ -118,7 +118,12 @@ impl Motion {
         let motion = self.clone();
         let on_resize = Closure::<dyn Fn()>::new(move || {
             motion.update_layout();
-            motion.redraw();
+            // The columns are rendered for the new width after this call, so measure them again in the next frame.
+            let next = motion.clone();
+            *motion.0.frame.borrow_mut() = Some(request_animation_frame(move |_| {
+                next.update_layout();
+                next.draw_frame();
+            }));
         });
         let motion = self.clone();
         let capture = EventListenerOptions::run_in_capture_phase();

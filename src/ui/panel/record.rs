@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{Details, RecordRef};
+use shore_view::message::{Details, Query, RecordRef};
 use shore_view::model::BatchState;
 use shore_view::records::format::{self, Format};
 use shore_view::records::{Content, Record};
@@ -11,7 +11,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::{Sheet, facts, history, placeholder};
-use crate::ui::context::use_ui;
+use crate::ui::context::{use_query, use_ui};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let (details, format) = (app.details.as_deref(), app.format);
@@ -26,10 +26,29 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
                         }
                     </>
                 },
-                other => placeholder(other),
+                other => html! {
+                    <>
+                        { placeholder(other) }
+                        <Retry query={Query::Record { topic: topic.clone(), partition, offset }}
+                            high_watermark={app.screen.partition(topic, partition).map(|partition| partition.high_watermark)} />
+                    </>
+                },
             } }
         </Sheet>
     }
+}
+
+#[derive(PartialEq, Properties)]
+struct RetryProps {
+    query: Query,
+    high_watermark: Option<i64>,
+}
+
+/// After a restart, a record becomes readable only when the leader has learned the high watermark again.
+#[component]
+fn Retry(props: &RetryProps) -> Html {
+    use_query(props.query.clone(), props.high_watermark);
+    Html::default()
 }
 
 #[derive(PartialEq, Properties)]

@@ -420,13 +420,17 @@ fn replicas(props: &ClusterProps, node: &Rc<Node>, layout: &TopicLayout<'_>, is_
 fn counts(node: &Node, layout: &TopicLayout<'_>) -> Html {
     let partitions = layout.topic.partitions.iter();
     let leads = partitions.clone().filter(|partition| partition.leader == node.id).count();
-    let hosted =
-        partitions.filter(|partition| partition.replicas.iter().any(|replica| replica.broker == node.id)).count();
+    let hosted = partitions.flat_map(|partition| &partition.replicas).filter(|replica| replica.broker == node.id);
+    let out_of_sync = hosted.clone().filter(|replica| !replica.is_in_sync).count();
     html! {
         <div key={&*layout.topic.name} class="replica counts" style={format!("grid-column:{}", layout.line)}>
             <code class="name">{ layout.topic.name.clone() }</code>
             <p>{ format!("leads {leads}") }</p>
-            <p>{ format!("follows {}", hosted - leads) }</p>
+            if out_of_sync > 0 {
+                <p class="failing">{ format!("{out_of_sync} out of sync") }</p>
+            } else {
+                <p>{ format!("follows {}", hosted.count() - leads) }</p>
+            }
         </div>
     }
 }

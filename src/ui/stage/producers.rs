@@ -74,6 +74,9 @@ fn fates(ui: &Ui, producer: &Producer) -> Html {
                     <span><b>{ number(counts.sent) }</b>{ " sent" }</span>
                 }
                 <span><b>{ number(count) }</b>{ label }</span>
+                if !outcomes.is_empty() && counts.pending >= MIN_SHOWN_PENDING {
+                    <span class="failing"><b>{ number(counts.pending) }</b>{ " waiting" }</span>
+                }
                 if !outcomes.is_empty() {
                     <span><b>{ number(counts.in_log) }</b>{ " in the leader's log" }</span>
                 }
@@ -111,6 +114,9 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
         </article>
     }
 }
+
+/// A healthy producer has a few records in flight too.
+const MIN_SHOWN_PENDING: i64 = 10;
 
 /// The rates that the buttons offer, in thousandths of a record per second.
 const RATES: [u32; 12] = [0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 500_000, 1_000_000];

@@ -84,6 +84,9 @@ impl Inner {
 
     fn add_broker(&mut self) -> Result<Option<ActionId>, String> {
         let brokers = self.timeline.world().snapshot().nodes.iter().filter(|node| node.is_broker).count();
+        if brokers as i32 >= start::MAX_BROKERS {
+            return Err(format!("a tab runs at most {} brokers; `shore serve` runs more", start::MAX_BROKERS));
+        }
         self.layout.brokers = brokers as i32 + 1;
         let Some(mut config) = start::configs(&self.layout, self.mirror.store()).pop() else { return Ok(None) };
         if let Some(first) = self.setup.as_ref().and_then(|setup| setup.nodes.first()) {

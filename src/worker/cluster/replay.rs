@@ -14,7 +14,7 @@ const SLICE_MICROS: u64 = 100_000;
 
 impl Cluster {
     pub async fn start_recorded(bytes: &[u8]) -> Result<Self, String> {
-        let recording = Recording::decode(bytes).map_err(|reason| format!("The link is invalid: {reason}."))?;
+        let recording = Recording::decode(bytes).map_err(|reason| format!("The link or file is invalid: {reason}."))?;
         let reason = match recording.version == VERSION {
             true => "This run was opened from a shared link. Your sandbox is unchanged.",
             false => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use shore_sim::World;
-use shore_sim::ledger::{Ledger, Preview, RecordId};
+use shore_sim::ledger::{Fate, Ledger, Preview, RecordId};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
 use super::setup::PARTITIONS;
@@ -31,7 +31,10 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
     // The ledger also counts duplicates that were deleted since.
     let duplicated = copies.values().filter(is_duplicated).count() as i64;
     if in_topics.duplicated < duplicated || (in_topics.removed == 0 && in_topics.duplicated > duplicated) {
-        return Err(format!("the ledger has {} duplicated records instead of {duplicated}", in_topics.duplicated));
+        let entries = copies.iter().filter_map(|(&id, count)| Some((ledger.records().get(id)?, count)));
+        let mut wrong = entries.filter(|(entry, count)| (entry.fate() == Fate::Duplicated) != is_duplicated(count));
+        let steps = wrong.find_map(|(entry, _)| Some(&entry.details.as_ref()?.steps));
+        return Err(format!("the ledger has {} duplicates instead of {duplicated}: {steps:?}", in_topics.duplicated));
     }
     match copies.keys().find(|&&id| ledger.records().get(id).is_some_and(|entry| entry.fate().is_lost())) {
         Some(id) => Err(format!("the ledger calls {id:?} lost, but a log has it")),
@@ -49,13 +52,14 @@ fn count_copies(
 ) -> Result<(), String> {
     let known = ledger.partition(topic, partition);
     let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(()) };
+    let start = known.map_or(0, |known| known.deleted_to).clamp(log.start_offset(), log.end_offset());
     let mut result = Ok(());
-    world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
+    world.read_batches(leader, log, start..log.end_offset(), |batch| {
         let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
         for record in records.iter().flat_map(|records| records.iter().flatten()) {
             let content = (record.key.map(Preview::new), record.value.map(Preview::new));
             match ledger.record_at(topic, partition, record.offset) {
-                _ if record.offset < log.start_offset() => {}
+                _ if record.offset < start => {}
                 Some((id, entry)) if entry.details.as_ref().is_none_or(|known| known.content == Some(content)) => {
                     *copies.entry(id).or_default() += 1;
                 }

@@ -95,7 +95,13 @@ impl Metrics {
     /// Adds the gauges to all seconds since the last sample: nothing has happened in between.
     pub(super) fn add_sample(&mut self, now: Instant, lags: &[Lag], under_replicated: &[(Rc<str>, u32)]) {
         let last = now.since(Instant::ZERO).as_secs();
-        for second in std::mem::replace(&mut self.next_sample, last + 1)..=last {
+        let first = std::mem::replace(&mut self.next_sample, last + 1);
+        // An ISR that is incomplete now has shrunk in the second of the previous sample, or earlier.
+        for (topic, count) in under_replicated.iter().filter(|(_, count)| *count > 0 && first > 0) {
+            let traffic = self.traffic_at(Instant::ZERO + Duration::from_secs(first - 1), topic);
+            traffic.under_replicated = traffic.under_replicated.max(*count);
+        }
+        for second in first..=last {
             for (topic, count) in under_replicated {
                 let mut sample = Traffic { under_replicated: *count, ..Traffic::default() };
                 for lag in lags.iter().filter(|lag| lag.topic == *topic) {

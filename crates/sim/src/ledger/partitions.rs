@@ -25,6 +25,9 @@ pub struct PartitionLedger {
     /// Where the log of the leader ended when it became the leader.
     epoch_start: i64,
     pub start_offset: i64,
+    /// The highest start offset that any leader has had. Each replica applies retention by itself, so a later leader
+    /// may still have records before it. The ledger keeps them as deleted.
+    pub deleted_to: i64,
     pub high_watermark: i64,
     /// The offsets without a record: transaction markers, and what compaction has removed.
     pub gaps: OffsetSet,
@@ -165,17 +168,18 @@ impl Ledger {
         base_offset: i64,
         ids: &[RecordId],
     ) {
-        // A broker that crashed in the same step has not stored the batch.
-        let Some((_, log)) = replica(world, broker, name) else { return };
-        let (Some(leader_epoch), Some(topic)) = (log.epoch_at(base_offset), self.topics.get_mut(name.0)) else {
-            return;
-        };
+        self.roll_back(now, broker, name, base_offset);
+        let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
+        // A leader that crashed in the same step may have stored the batch. The next election shows whether it has.
+        let log = replica(world, broker, name).map(|(_, log)| log);
+        let known_epoch = (partition.leader == broker).then_some(partition.leader_epoch);
+        let Some(leader_epoch) = log.map_or(known_epoch, |log| log.epoch_at(base_offset)) else { return };
         self.metrics.traffic_at(now, name.0).written += ids.len() as u64;
         // A deposed leader appends until it learns of its successor.
         let is_orphan = leader_epoch < partition.leader_epoch;
         let (leader, leader_end) = (partition.leader, partition.epoch_start);
-        let header = log.batches(base_offset, base_offset + 1, 1).pop();
+        let header = log.and_then(|log| log.batches(base_offset, base_offset + 1, 1).pop());
         if let Some(header) = header.filter(|header| header.is_transactional() && !is_orphan) {
             partition.transactions.entry(header.producer_id).or_default().insert(base_offset..header.last_offset + 1);
         }
@@ -203,6 +207,7 @@ impl Ledger {
     }
 
     pub(super) fn enter_marker(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, offset: i64) {
+        self.roll_back(now, node, name, offset);
         let Some(partition) = self.partition_mut(name).filter(|partition| partition.leader == node) else { return };
         let bytes = world.node(node).and_then(|node| node.batch_at(partition.topic_id, name.1, offset));
         let Some(batch) = bytes.as_deref().and_then(|bytes| BatchView::parse(bytes).ok()) else { return };
@@ -248,14 +253,30 @@ impl Ledger {
 
     /// After a failed write, a leader removes the records that are not on its disk.
     pub(super) fn enter_failed_write(&mut self, world: &World, now: Instant, broker: NodeId) {
-        let mut removed = Vec::new();
-        for (&index, partition) in self.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
-            if let Some((_, log)) = partition.leader_log(world, index).filter(|(leader, _)| *leader == broker) {
-                removed.append(&mut partition.appends.remove_range(log.end_offset()..i64::MAX));
-                partition.gaps.remove(log.end_offset()..i64::MAX);
-                partition.transactions.values_mut().for_each(|open| open.remove(log.end_offset()..i64::MAX));
+        let mut ends = Vec::new();
+        for (topic, ledger) in &self.topics {
+            for (&index, partition) in ledger.partitions.iter().filter(|(_, partition)| partition.leader == broker) {
+                ends.extend(
+                    partition.leader_log(world, index).map(|(_, log)| (topic.clone(), index, log.end_offset())),
+                );
             }
         }
+        for (topic, index, end) in ends {
+            self.roll_back(now, broker, (&topic, index), end);
+        }
+    }
+
+    /// Removes the records of a leader from an offset on. Appends call this too, because they can follow a failed write
+    /// in the same step, and the log's end then includes them.
+    fn roll_back(&mut self, now: Instant, broker: NodeId, name: PartitionName, from: i64) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        if partition.leader != broker {
+            let is_kept = |(offset, append): &(i64, Append)| append.broker != broker || *offset < from;
+            return Rc::make_mut(&mut partition.orphans).retain(is_kept);
+        }
+        let removed = partition.appends.remove_range(from..i64::MAX);
+        partition.gaps.remove(from..i64::MAX);
+        partition.transactions.values_mut().for_each(|open| open.remove(from..i64::MAX));
         for (_, append) in removed {
             self.update_and_track_loss(now, append.record, |entry| {
                 entry.remove_copy();
@@ -267,6 +288,7 @@ impl Ledger {
     pub(super) fn enter_log_start(&mut self, now: Instant, name: PartitionName, start: i64) {
         let Some(partition) = self.partition_mut(name) else { return };
         partition.start_offset = start;
+        partition.deleted_to = partition.deleted_to.max(start);
         partition.gaps.remove(0..start);
         let deleted = partition.appends.remove_range(0..start);
         self.forget_handled(name, 0..start);
@@ -396,6 +418,7 @@ impl PartitionLedger {
             leader_epoch: -1,
             epoch_start: 0,
             start_offset: 0,
+            deleted_to: 0,
             high_watermark: 0,
             gaps: OffsetSet::default(),
             appends: SharedMap::default(),
