@@ -162,7 +162,10 @@ impl RecordChecker {
         let changes = topics.changes(topic);
         let is_non_retriable =
             changes.deleted || changes.has_size_limit || NON_RETRIABLE.iter().any(|pattern| error.contains(pattern));
-        (!is_non_retriable).then(|| {
+        // Like Java's producer, ours retries a rejected sequence number until its timeout if a later batch was acknowledged.
+        let is_stuck =
+            error.contains("delivery.timeout.ms") && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
+        (!is_non_retriable && !is_stuck).then(|| {
             let details = format!("{} gave up on records for {topic}: {error}", self.name(actor));
             ("producers give up only if they must", details)
         })
