@@ -134,7 +134,10 @@ impl TransactionLogChecker {
             broken.extend(check_producer_epochs(log, batches));
             let Some(aborted) = aborted_transactions(batches) else { continue };
             broken.extend(
-                self.fetches.iter().filter(|fetch| fetch.log == *log).filter_map(|fetch| fetch.check(&aborted)),
+                self.fetches
+                    .iter()
+                    .filter(|fetch| fetch.log == *log)
+                    .filter_map(|fetch| fetch.check(&aborted, batches)),
             );
         }
         broken
@@ -143,13 +146,21 @@ impl TransactionLogChecker {
 
 impl CommittedFetch {
     /// Rule 44. The response may list later transactions too: the broker chooses the list before it truncates the
-    /// records to the size limit.
-    fn check(&self, aborted: &[AbortedTransaction]) -> Option<BrokenRule> {
+    /// records to the size limit. It may lack one without records in the response: a replica that began at the leader's
+    /// log start offset has never seen the records before it.
+    fn check(&self, aborted: &[AbortedTransaction], batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
         let relevant = aborted.iter().filter(|aborted| aborted.marker_offset >= self.first_offset);
-        let relevant: Vec<(i64, i64)> = relevant.map(|aborted| (aborted.producer_id, aborted.first_offset)).collect();
-        let missing = relevant.iter().find(|(producer_id, first_offset)| {
-            *first_offset <= self.last_offset && !self.aborted.contains(&(*producer_id, *first_offset))
-        });
+        let has_records = |aborted: &&AbortedTransaction| {
+            let mut fetched = batches.range(aborted.first_offset..aborted.marker_offset);
+            fetched.any(|(&base_offset, batch)| {
+                batch.producer_id == aborted.producer_id
+                    && base_offset <= self.last_offset
+                    && batch.last_offset >= self.first_offset
+            })
+        };
+        let as_listed = |aborted: &AbortedTransaction| (aborted.producer_id, aborted.first_offset);
+        let missing = relevant.clone().filter(has_records).map(as_listed).find(|entry| !self.aborted.contains(entry));
+        let relevant: Vec<(i64, i64)> = relevant.map(as_listed).collect();
         let unexpected = self.aborted.iter().find(|listed| !relevant.contains(listed));
         (missing.is_some() || unexpected.is_some()).then(|| {
             let (first, last, partition) = (self.first_offset, self.last_offset, self.log.1);
