@@ -17,7 +17,7 @@ use shore_wire::batch;
 /// The maximum number of points in a chart.
 const CHART_POINTS: u64 = 400;
 
-/// What a query can read.
+/// The state that queries read.
 pub struct Sources<'a> {
     /// The world at the point in time that is shown.
     pub world: &'a World,

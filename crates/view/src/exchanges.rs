@@ -27,7 +27,7 @@ pub struct Exchanges {
     /// The number of requests that each broker has received from clients.
     requests: BTreeMap<NodeId, u64>,
     of_clients: Queue,
-    /// Nodes send many more requests than clients, so these have a queue of their own.
+    /// A separate queue, because the many requests between nodes would evict those of clients.
     of_nodes: Queue,
     last_id: u64,
     /// Newer request versions contain only topic ids. Clients learn these ids from responses, and so does this map.

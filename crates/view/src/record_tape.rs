@@ -29,7 +29,7 @@ pub struct RecordTape {
     pub cells: Vec<Cell>,
     /// The base offset of each segment.
     pub segments: Vec<i64>,
-    /// What compaction has left of the cleaned offsets, as half-open ranges. Close ranges are merged.
+    /// The half-open offset ranges that compaction has retained. Nearby ranges are merged.
     pub kept: Vec<(i64, i64)>,
     /// The number of records in these ranges.
     pub kept_records: i64,

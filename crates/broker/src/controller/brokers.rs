@@ -352,7 +352,7 @@ impl Controller {
         change.record(&is_live, &|id| self.image.directory_of(id)).map(MetadataRecord::PartitionChange)
     }
 
-    /// What a broker has reported about its replica of a leaderless partition.
+    /// Returns a broker's report on its replica of a leaderless partition.
     fn report_of(&self, broker: i32, partition: &PartitionRecord) -> Report {
         let session =
             self.sessions.get(&broker).filter(|session| self.now < session.last_contact + self.session_timeout);

@@ -1,5 +1,5 @@
-//! Draws the faults of a cluster run as a swarm: each seed enables a random subset of the fault kinds, each with an
-//! intensity of its own. This finds bugs that need many faults of a few kinds, which other faults would hide.
+//! Draws the faults of a cluster run as a swarm: each seed enables a random subset of the fault kinds, each with its
+//! own intensity. This finds bugs that need many faults of a few kinds, which other faults would hide.
 //!
 //! Independent faults rarely meet, so about half of them begin during an earlier one, often on the same node.
 

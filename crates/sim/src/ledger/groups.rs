@@ -1,4 +1,4 @@
-//! What consumer groups have handled, and their lag.
+//! Tracks the records that each consumer group has handled, and its lag.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -32,7 +32,7 @@ struct Progress {
     interrupted: OffsetSet,
 }
 
-/// What a member of a group is working on.
+/// The progress of one consumer in a group.
 #[derive(Clone)]
 pub(super) struct Consumption {
     group: Rc<str>,

@@ -21,7 +21,7 @@ pub struct Metrics {
 
 type Bucket = Vec<(Rc<str>, Traffic)>;
 
-/// What happened in some time to some topics.
+/// The metrics of one or more topics over a time interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     /// Records that leaders have appended.
@@ -48,7 +48,7 @@ pub struct Histogram {
 const SIGNIFICANT_BITS: u32 = 6;
 
 impl Metrics {
-    /// The shortest time that has figures of its own.
+    /// The length of one bucket.
     pub fn resolution_seconds(&self) -> u64 {
         1 << self.doublings
     }

@@ -21,7 +21,7 @@ use super::{Details, Ledger, PartitionName, Preview, RecordId, Step};
 use crate::actor::ActorId;
 use crate::world::World;
 
-/// What a producer is working on.
+/// A producer's unfinished sends.
 #[derive(Clone, Default)]
 pub(super) struct Sends {
     /// The records without a result, by the producer's number for them.

@@ -30,7 +30,7 @@ pub struct Records {
     entries: SharedMap<RecordEntry>,
     streams: Vec<Stream>,
     next_id: i64,
-    /// Of the records before this id, only those in `unusual` are left.
+    /// Records with a lower id were dropped, unless they are in `unusual`.
     first_tracked: i64,
     /// The old records that keep their details, oldest first.
     unusual: Rc<VecDeque<RecordId>>,

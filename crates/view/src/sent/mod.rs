@@ -37,7 +37,7 @@ pub enum FateFilter {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SentPage {
-    /// Of the query's topic, regardless of its filters.
+    /// The counts for the query's topic. The query's filters do not apply to them.
     pub counts: Counts,
     /// Newest first.
     pub rows: Vec<Rc<SentRecord>>,
