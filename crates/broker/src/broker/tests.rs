@@ -101,9 +101,8 @@ fn the_next_verification_is_sent_after_a_lost_one() {
     assert_eq!(transaction(&next_request(&mut broker).expect("a request")), "second");
 }
 
-#[test]
-fn lost_markers_are_resent() {
-    let mut broker = broker(&["t"]);
+/// Makes the broker the coordinator of a transaction that waits for its marker in topic `t`.
+fn load_prepared_transaction(broker: &mut Broker, coordinator_epoch: i32) {
     let prepared = TransactionRecord::Transaction {
         transactional_id: "id".into(),
         value: Some(TransactionValue {
@@ -122,10 +121,30 @@ fn lost_markers_are_resent() {
     };
     let (key, value) = prepared.encode().expect("encodes");
     broker.transactions.set_partitions(1);
-    broker.transactions.begin_load(0, 0);
+    broker.transactions.begin_load(0, coordinator_epoch);
     broker.transactions.apply(0, &key, value.as_deref()).expect("a readable record");
     broker.transactions.finish_load(broker.now, broker.wall, 0);
     broker.drain_transactions();
+}
+
+#[test]
+fn markers_of_an_earlier_coordinator_epoch_are_not_sent() {
+    let mut broker = broker(&["t"]);
+    for coordinator_epoch in [4, 6, 8] {
+        load_prepared_transaction(&mut broker, coordinator_epoch);
+    }
+    for expected in [4, 8] {
+        let request = next_request(&mut broker).expect("markers");
+        let markers = decode::<WriteTxnMarkersRequest>(&request).markers;
+        assert_eq!(markers.iter().map(|marker| marker.coordinator_epoch).collect::<Vec<_>>(), [expected]);
+        broker.handle_completion(Completion { request, response: None });
+    }
+}
+
+#[test]
+fn lost_markers_are_resent() {
+    let mut broker = broker(&["t"]);
+    load_prepared_transaction(&mut broker, 0);
     for _ in 0..3 {
         let request = next_request(&mut broker).expect("markers");
         assert_eq!(decode::<WriteTxnMarkersRequest>(&request).markers[0].topics[0].name.as_str(), "t");

@@ -104,7 +104,13 @@ impl Broker {
     }
 
     fn send_markers_to(&mut self, leader: i32) {
-        let Some(markers) = self.markers.start(leader) else { return };
+        let Some(mut markers) = self.markers.start(leader) else { return };
+        // A response has one result for each producer and partition. If a request also had markers of an earlier
+        // coordinator epoch, their TRANSACTION_COORDINATOR_FENCED would cancel the current ones.
+        markers.retain(|markers| self.transactions.is_current(markers));
+        if markers.is_empty() {
+            return self.markers.finish(leader);
+        }
         let mut request = WriteTxnMarkersRequest::default();
         request.markers = markers.iter().map(to_wire).collect();
         let to = (Destination::Node(leader), Lane::Markers);

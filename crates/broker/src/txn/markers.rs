@@ -23,11 +23,17 @@ impl TxnCoordinator {
         results: impl IntoIterator<Item = (Arc<str>, i32, ErrorCode)>,
     ) {
         self.set_time(now, wall);
-        let Some(shard) = self.shards.get_mut(&markers.partition) else { return };
-        // Ignore markers that this broker sent in an earlier leader epoch.
-        if shard.epoch == markers.coordinator_epoch && !shard.loading {
+        if self.is_current(markers)
+            && let Some(shard) = self.shards.get_mut(&markers.partition)
+        {
             Arc::make_mut(shard).handle_marker_results(&mut self.fx, markers, results);
         }
+    }
+
+    /// Whether this broker is still the coordinator, in the leader epoch in which it made the markers.
+    pub fn is_current(&self, markers: &Markers) -> bool {
+        let shard = self.shards.get(&markers.partition);
+        shard.is_some_and(|shard| shard.epoch == markers.coordinator_epoch && !shard.loading)
     }
 }
 

@@ -219,7 +219,7 @@ impl Checker {
                 self.report(at, broken);
             }
             NodeEvent::RequestReceived { conn, correlation_id, .. } => {
-                self.wire.on_request_started(*conn, *correlation_id, cause);
+                self.wire.on_request_started(node, self.node_time(node, at), (*conn, *correlation_id), cause);
             }
             NodeEvent::Appended { topic, partition, last_offset, .. } => {
                 self.wire.on_append(node, (topic.to_string(), *partition), last_offset + 1, cause);

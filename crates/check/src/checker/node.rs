@@ -95,8 +95,8 @@ fn check_offsets(topic: &str, partition: i32, log: &LogView, is_leader: bool) ->
 /// Rule 43: the last stable offset is where the first transaction starts that has no committed marker. Without one it
 /// is the high watermark.
 fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Option<BrokenRule> {
-    let (expected, is_exact) = match first_open_transaction(log) {
-        Some(start) => (start.map_or(log.high_watermark, |start| start.min(log.high_watermark)), true),
+    let (expected, is_exact) = match stable_offset_of_batches(log, log.high_watermark) {
+        Some(expected) => (expected, true),
         // Without all batches, the check relies on the log's producer state. A transaction whose marker is not
         // committed yet is missing there.
         None => {
@@ -106,6 +106,10 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
         }
     };
     let is_valid = if is_exact { log.last_stable_offset == expected } else { log.last_stable_offset <= expected };
+    // A producer snapshot, which a new segment gets, does not say that a marker was not committed yet. A log that was
+    // opened from it treats the transaction as stable, as in Apache Kafka. Its outcome cannot change any more.
+    let mut snapshots = log.segments.iter().map(|segment| segment.base_offset).filter(|at| *at > log.high_watermark);
+    let is_valid = is_valid || snapshots.any(|at| stable_offset_of_batches(log, at) == Some(log.last_stable_offset));
     (!is_valid).then(|| {
         let details = format!(
             "the last stable offset of {topic}-{partition} is {} instead of {expected}",
@@ -115,9 +119,9 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
     })
 }
 
-/// Finds the first transaction without a committed marker in the batches themselves. The outer `None` means that the
-/// view does not have all batches of the log.
-fn first_open_transaction(log: &LogView) -> Option<Option<i64>> {
+/// Calculates the last stable offset from the batches, with the markers before `markers_end`. `None` means that the view
+/// does not have all batches of the log.
+fn stable_offset_of_batches(log: &LogView, markers_end: i64) -> Option<i64> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
     let has_gap = log.batches.windows(2).any(|pair| pair[0].last_offset + 1 < pair[1].base_offset)
         || log.batches.last().is_some_and(|last| last.last_offset + 1 < log.end_offset);
@@ -128,11 +132,11 @@ fn first_open_transaction(log: &LogView) -> Option<Option<i64>> {
     for batch in log.batches.iter().filter(|batch| batch.is_transactional()) {
         if !batch.is_control() {
             open.entry(batch.producer_id).or_insert(batch.base_offset);
-        } else if batch.last_offset < log.high_watermark {
+        } else if batch.last_offset < markers_end {
             open.remove(&batch.producer_id);
         }
     }
-    Some(open.into_values().min())
+    open.into_values().chain([log.high_watermark]).min()
 }
 
 /// Rule 17: leader epochs and their start offsets rise, none is newer than the leader's, and each batch has the epoch

@@ -9,3 +9,12 @@ fn clusters_lose_no_record() {
         assert!(report.problem.is_none(), "{report}\n{}", report.log.join("\n"));
     }
 }
+
+/// These seeds found bugs in the ledger and in rules 34 and 43. A change of the engine can make them miss their case.
+#[test]
+fn seeds_that_once_failed_pass() {
+    for seed in [802_754, 805_583, 807_314, 808_874] {
+        let report = run_cluster(seed);
+        assert!(report.problem.is_none(), "{report}");
+    }
+}

@@ -322,6 +322,10 @@ impl Recovery {
         log.ops.push(StoreOp::Append { file: first.log.clone(), position: 0, bytes: Bytes::new() });
         log.segments.push(Arc::new(first));
         log.flushed_entries = None;
+        // The log never had the records before its new start, so it cannot say which epoch they belong to.
+        if log.epochs.truncate_from_end(i64::MIN) {
+            log.write_epochs();
+        }
         self.clear_producers();
     }
 

@@ -173,6 +173,7 @@ fn a_log_can_be_truncated_at_any_offset() {
             let (reopened, _) = recover_range(written.store.clone(), small_segments(), offsets);
             assert_eq!((reopened.log.start_offset(), reopened.log.end_offset()), (expected, expected));
             assert_eq!(reopened.reopen().0.log.end_offset(), expected);
+            assert_eq!((reopened.log.latest_epoch(), reopened.reopen().0.log.latest_epoch()), (None, None));
         }
     }
 }

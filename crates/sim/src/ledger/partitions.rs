@@ -112,6 +112,8 @@ impl Ledger {
         partition.leader = node;
         partition.leader_epoch = epoch;
         partition.epoch_start = log.end_offset();
+        // If all replicas have lost their records, the new leader uses the offsets again.
+        partition.deleted_to = partition.deleted_to.min(log.end_offset());
         // A new leader learns the high watermark again from its followers.
         partition.high_watermark = partition.high_watermark.min(log.end_offset()).max(log.high_watermark());
         let may_have_gaps = is_new || partition.gaps.count() > 0 || log.config().cleanup_policy.compact;
@@ -256,9 +258,13 @@ impl Ledger {
         let mut ends = Vec::new();
         for (topic, ledger) in &self.topics {
             for (&index, partition) in ledger.partitions.iter().filter(|(_, partition)| partition.leader == broker) {
-                ends.extend(
-                    partition.leader_log(world, index).map(|(_, log)| (topic.clone(), index, log.end_offset())),
-                );
+                // The last leader may have lost its disk since, while the partition has no leader.
+                let record = world.node(broker).and_then(|node| node.partition(topic, index));
+                if record.is_some_and(|record| record.leader_epoch == partition.leader_epoch)
+                    && let Some((_, log)) = partition.leader_log(world, index)
+                {
+                    ends.push((topic.clone(), index, log.end_offset()));
+                }
             }
         }
         for (topic, index, end) in ends {
@@ -272,7 +278,11 @@ impl Ledger {
         let Some(partition) = self.partition_mut(name) else { return };
         if partition.leader != broker {
             let is_kept = |(offset, append): &(i64, Append)| append.broker != broker || *offset < from;
-            return Rc::make_mut(&mut partition.orphans).retain(is_kept);
+            // The orphans are shared with the clones of the world, so they are copied only if they change.
+            if !partition.orphans.iter().all(is_kept) {
+                Rc::make_mut(&mut partition.orphans).retain(is_kept);
+            }
+            return;
         }
         let removed = partition.appends.remove_range(from..i64::MAX);
         partition.gaps.remove(from..i64::MAX);

@@ -258,8 +258,14 @@ impl WireChecker {
     }
 
     /// Called when the node starts to handle a request. Appends with the same `cause` belong to this request.
-    pub fn on_request_started(&mut self, conn: ConnId, correlation_id: i32, cause: Option<EventId>) {
-        self.current_request = Some((conn, correlation_id, cause));
+    pub fn on_request_started(&mut self, node: NodeId, at: Instant, request: (ConnId, i32), cause: Option<EventId>) {
+        self.current_request = Some((request.0, request.1, cause));
+        // A heartbeat may have waited behind an earlier request of its connection. It extends the session only now.
+        if let Some(RequestDetails::Heartbeat { group, member, .. }) = self.pending.get(&request).map(|it| &it.details)
+            && let Some(broker) = self.brokers.get_mut(&node)
+        {
+            broker.groups.on_request(at, group, member);
+        }
     }
 
     pub fn on_append(&mut self, node: NodeId, topic_partition: TopicAndPartition, end: i64, cause: Option<EventId>) {
