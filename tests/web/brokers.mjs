@@ -123,6 +123,9 @@ export const brokers = {
     await page.reload();
     await page.getByText('3 of 3 running').waitFor();
     await page.getByRole('button', { name: 'Controllers 3 of 3 up' }).waitFor();
+    for (const id of [1, 2, 3]) {
+      await page.getByRole('group', { name: new RegExp(`^orders-\\d on broker ${id}: Leader`) }).waitFor({ timeout: 4_000 });
+    }
     // The high watermark returns once the followers have fetched.
     await waitForNewRecords(page, before);
     await topic(page, 'orders').getByText(/in sync/).first().waitFor({ state: 'detached' });

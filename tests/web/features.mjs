@@ -20,7 +20,7 @@ export const features = {
     await dialog(page).getByRole('button', { name: 'Add a config' }).click();
     await dialog(page).getByLabel('Config', { exact: true }).selectOption('retention.ms');
     assert.equal(await dialog(page).getByLabel('retention.ms', { exact: true }).inputValue(), '604800000', 'Kafka\u2019s default');
-    await fill(page, { Name: 'pay ments', Partitions: '2', 'retention.ms': 'soon' }, 'Create');
+    await fill(page, { Name: '..', Partitions: '2', 'retention.ms': 'soon' }, 'Create');
     await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION/);
     await fill(page, { Name: 'payments' }, 'Create');
     await waitForDialogError(page, 'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG');

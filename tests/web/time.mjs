@@ -49,6 +49,8 @@ export const time = {
     await page.getByRole('button', { name: 'Run until' }).click();
     await fill(page, { Condition: 'edn(orders-0) >= 300' }, 'Run');
     await waitForDialogError(page, /edn/);
+    await fill(page, { Condition: 'end(odrers-0) >= 300' }, 'Run');
+    await waitForDialogError(page, 'there is no topic "odrers-0"; the cluster has orders');
     await fill(page, { Condition: 'end(orders-0) >= 300' }, 'Run');
     await waitForDialogClose(page);
     await page.getByRole('status').getByText('Paused').waitFor({ timeout: 60_000 });

@@ -74,8 +74,10 @@ impl Play {
 impl Progress {
     /// Creates a single step that waits for goals such as `lag(billing) >= 10`, from now on. The world must keep a ledger.
     pub fn until(goals: &str, world: &World) -> Result<Self, String> {
-        let goals = parse_goals(goals).map_err(|(_, message)| message)?;
+        let goals =
+            parse_goals(goals).map_err(|(_, message)| format!("{message}. For example: lag(billing) >= 100"))?;
         let (facts, next_check) = (Facts::default(), world.now());
+        goals.iter().try_for_each(|goal| goal.check_names(&ClusterState::new(world, &facts)))?;
         let mut progress = Self { facts, steps: vec![goals], step: 0, goals: Vec::new(), next_check };
         progress.check(world);
         Ok(progress)

@@ -27,7 +27,7 @@ impl Detail {
     fn required_width(self, partitions: usize) -> f64 {
         let per_partition = match self {
             Self::Counts => return COUNTS_WIDTH,
-            Self::Marks => 14.0,
+            Self::Marks => return (14.0 * partitions as f64).max(NAME_WIDTH),
             Self::Batches => 50.0,
             Self::Full => 130.0,
         };
@@ -36,6 +36,8 @@ impl Detail {
 }
 
 const MAX_DETAILED_PARTITIONS: usize = 12;
+/// The room for the name of a topic with few partitions.
+const NAME_WIDTH: f64 = 72.0;
 const COUNTS_WIDTH: f64 = 92.0;
 /// The maximum width of a column, in pixels.
 const MAX_WIDTH: f64 = 460.0;
@@ -60,7 +62,7 @@ pub fn lay_out(partitions: &[usize], selected: Option<usize>, width: f64, has_ma
     let mut used: f64 = partitions.iter().zip(&details).map(|(&count, detail)| detail.required_width(count)).sum();
     // Marks for a topic with very many partitions would leave little room for the others.
     let is_too_wide = |topic: usize, detail: Detail| {
-        let is_too_wide = detail == Detail::Marks && detail.required_width(partitions[topic]) > width / 2.0;
+        let is_too_wide = detail == Detail::Marks && detail.required_width(partitions[topic]) > width * 0.7;
         Some(topic) != selected && (is_too_wide || (is_big && detail > Detail::Marks))
     };
     let mut grow = |topics: &[usize], detail: Detail| {

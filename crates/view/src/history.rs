@@ -33,6 +33,11 @@ impl History {
         end.max(self.begin_micros + 1)
     }
 
+    /// The time of the last mark within `reach` of a time, so that all events there have happened. Otherwise that time.
+    pub fn snap_to_mark(&self, micros: u64, reach: u64) -> u64 {
+        self.marks.iter().map(|mark| mark.at_micros).rfind(|at| at.abs_diff(micros) <= reach).unwrap_or(micros)
+    }
+
     /// The parent of the shown branch, and the time of the fork.
     pub fn parent_branch(&self) -> Option<(&Branch, u64)> {
         let find = |number| self.branches.iter().find(|branch| branch.number == number);

@@ -84,13 +84,13 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
         chart("Throughput", "Records per second", Unit::Count, throughput),
         chart(
             "Produce latency",
-            "From send to acknowledgement",
+            "From send to acknowledgement, log scale",
             Unit::Millis,
             percentiles("produce_latency", |point| &point.produce_latency),
         ),
         chart(
             "End-to-end latency",
-            "From send to consumer",
+            "From send to consumer, log scale",
             Unit::Millis,
             percentiles("end_to_end_latency", |point| &point.end_to_end_latency),
         ),
@@ -134,11 +134,16 @@ impl Charts {
     }
 }
 
+impl Series {
+    pub fn peak(&self) -> Option<f32> {
+        self.points.iter().flatten().copied().reduce(f32::max)
+    }
+}
+
 impl Chart {
     /// The values at the bottom and at the top of the axis: round numbers, or powers of ten for a logarithmic axis.
     pub fn axis(&self) -> (f32, f32) {
-        let values = || self.series.iter().flat_map(|series| &series.points).flatten().copied();
-        let max = values().fold(1.0, f32::max);
+        let max = self.series.iter().filter_map(Series::peak).fold(1.0, f32::max);
         let magnitude = 10_f32.powf(max.log10().floor());
         match self.unit {
             Unit::Count => (

@@ -328,6 +328,22 @@ pub struct Member {
     pub assignment: Vec<Assigned>,
     /// The offsets and contents of the records that the member has received last, oldest first.
     pub last_handled: Vec<(i64, Option<RecordText>)>,
+    /// Set if the member's process is gone, and the coordinator has not noticed yet.
+    pub silence: Option<Silence>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Silence {
+    /// The time since the crash. `None` if the process ended with a reload of the page.
+    pub seconds: Option<u64>,
+    pub session_timeout_seconds: u64,
+}
+
+impl Silence {
+    pub fn text(self) -> String {
+        let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Crashed {seconds} s ago"));
+        format!("{cause}. Stays a member until its session timeout of {} s", self.session_timeout_seconds)
+    }
 }
 
 impl Member {

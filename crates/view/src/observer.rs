@@ -10,7 +10,7 @@ use shore_sim::ledger::Ledger;
 use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};
 
-use crate::event::{EventEntry, EventLog, Kind, changes, describe, describe_action, describe_loss};
+use crate::event::{EventEntry, EventLog, Kind, Subject, changes, describe, describe_action, describe_loss};
 use crate::exchanges::Exchanges;
 use crate::model::Screen;
 use crate::nodes::Nodes;
@@ -89,6 +89,16 @@ impl Observer {
             let node = Rc::make_mut(node);
             (node.connections, node.requests) = self.exchanges.client_load(id);
             node.down_since_micros = self.down_since.get(&id).map(|at| at.as_micros());
+        }
+        for group in screen.groups.iter_mut().filter(|group| group.members.iter().any(|it| it.silence.is_some())) {
+            for member in Rc::make_mut(group).members.iter_mut().map(Rc::make_mut) {
+                let is_crash = |event: &&Rc<EventEntry>| {
+                    event.kind == Kind::ClientCrashed && event.subject == Subject::Client(member.client_id.clone())
+                };
+                if let (Some(crash), Some(silence)) = (self.events.iter().rfind(is_crash), &mut member.silence) {
+                    silence.seconds = Some((world.now().as_micros() - crash.at_micros) / 1_000_000);
+                }
+            }
         }
         (nodes, screen)
     }

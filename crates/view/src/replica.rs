@@ -1,5 +1,7 @@
 //! The status of replicas and partitions on the stage, with their labels. A healthy partition has no label.
 
+use std::rc::Rc;
+
 use crate::model::{Node, NodeState, Partition, Replica, Topic};
 use crate::text::{count, format_number};
 
@@ -59,7 +61,7 @@ pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micro
         _ if partition.leader < 0 && behind == 0 => (ReplicaStatus::Leaderless, "cannot lead".into()),
         _ if partition.leader < 0 => (ReplicaStatus::Leaderless, format!("cannot lead, {}", describe_lag(""))),
         _ if !replica.is_in_sync => (ReplicaStatus::OutOfSync, describe_lag("rejoins the ISR")),
-        _ if replica.is_lagging && behind > 0 => (ReplicaStatus::Follower, format!("in sync, {}", describe_lag(""))),
+        _ if replica.is_lagging && behind > 0 => (ReplicaStatus::Follower, format!("{}, in sync", describe_lag(""))),
         _ => (ReplicaStatus::Follower, "in sync".into()),
     }
 }
@@ -97,6 +99,29 @@ pub fn health(topic: &Topic, partition: &Partition) -> (Health, String) {
     }
 }
 
+/// Summarizes the unhealthy partitions of some topics: `2 without a leader, 3 under-replicated`. Empty if there are none.
+pub fn health_summary<'a>(topics: impl IntoIterator<Item = &'a Rc<Topic>>) -> (Health, String) {
+    let (mut leaderless, mut below_minimum, mut under_replicated) = (0, 0, 0);
+    for topic in topics {
+        for partition in &topic.partitions {
+            match health(topic, partition).0 {
+                Health::Failing if partition.leader < 0 => leaderless += 1,
+                Health::Failing => below_minimum += 1,
+                Health::UnderReplicated => under_replicated += 1,
+                Health::Good => {}
+            }
+        }
+    }
+    let all = [
+        (leaderless, "without a leader", Health::Failing),
+        (below_minimum, "below min.insync.replicas", Health::Failing),
+        (under_replicated, "under-replicated", Health::UnderReplicated),
+    ];
+    let present = all.iter().filter(|(count, ..)| *count > 0);
+    let texts: Vec<_> = present.clone().map(|(count, label, _)| format!("{count} {label}")).collect();
+    (present.map(|(.., health)| *health).next().unwrap_or(Health::Good), texts.join(", "))
+}
+
 /// Returns the replication settings for a topic's header. `None` if each partition has only one replica.
 pub fn replication(topic: &Topic) -> Option<String> {
     let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
@@ -125,7 +150,7 @@ mod tests {
             (1, replica(1, 1_242, true), running(1), ReplicaStatus::Leader, "Leader"),
             (1, replica(1, 1_242, true), down(1), ReplicaStatus::Silent, "Leader, silent for 4 s"),
             (1, replica(2, 1_242, true), running(2), ReplicaStatus::Follower, "in sync"),
-            (1, replica(2, 1_240, true), running(2), ReplicaStatus::Follower, "in sync, 2 behind"),
+            (1, replica(2, 1_240, true), running(2), ReplicaStatus::Follower, "2 behind, in sync"),
             (1, replica(2, 38, false), running(2), ReplicaStatus::OutOfSync, "1,204 behind"),
             (1, replica(2, 1_242, false), running(2), ReplicaStatus::OutOfSync, "rejoins the ISR"),
             (1, diverged(2, 1_244, 1_242), running(2), ReplicaStatus::Diverged, "2 to truncate"),

@@ -329,6 +329,9 @@ fn member(view: &MemberView, group: &GroupView, snapshot: &Snapshot) -> Member {
     member.instance = view.instance.as_deref().map(Into::into);
     if member.actor.is_none() {
         member.client_id = view.client_id.as_ref().into();
+        // All clients of the page are actors.
+        member.silence =
+            Some(Silence { seconds: None, session_timeout_seconds: view.session_timeout_ms as u64 / 1_000 });
         member.state = match (view.awaits_join, view.awaits_sync) {
             (true, _) => "joining".into(),
             (_, true) => "syncing".into(),

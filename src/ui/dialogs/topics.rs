@@ -66,7 +66,8 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
         <Frame title="New topic" action="Create" wide=true {onsubmit}>
             <div class="name-and-numbers">
                 <label class="field"><span>{ "Name" }</span>
-                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments" />
+                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments"
+                        maxlength="249" pattern=r"\s*[A-Za-z0-9._\-]+\s*" title="Letters, digits, dots, underscores and hyphens" />
                 </label>
                 <label class="field"><span>{ "Partitions" }</span>
                     <Input kind="number" name="partitions" value="3" />

@@ -58,7 +58,7 @@ pub fn choices(screen: &Screen) -> Vec<(String, String)> {
         choices.push((format!("a record of {name} is duplicated"), format!("doubled({name}) >= 1")));
     }
     for id in screen.groups.iter().map(|group| &group.id) {
-        choices.push((format!("{id} has committed all records"), format!("lag({id}) == 0")));
+        choices.push((format!("{id} has read all records"), format!("lag({id}) == 0")));
         choices.push((format!("{id} has a lag of 100"), format!("lag({id}) >= 100")));
     }
     choices

@@ -119,6 +119,7 @@ fn ChartRow(props: &ChartProps) -> Html {
                 { for chart.series.iter().enumerate().map(|(index, series)| html! {
                     <li class={style(index)}>
                         <span>{ series.name.clone() }</span>{ " " }<b>{ value(series).map_or("none".into(), |value| chart.format(value)) }</b>
+                        <small>{ format!("peak {}", series.peak().map_or("none".into(), |peak| chart.format(peak))) }</small>
                     </li>
                 }) }
             </ul>

@@ -100,17 +100,22 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
                 <p class="muted">{ "None yet" }</p>
             } else {
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "End" }</th><th>{ "Committed lag" }</th></tr></thead>
+                    <thead><tr><th>{ "Partition" }</th><th>{ "Committed" }</th><th>{ "Position" }</th><th>{ "End" }</th><th>{ "Lag" }</th></tr></thead>
                     <tbody>
                         { for group.committed.iter().map(|committed| {
                             let partition = app.screen.partition(&committed.topic, committed.partition);
                             let end = partition.map(|partition| partition.high_watermark);
-                            let lag = end.map(|end| (end - committed.offset).max(0));
+                            let assigned = group.members.iter().flat_map(|member| &member.assignment);
+                            let assigned = assigned.filter(|it| it.topic == committed.topic && it.partition == committed.partition);
+                            let position = assigned.filter_map(|assigned| assigned.position).next();
+                            let start = partition.map_or(0, |partition| partition.log_start);
+                            let lag = end.map(|end| (end - position.unwrap_or(committed.offset).max(start)).max(0));
                             let partition_name = text::partition(&committed.topic, committed.partition);
                             html! {
                                 <tr key={partition_name.clone()}>
                                     <td><code>{ partition_name }</code></td>
                                     <td>{ text::format_number(committed.offset) }</td>
+                                    <td>{ position.map_or("–".into(), text::format_number) }</td>
                                     <td>{ end.map_or("–".into(), text::format_number) }</td>
                                     <td>{ lag.map_or("–".into(), text::format_number) }</td>
                                 </tr>
@@ -119,6 +124,10 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
                     </tbody>
                 </table>
                 <ResetButton group={group.id.clone()} />
+                <p class="small muted">
+                    { "The lag counts from the consumer's position, or from the committed offset if there is no consumer. \
+                        kafka-consumer-groups always counts from the committed offset." }
+                </p>
             }
         </section>
     }

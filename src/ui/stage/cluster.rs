@@ -7,8 +7,9 @@ use shore_base::NodeId;
 use shore_sim::{Action, AdminAction, NodeAction};
 use shore_view::columns::{self, Columns, Detail};
 use shore_view::message::Command;
-use shore_view::model::{Group, Node, NodeState, Partition, Screen, Topic};
-use shore_view::replica::{describe, health, replication};
+use shore_view::model::{Assigned, Group, Node, NodeState, Partition, Screen, Topic};
+use shore_view::record_tape::Cell;
+use shore_view::replica::{describe, health, health_summary, replication};
 use shore_view::state::{Dialog, Msg, Selection, Tapes};
 use shore_view::tape::{self, Tape};
 use shore_view::topics::record_count;
@@ -72,6 +73,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let has_rows = has_partition_rows(screen);
     let selected = props.selection.as_ref().and_then(Selection::partition);
     let selected = selected.and_then(|(topic, index)| Some((screen.topic(topic)?, screen.partition(topic, index)?)));
+    let (worst, problems) = health_summary(&topics);
     let style = layouts.iter().fold(format!("grid-template-columns:{name_width}px"), |style, layout| {
         format!("{style} {TOPIC_GAP}px repeat({},{}px)", layout.columns.count, layout.columns.width)
     });
@@ -81,6 +83,9 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                 <h2>{ "Brokers" }</h2>
                 if props.running {
                     <span class="small muted">{ format!("{running} of {brokers} running") }</span>
+                }
+                if has_many_brokers && !problems.is_empty() {
+                    <span class={classes!("small", "problems", worst.slug())}>{ problems }</span>
                 }
                 <div class="group push">
                     <button class="button slim" onclick={ui.on_command(Command::AddBroker)} aria-label="Add broker">{ "Add" }</button>
@@ -104,6 +109,9 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                         { for screen.brokers().map(|node| broker(&ui, props, node, &layouts, is_busy)) }
                         if !is_stacked {
                             <div class="watermarks" aria-hidden="true">{ for layouts.iter().flat_map(high_watermarks) }</div>
+                        }
+                        if !is_stacked && has_many_brokers {
+                            { lag_bars(props, &layouts) }
                         }
                     </div>
                     if let Some((topic, partition)) = selected.filter(|(topic, _)| !topic.internal) {
@@ -321,8 +329,18 @@ fn partition_row(
     html! {
         <PartitionRow key={format!("{}-{index}", topic.id)} topic={name.clone()} partition={partition.clone()} {width} {with_topic}
             tape={props.tapes.get(&(name.clone(), index)).cloned()} {consumers} commits={overview::commits(screen, name, index)}
-            status={health(topic, partition).1} {selection} jumps={props.jumps} />
+            status={health(topic, partition).1} {selection} selected_key={selected_key(props, name)} jumps={props.jumps} />
     }
+}
+
+/// The key of the selected record, if it is on a tape of this topic.
+fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
+    let Some(Selection::Record { topic, partition, offset }) = &props.selection else { return None };
+    let tape = props.tapes.get(&(topic.clone(), *partition)).filter(|_| topic == name)?;
+    tape.cells.iter().find_map(|cell| match cell {
+        Cell::Record(record) if record.offset == *offset => record.text.key.clone(),
+        _ => None,
+    })
 }
 
 /// A broker with its replicas.
@@ -454,6 +472,42 @@ fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = Html
         }
     })
 }
+
+/// A bar below each partition that has no tape, for the lag of the selected group, or else of the slowest one.
+fn lag_bars(props: &ClusterProps, layouts: &[TopicLayout<'_>]) -> Html {
+    let bars = |group: &Group| -> Vec<(usize, String, i64)> {
+        let assigned = group.members.iter().flat_map(|member| &member.assignment);
+        let bar = |assigned: &Assigned| {
+            let layout = layouts.iter().find(|layout| layout.topic.name == assigned.topic)?;
+            let (line, name) =
+                (layout.line + assigned.partition as usize, text::partition(&assigned.topic, assigned.partition));
+            (layout.columns.detail == Detail::Marks).then_some((line, name, assigned.lag?))
+        };
+        assigned.filter_map(bar).collect()
+    };
+    let is_selected = |group: &Group| props.selection == Some(Selection::Group { id: group.id.clone() });
+    let all = props.screen.groups.iter().rev().map(|group| (group, bars(group))).filter(|(_, bars)| !bars.is_empty());
+    // A lag of a few records comes and goes, and must not switch the group.
+    let rank =
+        |bars: &[(usize, String, i64)]| (bars.iter().map(|(.., lag)| lag).sum::<i64>() / MIN_LAG_SCALE, bars.len());
+    let Some((group, bars)) = all.max_by_key(|(group, bars)| (is_selected(group), rank(bars))) else {
+        return Html::default();
+    };
+    let scale = bars.iter().map(|(.., lag)| *lag).fold(MIN_LAG_SCALE, i64::max);
+    html! {
+        <div class="lag-bars" role="group" aria-label={format!("Lag of {}", group.id)}>
+            <p>{ format!("Lag of {}", group.id) }</p>
+            <>{ for bars.iter().map(|(line, name, lag)| html! {
+                <p key={*line} style={format!("grid-column:{line};--height:{}%", lag * 100 / scale)} title={format!("{name}: lag {lag}")}>
+                    <i></i>{ if *lag < 1_000 { lag.to_string() } else { format!("{}k", lag / 1_000) } }
+                </p>
+            }) }</>
+        </div>
+    }
+}
+
+/// The lag of a full bar is at least this, so that a small lag looks small.
+const MIN_LAG_SCALE: i64 = 20;
 
 /// The positions of all group members in a topic.
 fn consumers(topic: &str, groups: &[Rc<Group>]) -> Vec<ConsumerPosition> {

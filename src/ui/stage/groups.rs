@@ -10,6 +10,7 @@ use yew::prelude::*;
 
 use super::{member_color, rebalance};
 use crate::ui::context::use_ui;
+use crate::ui::icons::icon;
 use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
@@ -18,6 +19,8 @@ pub struct GroupProps {
     /// A rebalance that is in progress or has just ended, and the time at which it is drawn.
     pub rebalance: Option<(Rc<Rebalance>, u64)>,
     pub selection: Option<Selection>,
+    /// The members are hidden until the visitor unfolds the group.
+    pub is_foldable: bool,
 }
 
 #[component]
@@ -30,6 +33,12 @@ pub fn GroupCard(props: &GroupProps) -> Html {
         "Empty" => ("off", "empty"),
         _ => ("off", "dead"),
     };
+    let is_unfolded = use_state_eq(|| false);
+    let members = if props.is_foldable && !*is_unfolded { &[][..] } else { &group.members };
+    let toggle = {
+        let is_unfolded = is_unfolded.clone();
+        Callback::from(move |_| is_unfolded.set(!*is_unfolded))
+    };
     html! {
         <section class="group-card" data-anchor={format!("group:{}", group.id)} aria-label={format!("Group {}", group.id)}>
             <header>
@@ -38,10 +47,12 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 </button>
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
-            if let Some((rebalance, now)) = &props.rebalance {
-                { rebalance::strip(rebalance, group, *now) }
+            if props.is_foldable && !group.members.is_empty() {
+                <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>
+                    { icon(CHEVRON) }{ text::count(group.members.len(), "member") }{ total_lag(&group.members) }
+                </button>
             }
-            <>{ for group.members.iter().enumerate().map(|(index, member)| html! {
+            <>{ for members.iter().enumerate().map(|(index, member)| html! {
                 <MemberCard key={&**member.name()} member={member.clone()} group={group.id.clone()} {index}
                     selected={props.selection == Some(Selection::Member {
                         group: group.id.clone(), name: member.name().clone()
@@ -50,8 +61,18 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             if group.members.is_empty() {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
             }
+            if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
+                { rebalance::strip(rebalance, group, *now) }
+            }
         </section>
     }
+}
+
+const CHEVRON: &str = "M9 6l6 6-6 6";
+
+fn total_lag(members: &[Rc<Member>]) -> Html {
+    let lag: i64 = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag).sum();
+    html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ format!("lag {}", text::format_number(lag)) }</span> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -68,10 +89,9 @@ fn MemberCard(props: &MemberProps) -> Html {
     let ui = use_ui();
     let member = &props.member;
     let selection = Selection::Member { group: props.group.clone(), name: member.name().clone() };
-    let lag: i64 = member.assignment.iter().filter_map(|assigned| assigned.lag).sum();
     let anchor = format!("client:{}", member.actor.as_ref().unwrap_or(&member.client_id));
     html! {
-        <article class={classes!("card", "client", props.selected.then_some("selected"))} data-anchor={anchor}>
+        <article class={classes!("card", "client", props.selected.then_some("selected"), member.silence.map(|_| "gone"))} data-anchor={anchor}>
             <button class="card-button" aria-label={format!("Consumer {}", member.client_id)} onclick={ui.on_select(selection)}></button>
             <p class="name">
                 <i class={classes!("mark", member_color(props.index))}></i>
@@ -83,6 +103,9 @@ fn MemberCard(props: &MemberProps) -> Html {
                     <span class="small paused-mark" title="Stays in the group but fetches nothing">{ "paused" }</span>
                 }
             </p>
+            if let Some(silence) = member.silence {
+                <p class="small failing">{ silence.text() }</p>
+            }
             if let Some(processing) = &member.processing {
                 <p class="small muted"><code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code></p>
                 <p class="figures">
@@ -106,7 +129,7 @@ fn MemberCard(props: &MemberProps) -> Html {
                 </p>
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
-                <p class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ format!("lag {}", text::format_number(lag)) }</p>
+                { total_lag(std::slice::from_ref(member)) }
                 if !member.last_handled.is_empty() {
                     <div class="last-handled" role="group" aria-label="Last records">
                         { for member.last_handled.iter().map(|(offset, content)| html! {

@@ -32,6 +32,9 @@ pub struct StageProps {
     pub jumps: u32,
 }
 
+/// With more consumers on a crowded stage, their groups are folded.
+const MAX_UNFOLDED_MEMBERS: usize = 6;
+
 #[component]
 pub fn Stage(props: &StageProps) -> Html {
     let ui = use_ui();
@@ -45,6 +48,7 @@ pub fn Stage(props: &StageProps) -> Html {
     let topics = screen.topics.iter().filter(|topic| !topic.internal && has_rows);
     let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
     let is_crowded = screen.producers.len() >= 4 || screen.groups.len() >= 3 || screen.brokers().count() >= 5;
+    let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
     let has_no_producers =
         props.running && screen.producers.is_empty() && screen.transactions.is_empty() && form_topics.is_empty();
     let has_no_consumers = props.running && screen.groups.is_empty();
@@ -91,7 +95,7 @@ pub fn Stage(props: &StageProps) -> Html {
                 <div class="cards">
                     <>{ for screen.groups.iter().map(|group| html! {
                         <GroupCard key={&*group.id} group={group.clone()} selection={props.selection.clone()}
-                            rebalance={rebalance::recent(screen, &group.id)} />
+                            rebalance={rebalance::recent(screen, &group.id)} is_foldable={is_crowded && member_count > MAX_UNFOLDED_MEMBERS} />
                     }) }</>
                 </div>
                 <button class="button plain slim" onclick={ui.on_open(Dialog::NewProcessor)}

@@ -37,6 +37,8 @@ pub struct PartitionRowProps {
     /// No heading above the row names the topic.
     pub with_topic: bool,
     pub selection: Option<Selection>,
+    /// In a topic with too many keys for colours, only this key has one.
+    pub selected_key: Option<Rc<str>>,
     pub jumps: u32,
 }
 
@@ -111,6 +113,9 @@ fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[Cell], index: usize) -> Htm
     };
     if props.selection.as_ref() == Some(&selection) {
         class.push("selected");
+    }
+    if content.hue.is_none() && content.key.is_some() && content.key == props.selected_key {
+        class.push("hue-0");
     }
     let is_marker = class.contains("marker");
     let shown_note = if class.contains("lost") { "lost" } else { &note };

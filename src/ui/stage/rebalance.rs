@@ -12,6 +12,7 @@ use super::member_color;
 /// How long a finished rebalance stays on the stage, in cluster time.
 const SHOWN_MICROS: u64 = 20_000_000;
 const MAX_LANES: usize = 24;
+const MAX_STRIP_LANES: usize = 6;
 /// A short rebalance must look short.
 const MIN_WINDOW_MICROS: u64 = 2_000_000;
 
@@ -34,8 +35,11 @@ fn last(screen: &Screen, predicate: impl Fn(&Rebalance) -> bool) -> Option<&Rc<R
 pub fn strip(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
         <figure class="rebalance strip" aria-label={label(rebalance, now)}>
-            { lanes(rebalance, group, now) }
-            <figcaption class="small">{ kind(rebalance) }{ ": " }{ interruption(rebalance, now) }</figcaption>
+            <figcaption class="small"><b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }</figcaption>
+            if rebalance.lanes.len() <= MAX_STRIP_LANES {
+                { lanes(rebalance, group, now) }
+                <p class="small muted">{ "Hatched: not read" }</p>
+            }
         </figure>
     }
 }

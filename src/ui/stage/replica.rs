@@ -99,7 +99,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
         <div {class} {style} data-anchor={anchor} role="group" aria-label={label} tabindex="-1" {onkeydown} {onclick}>
             <p class="caption">
                 <code class="name">{ name.clone() }</code>
-                <span>{ if is_abnormal || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
+                <span title={status_text.clone()}>{ if is_abnormal || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
                 if props.detail == Detail::Full {
                     <code class="end">{ text::format_number(end) }</code>
                 }

@@ -129,6 +129,9 @@ fn use_actual_speed(clock: Clock) -> Option<f64> {
     state.2
 }
 
+/// A pointer this close to a mark chooses the mark's time.
+const SNAP_PIXELS: f64 = 4.0;
+
 /// A point in time that the visitor has chosen and the worker has not reached yet.
 #[derive(Clone, Copy, PartialEq)]
 struct SeekRequest {
@@ -163,12 +166,14 @@ fn Scrubber(props: &TimeProps) -> Html {
         }
     };
     let go_to_pointer = {
-        let (node, go_to) = (node.clone(), go_to.clone());
+        let (node, go_to, history) = (node.clone(), go_to.clone(), history.clone());
         move |event: &PointerEvent| {
             let Some(track) = node.cast::<Element>() else { return };
             let area = track.get_bounding_client_rect();
             let ratio = ((f64::from(event.client_x()) - area.left()) / area.width()).clamp(0.0, 1.0);
-            go_to((begin + (ratio * (bar_end - begin) as f64) as u64).min(end), true);
+            let length = (bar_end - begin) as f64;
+            let (micros, reach) = (begin + (ratio * length) as u64, (SNAP_PIXELS / area.width() * length) as u64);
+            go_to(if micros < end { history.snap_to_mark(micros, reach) } else { end }, true);
         }
     };
     let on_down = {

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use shore_view::message::{Config, Query};
 use shore_view::model::{Screen, Topic};
+use shore_view::replica::health_summary;
 use shore_view::state::{Dialog, Msg, Selection};
 use shore_view::{text, topics};
 use yew::prelude::*;
@@ -47,8 +48,9 @@ pub fn TopicList(props: &ListProps) -> Html {
                         <tr>
                             <th>{ "Topic" }</th>
                             <th class="number">{ "Partitions" }</th>
-                            <th class="number" title="Offsets between start and end. Compaction and transactions leave gaps">{ "Records" }</th>
+                            <th class="number">{ "Records" }</th>
                             <th class="number">{ "Size" }</th>
+                            <th>{ "Health" }</th>
                             <th>{ "Retention" }</th>
                             <th>{ "Read by" }</th>
                         </tr>
@@ -87,6 +89,7 @@ pub fn Breadcrumbs() -> Html {
 
 fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
+    let (health, problems) = health_summary([topic]);
     html! {
         <tr key={&*topic.name}>
             <td class="name">
@@ -95,6 +98,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
             <td class="number" data-label="Records">{ text::format_number(topics::record_count(&topic.partitions)) }</td>
             <td class="number" data-label="Size">{ text::size(bytes) }</td>
+            <td data-label="Health" class={health.slug()}>{ if problems.is_empty() { "all in sync" } else { &problems } }</td>
             <td data-label="Retention">{ topics::retention(topic, defaults).unwrap_or_default() }</td>
             <td data-label="Read by"><ConsumerGroups groups={topics::consumer_groups(screen, &topic.name)} /></td>
         </tr>

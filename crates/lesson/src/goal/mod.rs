@@ -103,6 +103,19 @@ impl Goal {
             }
         }
     }
+
+    /// Fails if the goal names a topic, group or client that the cluster does not have.
+    pub(crate) fn check_names(&self, cluster: &ClusterState) -> Result<(), String> {
+        match self {
+            Self::Compare(Comparison { left, right: Operand::Query(right), .. }) => {
+                cluster.check_argument(left).and(cluster.check_argument(right))
+            }
+            Self::Compare(comparison) => cluster.check_argument(&comparison.left),
+            Self::Ever { goals, .. } | Self::For { goals, .. } => {
+                goals.iter().try_for_each(|goal| goal.check_names(cluster))
+            }
+        }
+    }
 }
 
 fn check_all(goals: &mut [Goal], cluster: &ClusterState) -> Status {

@@ -94,8 +94,9 @@ impl<'a> Parser<'a> {
         let name = self.take_while(|ch| ch.is_ascii_alphabetic());
         let Some(fact) = FACTS.iter().find(|fact| fact.name == name) else {
             self.position = start;
-            let fact_names: Vec<&str> = FACTS.iter().map(|fact| fact.name).collect();
-            return self.fail(format!("no fact \"{name}\": it must be one of {}", fact_names.join(", ")));
+            return self.fail(format!(
+                "\"{name}\" cannot be measured; use records, lag, lost, insync or another name from docs/goals.md"
+            ));
         };
         self.expect_token("(")?;
         let (mut argument, mut options) = (String::new(), Vec::new());
@@ -154,8 +155,8 @@ mod tests {
     #[test]
     fn an_error_has_a_column() {
         for (text, column, message) in [
-            ("", 1, "no fact \"\""),
-            ("sales(orders) > 1", 1, "no fact \"sales\": it must be one of partitions"),
+            ("", 1, "\"\" cannot be measured"),
+            ("sales(orders) > 1", 1, "\"sales\" cannot be measured; use records"),
             ("records orders", 8, "\"(\" must follow"),
             ("records(orders", 15, "\")\" must follow"),
             ("records(orders) is 1", 17, "a comparison must follow"),

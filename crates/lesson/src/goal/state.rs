@@ -1,5 +1,7 @@
 //! The facts that goals can ask for, and the cluster state that they are computed from.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use shore_base::Instant;
 use shore_broker::NodeView;
@@ -19,9 +21,21 @@ pub struct Fact {
     pub name: &'static str,
     /// The label on the page. `{}` is the argument.
     pub subject: &'static str,
+    pub(super) argument: Argument,
     /// The description in docs/goals.md.
     pub doc: &'static str,
     pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
+}
+
+/// What the argument of a fact names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Argument {
+    /// A topic, or one or all of its partitions.
+    Topic,
+    Group,
+    /// A client, or a group of them.
+    Client,
+    Other,
 }
 
 impl PartialEq for Fact {
@@ -42,6 +56,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "partitions",
         subject: "Partitions of {}",
+        argument: Argument::Topic,
         doc: "`partitions(t)`: how many there are; 0 without the topic",
         evaluate: |cluster, query| {
             Value::count(cluster.topic(&query.argument).map_or(0, |topic| topic.partitions.len()))
@@ -50,18 +65,21 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "start",
         subject: "First offset of {}",
+        argument: Argument::Topic,
         doc: "`start(t-p)`: the first offset that can be read",
         evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.start_offset),
     },
     Fact {
         name: "end",
         subject: "Next offset of {}",
+        argument: Argument::Topic,
         doc: "`end(t-p)`: the high watermark",
         evaluate: |cluster, query| cluster.aggregate(query, |_, log| log.high_watermark),
     },
     Fact {
         name: "records",
         subject: "Records in {}",
+        argument: Argument::Topic,
         doc: "`records(t)`: what a consumer with `read_committed` finds. `value=v` and `key=k` count only some records, `keyed` those with a key",
         evaluate: |cluster, query| {
             cluster.aggregate(query, |records, _| {
@@ -80,6 +98,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "home",
         subject: "Partition of the newest record in {}",
+        argument: Argument::Topic,
         doc: "`home(t, key=k, by=c)`: the partition of the key's newest record, or `none`; `by` looks only at the records of one client",
         evaluate: |cluster, query| {
             let newest = cluster.newest(query);
@@ -89,6 +108,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "latest",
         subject: "Newest value in {}",
+        argument: Argument::Topic,
         doc: "`latest(t, key=k)`: the key's newest value, or `none` after a tombstone",
         evaluate: |cluster, query| {
             let value = cluster.newest(query).and_then(|(_, record)| record.value);
@@ -98,30 +118,35 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "lost",
         subject: "Lost records of {}",
+        argument: Argument::Topic,
         doc: "`lost(t)`: records that the leader does not have, although their producer has reported no error",
         evaluate: |cluster, query| Value::count(cluster.counts(query).lost()),
     },
     Fact {
         name: "doubled",
         subject: "Repeated records in {}",
+        argument: Argument::Topic,
         doc: "`doubled(t, by=c)`: records that a retry has duplicated",
         evaluate: |cluster, query| Value::count(cluster.counts(query).duplicated),
     },
     Fact {
         name: "rate",
         subject: "Records per second of {}",
+        argument: Argument::Client,
         doc: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
         evaluate: |cluster, query| Value::Number(cluster.ledger.rate(&query.argument, cluster.now())),
     },
     Fact {
         name: "batch",
         subject: "Records per batch of {}",
+        argument: Argument::Client,
         doc: "`batch(c)`: the average size of a producer's batches, in the last 10 s",
         evaluate: |cluster, query| Value::Number(cluster.ledger.records_per_batch(&query.argument, cluster.now())),
     },
     Fact {
         name: "retried",
         subject: "Records that {} has sent again",
+        argument: Argument::Client,
         doc: "`retried(c)`: records that a producer has sent again",
         evaluate: |cluster, query| {
             Value::count(cluster.ledger.records().counts(|stream| *stream.producer == *query.argument).retried)
@@ -130,6 +155,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "refused",
         subject: "Responses with {}",
+        argument: Argument::Other,
         doc: "`refused(NOT_ENOUGH_REPLICAS)`: how often producers got this error",
         evaluate: |cluster, query| {
             let has_code = |(code, _): &(&i16, &u64)| {
@@ -141,12 +167,14 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "members",
         subject: "Members of {}",
+        argument: Argument::Group,
         doc: "`members(g)`: how many a group has",
         evaluate: |cluster, query| Value::count(cluster.group(&query.argument).map_or(0, |group| group.members.len())),
     },
     Fact {
         name: "owned",
         subject: "Partitions of each member of {}",
+        argument: Argument::Group,
         doc: "`owned(g)`: the partitions of each member, largest first, such as `2+1`; `none` during a rebalance",
         evaluate: |cluster, query| {
             let Some(group) = cluster.group(&query.argument).filter(|group| group.state == StateName::Stable) else {
@@ -162,6 +190,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "moved",
         subject: "Partitions that {} has given back",
+        argument: Argument::Group,
         doc: "`moved(g)`: partitions that were revoked since a member last joined or left",
         evaluate: |cluster, query| {
             Value::count(cluster.facts.revoked_partitions.get(&query.argument).copied().unwrap_or_default())
@@ -170,31 +199,31 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "lag",
         subject: "Lag of {}",
-        doc: "`lag(g)`: records that the group has not committed yet, as kafka-consumer-groups.sh counts them",
+        argument: Argument::Group,
+        doc: "`lag(g)`: records that the group has not read yet, as on the cards and in the Metrics tab",
         evaluate: |cluster, query| {
-            let offsets = cluster.group(&query.argument).map_or(&[][..], |group| &group.offsets);
-            let lag = offsets.iter().filter_map(|committed| {
-                let (_, log) = cluster.log(&committed.topic, committed.partition)?;
-                Some((log.high_watermark - committed.offset).max(0))
-            });
-            Value::count(lag.sum::<i64>())
+            let lags = cluster.ledger.lags(cluster.world).into_iter();
+            Value::count(lags.filter(|lag| *lag.group == *query.argument).map(|lag| lag.lag).sum::<i64>())
         },
     },
     Fact {
         name: "handled",
         subject: "Records that {} has read",
+        argument: Argument::Group,
         doc: "`handled(g)`: records that the group has handled, each counted once",
         evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).handled),
     },
     Fact {
         name: "repeated",
         subject: "Records that {} has read again",
+        argument: Argument::Group,
         doc: "`repeated(g)`: how often the group has handled a record again",
         evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).repeated),
     },
     Fact {
         name: "missed",
         subject: "Records that {} has skipped",
+        argument: Argument::Group,
         doc: "`missed(g)`: records that the group has committed, but whose consumer crashed before it had handled them",
         evaluate: |cluster, query| {
             let offsets = cluster.group(&query.argument).map_or(&[][..], |group| &group.offsets);
@@ -208,6 +237,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "among",
         subject: "Records among the last 50 of {}",
+        argument: Argument::Group,
         doc: "`among(g, swapped)` and `among(g, aborted)`: of the last 50 records that the group has handled, those that came after a later step of their order, and those from aborted transactions",
         evaluate: |cluster, query| {
             let is_aborted = |record: &HandledRecord| {
@@ -224,6 +254,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "crashes",
         subject: "Crashes of {}",
+        argument: Argument::Client,
         doc: "`crashes(c)`: how often a client has crashed",
         evaluate: |cluster, query| {
             let is_from_client = |(name, _): &(&String, &u64)| matches(&query.argument, name);
@@ -233,6 +264,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "starts",
         subject: "Starts of {}",
+        argument: Argument::Other,
         doc: "`starts(n)`: how often a node has started since the lesson began; `starts(*)` is the least of all brokers",
         evaluate: |cluster, query| {
             let snapshot = cluster.world.snapshot();
@@ -245,6 +277,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "brokers",
         subject: "Running brokers",
+        argument: Argument::Other,
         doc: "`brokers()`: how many are running",
         evaluate: |cluster, _| {
             let nodes = cluster.world.snapshot().nodes;
@@ -254,6 +287,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "controller",
         subject: "Active controller",
+        argument: Argument::Other,
         doc: "`controller()`: the id of the active controller, or `none`",
         evaluate: |cluster, _| {
             let is_leader = |view: &&NodeView| view.controller.leader == Some(view.node_id.0);
@@ -264,6 +298,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "isr",
         subject: "Brokers in sync for {}",
+        argument: Argument::Topic,
         doc: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
         evaluate: |cluster, query| {
             let (topic, partition) = query.argument.rsplit_once('-').unwrap_or((&query.argument, "0"));
@@ -277,6 +312,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "insync",
         subject: "In-sync replicas of {}",
+        argument: Argument::Topic,
         doc: "`insync(t)`: how many replicas are in sync, in the worst partition",
         evaluate: |cluster, query| {
             let partitions = cluster.topic(&query.argument).map_or(&[][..], |topic| &topic.partitions);
@@ -286,6 +322,7 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "offline",
         subject: "Partitions of {} without a leader",
+        argument: Argument::Topic,
         doc: "`offline(t)`: how many partitions have no running leader",
         evaluate: |cluster, query| {
             let partitions = cluster.topic(&query.argument).map_or(&[][..], |topic| &topic.partitions);
@@ -317,6 +354,27 @@ impl<'a> ClusterState<'a> {
 
     pub fn now(&self) -> Instant {
         self.world.now()
+    }
+
+    /// Fails if the argument of a query names nothing in this cluster.
+    pub(super) fn check_argument(&self, query: &Query) -> Result<(), String> {
+        let topics = || self.views.iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
+        let groups = || self.views.iter().flat_map(|view| &view.groups).map(|group| group.group.to_string());
+        let clients = || self.world.snapshot().actors.into_iter().map(|actor| actor.name);
+        let (kind, names): (_, BTreeSet<String>) = match query.fact.argument {
+            Argument::Topic => ("topic", topics().filter(|name| !name.starts_with("__")).collect()),
+            Argument::Group => ("group", groups().collect()),
+            Argument::Client => ("client", clients().chain(groups()).collect()),
+            Argument::Other => return Ok(()),
+        };
+        let argument = &*query.argument;
+        let is_partition = |(_, index): &(&str, &str)| *index == "*" || index.parse::<u32>().is_ok();
+        let topic = argument.rsplit_once('-').filter(is_partition).filter(|_| query.fact.argument == Argument::Topic);
+        if names.iter().any(|name| matches(argument, name) || topic.is_some_and(|(topic, _)| topic == name)) {
+            return Ok(());
+        }
+        let known = if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
+        Err(format!("there is no {kind} \"{argument}\"; the cluster has {known}"))
     }
 
     /// A topic as the broker with the newest metadata knows it.

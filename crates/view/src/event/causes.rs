@@ -13,7 +13,7 @@ pub(super) fn find(event: &EventEntry, log: &EventLog) -> Option<Cause> {
     Some(match event.kind {
         Kind::FaultSet { .. } | Kind::ClientCrashed | Kind::Killed => plain("You set this fault."),
         Kind::FaultCleared { .. } => plain("You cleared the fault."),
-        Kind::Stopped | Kind::Started | Kind::MoveRequested => plain("You asked for it."),
+        Kind::ShutdownRequested | Kind::Stopped | Kind::Started | Kind::MoveRequested => plain("You asked for it."),
         Kind::Fenced => earlier.explain_fencing(node),
         Kind::Unfenced => plain("It sends heartbeats, and has caught up with the metadata log."),
         Kind::ControllerElected => plain("The quorum had no leader, and a majority voted for this controller."),
@@ -53,7 +53,9 @@ impl Earlier<'_> {
     fn explain_fencing(&self, node: i32) -> Cause {
         const SILENT: &str = "It sent no heartbeat within broker.session.timeout.ms";
         match self.trouble_of(node) {
-            Some(trouble) if trouble.kind == Kind::Stopped => linked("", "It was stopped", trouble),
+            Some(trouble) if matches!(trouble.kind, Kind::ShutdownRequested | Kind::Stopped) => {
+                linked("", "It was stopped", trouble)
+            }
             Some(trouble) if trouble.kind == Kind::StoreFailed => linked("", "Its storage failed", trouble),
             Some(trouble) => linked(&format!("{SILENT} after "), trouble_name(trouble), trouble),
             None => plain("It is shutting down or restarting, or the controller got no heartbeat from it."),
@@ -70,7 +72,10 @@ impl Earlier<'_> {
                 Some(trouble) => {
                     linked(&format!("Broker {from} gave up the leadership after "), trouble_name(trouble), trouble)
                 }
-                None => plain(&format!("Broker {to} is the preferred leader, or broker {from} is shutting down.")),
+                None => match self.of_node(from).next().filter(|last| last.kind == Kind::ConfigChanged) {
+                    Some(change) => linked(&format!("Broker {from} restarts to read "), "its new config", change),
+                    None => plain(&format!("Broker {to} is the preferred leader, and it is in sync.")),
+                },
             },
         }
     }
@@ -85,9 +90,10 @@ impl Earlier<'_> {
         }
         match self.of_subject(|kind| kind == Kind::MoveRequested) {
             Some(request) => linked("", "You reassigned the partition", request),
-            None => {
-                plain(&format!("Broker {broker} is shutting down, or did not catch up within replica.lag.time.max.ms."))
-            }
+            None => match self.of_node(broker).next().filter(|last| last.kind == Kind::ConfigChanged) {
+                Some(change) => linked(&format!("Broker {broker} restarts to read "), "its new config", change),
+                None => plain(&format!("Broker {broker} did not catch up within replica.lag.time.max.ms.")),
+            },
         }
     }
 
@@ -130,7 +136,8 @@ impl Earlier<'_> {
     /// The newest fault or outage of a node, unless it has ended.
     fn trouble_of(&self, node: i32) -> Option<&EventEntry> {
         let last = |is_match: fn(Kind) -> bool| self.of_node(node).find(|event| is_match(event.kind));
-        let outage = last(|kind| matches!(kind, Kind::Killed | Kind::Stopped | Kind::Started));
+        let outage =
+            last(|kind| matches!(kind, Kind::Killed | Kind::ShutdownRequested | Kind::Stopped | Kind::Started));
         let storage = last(|kind| matches!(kind, Kind::StoreFailed | Kind::StoreRecovered));
         let fault = last(|kind| matches!(kind, Kind::FaultSet { .. } | Kind::FaultCleared { .. }));
         let has_ended = |kind| matches!(kind, Kind::Started | Kind::StoreRecovered | Kind::FaultCleared { .. });
@@ -141,7 +148,7 @@ impl Earlier<'_> {
 fn trouble_name(trouble: &EventEntry) -> &'static str {
     match trouble.kind {
         Kind::Killed => "it was killed",
-        Kind::Stopped => "it was stopped",
+        Kind::ShutdownRequested | Kind::Stopped => "it was stopped",
         Kind::StoreFailed => "its storage failed",
         _ => "the fault",
     }

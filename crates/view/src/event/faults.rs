@@ -54,11 +54,8 @@ fn describe_node_action(action: &NodeAction) -> Option<(Kind, String)> {
         NodeAction::HealDisk => {
             return Some((Kind::FaultCleared { other: None }, "The disk is normal again".to_owned()));
         }
-        NodeAction::Kill
-        | NodeAction::LosePower
-        | NodeAction::Stop
-        | NodeAction::Start
-        | NodeAction::CrashInCalls { .. } => {
+        NodeAction::Stop => return Some((Kind::ShutdownRequested, "Shutdown requested".to_owned())),
+        NodeAction::Kill | NodeAction::LosePower | NodeAction::Start | NodeAction::CrashInCalls { .. } => {
             return None;
         }
     };

@@ -43,6 +43,7 @@ pub enum Kind {
     },
     ClientCrashed,
     Killed,
+    ShutdownRequested,
     Stopped,
     Started,
     Fenced,
@@ -186,7 +187,7 @@ impl EventEntry {
     pub fn mark(&self) -> Option<(&'static str, &'static str)> {
         Some(match self.kind {
             _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
-            Kind::FaultSet { .. } => ("fault", "error"),
+            Kind::FaultSet { .. } => ("fault injected", "error"),
             Kind::FaultCleared { .. } => ("fault cleared", "good"),
             Kind::ClientCrashed => ("crashed", "error"),
             Kind::Killed => ("killed", "error"),
