@@ -214,7 +214,8 @@ impl Boot {
                 if let Some(other) = assigned_directory(partition, self.node.node_id.0).filter(is_other) {
                     let number = partition.partition;
                     return Err(format!(
-                        "{name}-{number} is in the log directory {other}, but this directory is {directory_id}"
+                        "{name}-{number} is in the log directory {other}, but this directory is {directory_id}. If its \
+                         meta.properties is lost or damaged, write that file again with directory.id={other}"
                     ));
                 }
             }

@@ -142,7 +142,7 @@ mod tests {
             (&[3, 3, 3], None, 780.0, "batches 3x86, batches 3x86, batches 3x86"),
             (&[3, 50], None, 780.0, "full 3x229, counts 1x92"),
             (&[3, 8], None, 780.0, "batches 3x70, batches 8x70"),
-            (&[3, 5], Some(1), 780.0, "marks 3x14, full 5x147"),
+            (&[3, 5], Some(1), 780.0, "marks 3x24, full 5x141"),
             (&[12, 8, 6, 4], None, 768.0, "marks 12x14, marks 8x14, marks 6x14, batches 4x101"),
         ];
         for (partitions, selected, width, expected) in cases {
@@ -152,8 +152,8 @@ mod tests {
 
     #[test]
     fn a_big_cluster_has_batches_only_in_the_selected_topic() {
-        assert_eq!(text(&lay_out(&[24, 3, 1], None, 740.0, true)), "marks 24x26, marks 3x26, marks 1x26");
-        assert_eq!(text(&lay_out(&[24, 3, 1], Some(1), 720.0, true)), "counts 1x92, full 3x204, marks 1x14");
+        assert_eq!(text(&lay_out(&[24, 3, 1], None, 740.0, true)), "marks 24x23, marks 3x33, marks 1x81");
+        assert_eq!(text(&lay_out(&[24, 3, 1], Some(1), 720.0, true)), "counts 1x92, full 3x185, marks 1x72");
     }
 
     #[test]

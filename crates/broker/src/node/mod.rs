@@ -128,7 +128,7 @@ pub struct Node {
 enum Phase {
     Booting(Box<Boot>),
     Running(Box<Machines>),
-    /// The node accepts no more requests. It closes its logs once the broker is fenced.
+    /// The node serves requests until the broker is fenced, and then closes its logs.
     Stopping {
         machines: Box<Machines>,
         is_fenced: bool,

@@ -77,7 +77,9 @@ impl Node {
     /// Serves the next request of the connections, if there is one. Returns whether there was. Clients have to wait
     /// until the broker is ready.
     pub(super) fn serve_next(&mut self) -> bool {
-        let accepts_clients = matches!(&self.phase, Phase::Running(machines) if machines.is_ready);
+        // During a controlled shutdown, clients must learn from error responses that their partitions have moved.
+        let accepts_clients = matches!(&self.phase,
+            Phase::Running(machines) | Phase::Stopping { machines, is_fenced: false } if machines.is_ready);
         let Some(machines) = self.phase.machines_mut() else { return false };
         let Some(Next { id, conn, role, client_host, frame }) = self.connections.next(accepts_clients) else {
             return false;

@@ -133,7 +133,8 @@ impl Recovery {
                 return;
             };
             let is_last = index + 1 == self.log.segments.len() && position + size as u64 >= self.log_len(index);
-            if !self.add_batch(index, batch) && (is_last || !self.add_damaged_batch(index, batch)) {
+            let is_added = self.add_misnumbered_batch(index, position, batch, after) || self.add_batch(index, batch);
+            if !is_added && (is_last || !self.add_damaged_batch(index, batch)) {
                 return self.truncate_at_invalid_batch(index, position);
             }
             position += size as u64;
@@ -167,6 +168,31 @@ impl Recovery {
         }
         self.check_offset_and_epoch(&header, expected_offset);
         true
+    }
+
+    /// Adds a batch whose base offset is wrong, which the checksum does not show, with its real offsets. Returns false
+    /// for any other batch. The offset is wrong if the batch would fit exactly between its neighbours at another one.
+    fn add_misnumbered_batch(&mut self, index: usize, position: u64, batch: &[u8], after: &[u8]) -> bool {
+        let header_of = |bytes: &[u8]| bytes.first_chunk().and_then(BatchHeader::parse);
+        let offset = self.log.segments[index].end_offset;
+        // If the scan began at an index entry, the end of the previous batch is unknown.
+        let is_first = self.scan_start.is_some_and(|(start, _)| start == position);
+        let Some(header) = header_of(batch).filter(|header| header.base_offset != offset && !is_first) else {
+            return false;
+        };
+        let end = offset.saturating_add(header.last_offset - header.base_offset + 1);
+        let fits = match (header_of(after), self.log.segments.get(index + 1)) {
+            (Some(next), _) => next.base_offset == end,
+            _ if position + (batch.len() as u64) < self.log_len(index) => false,
+            (None, Some(next)) => next.base_offset == end,
+            (None, None) => self.last_snapshot == end || self.expected.high_watermark == end,
+        };
+        let is_added = fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat());
+        if is_added {
+            // The file still has the wrong offset.
+            self.report.damaged_batch.get_or_insert(offset);
+        }
+        is_added
     }
 
     /// Keeps a batch with a wrong checksum for the sake of the batches after it. Returns false if its header does not

@@ -277,6 +277,30 @@ fn a_damaged_batch_in_the_active_segment_is_reported_or_ends_the_log() {
 }
 
 #[test]
+fn a_wrong_base_offset_neither_moves_the_end_of_the_log_nor_removes_batches() {
+    let mut disk = Disk::new(LogConfig::default());
+    for n in 0..10 {
+        disk.append_in_epoch(0, &idempotent_batch(1, 0, n * 2, 2));
+    }
+    disk.log.close();
+    disk.flush();
+    let file = dir().join(&format!("{:020}.log", 0));
+    let whole =
+        disk.store.current().read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).expect("a file");
+    // The batch, and the bits that change in the last two bytes of its offset.
+    for (batch, bits) in [(0, 0x0001_u16), (3, 0x0004), (3, 0x0008), (8, 0x4000), (9, 0x0001), (9, 0x0010)] {
+        let (mut bytes, mut store) = (whole.to_vec(), disk.store.clone());
+        let position = batch * whole.len() / 10;
+        bytes[position + 6..].iter_mut().zip(bits.to_be_bytes()).for_each(|(byte, bits)| *byte ^= bits);
+        store.apply(StoreOp::Replace { file: file.clone(), bytes: bytes.into() }).expect("stored");
+        let (mut reopened, report) = recover(store, LogConfig::default());
+        let offset = batch as i64 * 2;
+        assert_eq!((reopened.log.end_offset(), report.truncated_bytes, report.damaged_batch), (20, 0, Some(offset)));
+        assert!(reopened.read(0, 20, 100_000, true).0.is_err(), "batch {batch}, bits {bits:#x}");
+    }
+}
+
+#[test]
 fn an_empty_log_keeps_its_topic_id() {
     let mut disk = Disk::new(small_segments());
     disk.log.set_topic_id(Uuid([9; 16]));

@@ -107,6 +107,18 @@ fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
     }
 }
 
+/// After a clean shutdown of all brokers, only the last one is in the ISR.
+#[test]
+fn a_leader_whose_last_batch_has_a_wrong_offset_fetches_it_again() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    let complete = records(&cluster, 2);
+    restart_with_damage(&mut cluster, &[2, 3, 1], |files, segments| {
+        flip(files, &segments[2], |bytes| last_epoch(bytes) - 6)
+    });
+    cluster.advance(20);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{}", cluster.log.join("\n"));
+}
+
 /// The first fetch has the offset from before the truncation, and arrives long after it.
 #[test]
 fn a_late_fetch_does_not_bring_a_truncated_replica_into_the_isr() {

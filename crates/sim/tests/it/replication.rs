@@ -526,3 +526,19 @@ fn the_session_of_a_broker_with_a_slow_clock_expires() {
     cluster.advance(12);
     assert!(cluster.state(1, "t").ends_with(":1,2"), "{}", cluster.state(1, "t"));
 }
+
+#[test]
+fn a_controlled_shutdown_delays_no_record_for_long() {
+    let mut cluster = Cluster::start();
+    cluster.world.keep_ledger();
+    cluster.act("create-topic name=t partitions=3 replication=3");
+    cluster.advance(1);
+    cluster.act("add-producer name=shop topic=t rate=100 keys=100");
+    cluster.advance(2);
+    cluster.act("stop-node node=2");
+    cluster.advance(5);
+    assert!(cluster.world.node(NodeId(2)).is_none());
+    let latency = cluster.world.ledger().unwrap().metrics().traffic(6..11, None).produce_latency;
+    // A producer that gets NOT_LEADER_OR_FOLLOWER waits for `retry.backoff.ms`.
+    assert!(latency.percentile(100).unwrap() < Duration::from_millis(300), "{:?}", latency.percentile(100));
+}
