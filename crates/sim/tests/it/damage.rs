@@ -111,9 +111,12 @@ fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
 #[test]
 fn a_leader_whose_last_batch_has_a_wrong_offset_fetches_it_again() {
     let mut cluster = cluster_with_records(&[1, 2, 3]);
+    cluster.act("add-producer name=late topic=t rate=1000 limit=10 linger=1s");
+    cluster.advance(3);
     let complete = records(&cluster, 2);
+    // The batch from 300 to 309 then begins at 301, so it overlaps the logs of the followers.
     restart_with_damage(&mut cluster, &[2, 3, 1], |files, segments| {
-        flip(files, &segments[2], |bytes| last_epoch(bytes) - 6)
+        flip(files, &segments[2], |bytes| last_epoch(bytes) - 5)
     });
     cluster.advance(20);
     assert!((1..=3).all(|node| records(&cluster, node) == complete), "{}", cluster.log.join("\n"));

@@ -529,16 +529,17 @@ fn the_session_of_a_broker_with_a_slow_clock_expires() {
 
 #[test]
 fn a_controlled_shutdown_delays_no_record_for_long() {
-    let mut cluster = Cluster::start();
+    let mut cluster = Cluster::with_controllers(3);
     cluster.world.keep_ledger();
     cluster.act("create-topic name=t partitions=3 replication=3");
     cluster.advance(1);
     cluster.act("add-producer name=shop topic=t rate=100 keys=100");
-    cluster.advance(2);
+    // The shutdown lasts until the next heartbeats of the other brokers, a second later.
+    cluster.advance(3);
     cluster.act("stop-node node=2");
     cluster.advance(5);
     assert!(cluster.world.node(NodeId(2)).is_none());
-    let latency = cluster.world.ledger().unwrap().metrics().traffic(6..11, None).produce_latency;
+    let latency = cluster.world.ledger().unwrap().metrics().traffic(7..12, None).produce_latency;
     // A producer that gets NOT_LEADER_OR_FOLLOWER waits for `retry.backoff.ms`.
     assert!(latency.percentile(100).unwrap() < Duration::from_millis(300), "{:?}", latency.percentile(100));
 }
