@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 import { buildCodeTab } from '../code/build.mjs';
 
@@ -11,11 +12,18 @@ const assets = join(staging, 'assets');
 const index = join(staging, 'index.html');
 
 await buildCodeTab(join(assets, 'code'));
+writeFileSync(join(assets, 'lessons.txt'), bundleLessons(fileURLToPath(new URL('../lessons', import.meta.url))));
 const html = extractReloadScript(removeBuildInstructions(readFileSync(index, 'utf8')));
 // Each build has its own URLs, so a cache cannot mix the files of two builds.
 const folder = `assets-${hashFolder(assets, createHash('sha256')).digest('hex').slice(0, 16)}`;
 renameSync(assets, join(staging, folder));
 writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
+
+/** Joins all lessons into one download. src/ui/learn/course.rs splits it again. */
+function bundleLessons(folder) {
+  const paths = readdirSync(folder, { recursive: true }).filter((path) => path.endsWith('.md')).sort();
+  return paths.map((path) => `\f${path.replaceAll('\\', '/')}\n${readFileSync(join(folder, path), 'utf8')}`).join('');
+}
 
 /** Removes comments, and the link that Trunk leaves behind when it injects no scripts. */
 function removeBuildInstructions(html) {

@@ -7,7 +7,7 @@
       cluster = worker;
       tab?.setCluster(worker);
     },
-    async show(container, lesson, samples) {
+    async show(container, lesson, programs) {
       const showMessage = (textContent) => container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
       showMessage('Loading the editor');
       try {
@@ -16,7 +16,7 @@
         return showMessage('The editor cannot be loaded. Check the connection, and reload the page.');
       }
       tab.setCluster(cluster);
-      if (container.isConnected) tab.show(container, lesson, samples);
+      if (container.isConnected) tab.show(container, lesson, programs);
     },
   };
 }

@@ -8,6 +8,13 @@
     worker.onmessage = worker.onerror = (event) => events.push(event);
     return { worker, events };
   };
-  const unclaimed = [spawn()];
+  const unclaimed = [];
+  // An embedded page loads no wasm until the visitor clicks.
+  if (!new URLSearchParams(location.search).has('embed')) {
+    unclaimed.push(spawn());
+    const href = new URL('app_bg.wasm', url);
+    const preload = { rel: 'preload', as: 'fetch', type: 'application/wasm', crossOrigin: '', href };
+    document.head.append(Object.assign(document.createElement('link'), preload));
+  }
   globalThis.startWorker = () => unclaimed.pop() ?? spawn();
 }

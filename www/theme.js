@@ -1,5 +1,10 @@
 // Runs before the first paint. Otherwise the page would flash in the wrong theme.
-try {
-  const theme = localStorage.getItem('kafka-shore theme');
-  if (theme === 'light' || theme === 'dark') document.documentElement.dataset.theme = theme;
-} catch {}
+if (new URLSearchParams(location.search).has('embed')) {
+  // An embedded page must not touch the visitor's storage.
+  document.documentElement.classList.add('embedded');
+} else {
+  try {
+    const theme = localStorage.getItem('kafka-shore theme');
+    if (theme === 'light' || theme === 'dark') document.documentElement.dataset.theme = theme;
+  } catch {}
+}

@@ -16,13 +16,18 @@ const MENU = {
   'writer.ts': 'Upstash writer',
   'reader.ts': 'Upstash reader',
 };
-const FIRST_SAMPLES = 'producer.ts consumer.ts';
+/** A program's name and source. Without a source, it is the sample of this name. */
+type InitialProgram = [name: string, source?: string];
+
+const FIRST_PROGRAMS: InitialProgram[] = [['producer.ts'], ['consumer.ts']];
+/** An embedded page must not touch the visitor's storage. */
+const IS_EMBEDDED = document.documentElement.classList.contains('embedded');
 
 const tabs = new Map<string, Tab>();
 
-/** Each lesson has its own programs, initially its `samples`. Both strings are empty outside of lessons. */
-export function show(container: Element, lesson: string, samples: string): void {
-  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), (samples || FIRST_SAMPLES).split(' '));
+/** Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. */
+export function show(container: Element, lesson: string, programs: InitialProgram[]): void {
+  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), programs.length > 0 ? programs : FIRST_PROGRAMS);
   tabs.set(lesson, tab);
   container.replaceChildren(tab.tools, tab.body);
 }
@@ -31,7 +36,7 @@ class Tab {
   readonly tools: HTMLElement;
   readonly body = element('div', { className: 'code-body' });
   readonly #storageKey: string;
-  readonly #samples: string[];
+  readonly #initial: InitialProgram[];
   /** The programs, and the buttons that show them. */
   readonly #programs = new Map<Program, HTMLButtonElement>();
   #shown!: Program;
@@ -41,9 +46,9 @@ class Tab {
   readonly #run = element('button', { className: 'button slim primary', onclick: () => this.#shown.run() }, icon('M7 4l13 8-13 8z'), 'Run');
   readonly #stop = element('button', { className: 'button slim', onclick: () => this.#shown.stop() }, icon('M6 6h12v12H6z'), 'Stop');
 
-  constructor(storageKey: string, samples: string[]) {
+  constructor(storageKey: string, initial: InitialProgram[]) {
     this.#storageKey = storageKey;
-    this.#samples = samples;
+    this.#initial = initial;
     const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
     const actions = element('div', { className: 'program-actions' }, this.#menu(), remove, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
@@ -92,7 +97,7 @@ class Tab {
   }
 
   #showFirst(): void {
-    if (this.#programs.size === 0) for (const name of this.#samples) this.#add(name);
+    if (this.#programs.size === 0) for (const [name, source] of this.#initial) this.#add(name, source);
     this.#show([...this.#programs.keys()][0]!);
   }
 
@@ -116,6 +121,7 @@ class Tab {
   }
 
   #load(): [name: string, source: string][] {
+    if (IS_EMBEDDED) return [];
     try {
       return Object.entries(JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}')).map(([name, source]) => [name, String(source)]);
     } catch {
@@ -124,6 +130,7 @@ class Tab {
   }
 
   #save(): void {
+    if (IS_EMBEDDED) return;
     const sources = Object.fromEntries([...this.#programs.keys()].map(({ name, editor }) => [name, editor.source]));
     try {
       localStorage.setItem(this.#storageKey, JSON.stringify(sources));

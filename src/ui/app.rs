@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_view::message::{FromWorker, Start, ToWorker};
-use shore_view::state::{Msg, Tab, WorkerState};
+use shore_view::state::{App, Msg, Tab, WorkerState};
 use yew::prelude::*;
 use yew_router::prelude::*;
 
@@ -17,7 +17,7 @@ use super::dialogs::dialogs;
 use super::drawer::drawer;
 use super::header::Header;
 use super::keys::listen_for_shortcuts;
-use super::learn::LessonPanel;
+use super::learn::{LessonColumn, saved};
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast};
@@ -31,7 +31,7 @@ use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
 
 /// The name of the cluster's database. All tabs of this site use the same one.
-const STORE: &str = "kafka-shore";
+pub const STORE: &str = "kafka-shore";
 
 /// The number of events in one announcement for screen readers.
 const MAX_ANNOUNCED: usize = 3;
@@ -51,25 +51,32 @@ pub struct PageProps {
     pub start: Start,
     #[prop_or_default]
     pub view: PageView,
+    /// The name of the lesson, if the cluster belongs to one.
+    #[prop_or_default]
+    pub lesson: Option<AttrValue>,
 }
 
 /// The page of one cluster, with all its views and controls.
 #[component]
 pub fn Page(props: &PageProps) -> Html {
-    let state = use_reducer(PageState::default);
+    let state = use_reducer(|| {
+        let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
+        PageState(App { notes: Rc::new(notes), is_drawer_closed: props.lesson.is_some(), ..App::default() })
+    });
     let link = use_memo((), |()| WorkerLink::for_cluster(STORE, &props.start));
     let motion = use_memo((), |()| Motion::new());
     let navigator = use_navigator().expect("the site has a router");
-    let ui = Ui { dispatch: state.dispatcher(), link: (*link).clone() };
+    let ui = Ui {
+        dispatch: state.dispatcher(),
+        link: (*link).clone(),
+        guide: Rc::new(state.0.guide(props.lesson.is_some())),
+    };
 
     {
-        let (ui, motion) = (ui.clone(), (*motion).clone());
+        let (ui, motion, lesson) = (ui.clone(), (*motion).clone(), props.lesson.clone());
         use_effect_with(props.start.clone(), move |start| {
-            if matches!(start, Start::Lesson(name) if !shore_lesson::programs(name).is_empty()) {
-                ui.send(Msg::ShowTab(Tab::Code));
-            }
             let link = ui.link.clone();
-            start_worker(ui, motion, start.clone(), navigator);
+            start_worker(ui, motion, start.clone(), navigator, lesson);
             move || link.leave()
         });
     }
@@ -90,11 +97,7 @@ pub fn Page(props: &PageProps) -> Html {
 
     use_selection_in_url(&ui, &state.0);
 
-    let app = &state.0;
-    let lesson = match &props.start {
-        Start::Lesson(name) => Some(name.clone()),
-        _ => None,
-    };
+    let (app, lesson) = (&state.0, &props.lesson);
     use_effect_with((app.show_internal, app.worker_state == WorkerState::Running), {
         let link = ui.link.clone();
         // A new worker starts with internal topics hidden, so send the setting again.
@@ -104,7 +107,7 @@ pub fn Page(props: &PageProps) -> Html {
         let link = ui.link.clone();
         move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
     });
-    let screen = &app.screen;
+    let (screen, shared_app) = (&app.screen, Rc::new(app.clone()));
     let welcome = html! {
         if props.start == Start::Stored && app.worker_state == WorkerState::Running {
             <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
@@ -116,6 +119,12 @@ pub fn Page(props: &PageProps) -> Html {
         PageView::Topics => Some(None),
         PageView::Topic(name) => Some(Some(name)),
     };
+    let drawer_class = match app.tab {
+        _ if topics_view.is_some() => None,
+        _ if app.is_drawer_closed => Some("without-drawer"),
+        Tab::Metrics => Some("with-metrics"),
+        _ => None,
+    };
     html! {
         <ContextProvider<Ui> context={ui}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
@@ -123,7 +132,7 @@ pub fn Page(props: &PageProps) -> Html {
                     storage={lesson.is_none().then(|| screen.storage.clone())} />
                 <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
-                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"), (app.tab == Tab::Metrics && topics_view.is_none()).then_some("with-metrics"))} tabindex="-1">
+                    <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"), drawer_class)} tabindex="-1">
                         if let Some(name) = topics_view {
                             <section key="topics" class="topics-region" aria-label="Topics">{ topics(app, name) }</section>
                         } else {
@@ -133,18 +142,19 @@ pub fn Page(props: &PageProps) -> Html {
                             </section>
                         }
                         if app.worker_state == WorkerState::Running {
-                            <TimeBar clock={screen.clock} history={screen.history.clone()} />
+                            <TimeBar clock={screen.clock} history={screen.history.clone()} is_paused_by_lesson={app.progress.is_pausing} />
                         } else {
                             <div class="time"></div>
                         }
                         if topics_view.is_none() {
                             { drawer(app, lesson.clone(), welcome) }
                         }
-                        <Panel app={Rc::new(app.clone())}>
-                            if let (Some(name), Some(text)) = (&lesson, &app.lesson) {
-                                <LessonPanel name={name.to_string()} lesson={text.clone()} progress={app.progress.clone()} />
+                        <div class="side">
+                            if let Some(name) = lesson {
+                                <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
                             }
-                        </Panel>
+                            <Panel app={shared_app} has_legend={lesson.is_none()} />
+                        </div>
                     </main>
                 } else {
                     <NotRunning worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored} />
@@ -165,11 +175,11 @@ const SLOW_FRAME_MILLIS: f64 = 25.0;
 const UPDATES_PER_LIST_REFRESH: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
-fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
+fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, lesson: Option<AttrValue>) {
     let (link, dispatch) = (ui.link.clone(), ui.dispatch.clone());
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
-    if !ui.link.is_suspended() {
+    if !ui.link.is_suspended() && !browser::is_embedded() {
         report_storage_estimate(Rc::downgrade(&ui.link));
     }
     ui.link.start(
@@ -194,6 +204,10 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator) {
                 }
                 Msg::FromWorker(FromWorker::SavedToSandbox) => {
                     navigator.push(&Route::Sandbox);
+                    false
+                }
+                Msg::FromWorker(FromWorker::LessonRun(run)) => {
+                    lesson.iter().for_each(|name| saved::set_run(name, Some(run)));
                     false
                 }
                 Msg::AddExchanges(_) => true,

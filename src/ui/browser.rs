@@ -1,12 +1,13 @@
 //! Small helpers around browser APIs.
 
+use gloo::file::futures::read_as_bytes;
 use gloo::file::{Blob, ObjectUrl};
 use gloo::utils::{document, document_element, window};
 use js_sys::{Array, Function, Object, Reflect};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
-use web_sys::{Element, HtmlAnchorElement, HtmlElement, Storage};
-use yew::NodeRef;
+use web_sys::{Element, HtmlAnchorElement, HtmlElement, HtmlInputElement, Storage};
+use yew::prelude::*;
 
 pub fn now_millis() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
@@ -79,9 +80,58 @@ pub async fn persist() -> bool {
 }
 
 /// Returns `None` if the browser blocks local storage. `gloo::storage` would throw in that case, and it stores JSON,
-/// while `www/theme.js` reads a plain string.
-pub fn local_storage() -> Option<Storage> {
-    window().local_storage().ok().flatten()
+/// while `www/theme.js` reads a plain string. An embedded page must not touch the visitor's storage.
+fn local_storage() -> Option<Storage> {
+    if is_embedded() { None } else { window().local_storage().ok().flatten() }
+}
+
+pub fn load(key: &str) -> Option<String> {
+    local_storage()?.get_item(key).ok()?
+}
+
+/// Stores a value, or removes it. Does nothing if the storage is blocked or full.
+pub fn store(key: &str, value: Option<&str>) {
+    if let Some(storage) = local_storage() {
+        let _ = value.map_or_else(|| storage.remove_item(key), |value| storage.set_item(key, value));
+    }
+}
+
+/// Whether the URL has `?embed`. `www/theme.js` sets the class.
+pub fn is_embedded() -> bool {
+    document_element().class_list().contains("embedded")
+}
+
+/// Encodes bytes in URL-safe base64.
+pub fn to_base64(bytes: &[u8]) -> String {
+    let text = window().btoa(&bytes.iter().copied().map(char::from).collect::<String>()).unwrap_or_default();
+    text.replace('+', "-").replace('/', "_").replace('=', "")
+}
+
+/// Returns no bytes for malformed text.
+pub fn from_base64(text: &str) -> Vec<u8> {
+    let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
+    text.chars().map(|byte| byte as u8).collect()
+}
+
+/// Reads the file that the visitor has chosen in an `<input type="file">`.
+pub fn on_file_chosen(then: impl Fn(Vec<u8>) + Clone + 'static) -> Callback<Event> {
+    Callback::from(move |event: Event| {
+        let input: HtmlInputElement = event.target_unchecked_into();
+        let (file, then) = (input.files().and_then(|files| files.get(0)), then.clone());
+        // Otherwise choosing the same file again would fire no event.
+        input.set_value("");
+        wasm_bindgen_futures::spawn_local(async move {
+            if let Some(file) = file {
+                then(read_as_bytes(&file.into()).await.unwrap_or_default());
+            }
+        });
+    })
+}
+
+pub fn query_all(within: &Element, selector: &str) -> Vec<HtmlElement> {
+    let found = within.query_selector_all(selector).ok();
+    let element = |index| found.as_ref()?.item(index)?.dyn_into::<HtmlElement>().ok();
+    (0..found.as_ref().map_or(0, |found| found.length())).filter_map(element).collect()
 }
 
 const THEME_KEY: &str = "kafka-shore theme";
@@ -89,9 +139,7 @@ const THEME_KEY: &str = "kafka-shore theme";
 /// Applies and saves the theme, `light` or `dark`. Without a choice the page follows the system.
 pub fn set_theme(theme: &str) {
     let _ = document_element().set_attribute("data-theme", theme);
-    if let Some(storage) = local_storage() {
-        let _ = storage.set_item(THEME_KEY, theme);
-    }
+    store(THEME_KEY, Some(theme));
 }
 
 pub fn is_dark() -> bool {

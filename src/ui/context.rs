@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_view::learner::Guide;
 use shore_view::message::{Command, Query};
 use shore_view::state::{App, Dialog, Msg, Selection};
 use yew::prelude::*;
@@ -24,11 +25,12 @@ impl Reducible for PageState {
 pub struct Ui {
     pub dispatch: UseReducerDispatcher<PageState>,
     pub link: Rc<WorkerLink>,
+    pub guide: Rc<Guide>,
 }
 
 impl PartialEq for Ui {
     fn eq(&self, other: &Self) -> bool {
-        Rc::ptr_eq(&self.link, &other.link)
+        Rc::ptr_eq(&self.link, &other.link) && self.guide == other.guide
     }
 }
 

@@ -72,7 +72,7 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
                 }
                 html! {
                     <>
-                        <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()}
+                        <button class={classes!("button", "plain", "slim", "icon", has_fault.then_some("set"))} popovertarget={target.clone()} data-anchor={format!("{kind}:{id}")}
                             style={format!("anchor-name:--{target}")} aria-label={format!("{title}: {state}")} title={format!("{title}: {state}")}>
                             { icon(path) }
                         </button>

@@ -8,6 +8,7 @@ use shore_view::state::{Dialog, Msg};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlElement, KeyboardEvent};
 
+use super::browser::query_all;
 use super::context::Ui;
 
 /// Handles the shortcuts that the help lists, until the listener is dropped.
@@ -80,10 +81,4 @@ fn click_if_found(find: impl FnOnce() -> Option<HtmlElement>) {
     if let Some(found) = find() {
         found.click();
     }
-}
-
-fn query_all(within: &Element, selector: &str) -> Vec<HtmlElement> {
-    let found = within.query_selector_all(selector).ok();
-    let element = |index| found.as_ref()?.item(index)?.dyn_into::<HtmlElement>().ok();
-    (0..found.as_ref().map_or(0, |found| found.length())).filter_map(element).collect()
 }

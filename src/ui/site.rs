@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use gloo::utils::window;
+use shore_sim::format_script;
+use shore_view::demo;
 use shore_view::message::Start;
 use yew::prelude::*;
 use yew_router::prelude::*;
 
 use super::app::{Page, PageView};
-use super::learn::Chapters;
+use super::browser::{self, from_base64, to_base64};
+use super::learn::{Learn, LearnView};
 
 #[derive(Clone, Debug, PartialEq, Routable)]
 pub enum Route {
@@ -20,6 +23,15 @@ pub enum Route {
     Sandbox,
     #[at("/learn")]
     Learn,
+    #[at("/glossary")]
+    Glossary,
+    /// The first chapter is 1.
+    #[at("/review/:chapter")]
+    Review { chapter: usize },
+    /// The editor for the visitor's own lesson.
+    #[at("/write")]
+    Write,
+    /// The name of a lesson, or `~` and its file in URL-safe base64.
     #[at("/learn/:name")]
     Lesson { name: String },
     #[at("/learn/:name/topics")]
@@ -114,24 +126,25 @@ impl Route {
     }
 
     pub fn url(&self) -> String {
+        self.url_with_query("")
+    }
+
+    /// The HTML that embeds this route in another page.
+    pub fn iframe(&self) -> String {
+        let url = self.url_with_query("?embed");
+        format!(
+            r#"<iframe src="{url}" title="A Kafka cluster" width="100%" height="720" loading="lazy" style="border:0"></iframe>"#
+        )
+    }
+
+    fn url_with_query(&self, query: &str) -> String {
         let page = window().location().href().unwrap_or_default();
-        format!("{}#{}", page.split('#').next().unwrap_or_default(), self.to_path())
+        format!("{}{query}#{}", page.split(['?', '#']).next().unwrap_or_default(), self.to_path())
     }
 }
 
 thread_local! {
     static OPENED_FILES: RefCell<BTreeMap<String, Rc<[u8]>>> = RefCell::default();
-}
-
-fn to_base64(bytes: &[u8]) -> String {
-    let text = window().btoa(&bytes.iter().copied().map(char::from).collect::<String>()).unwrap_or_default();
-    text.replace('+', "-").replace('/', "_").replace('=', "")
-}
-
-/// Returns no bytes for malformed text, which the worker then reports.
-fn from_base64(text: &str) -> Vec<u8> {
-    let text = window().atob(&text.replace('-', "+").replace('_', "/")).unwrap_or_default();
-    text.chars().map(|byte| byte as u8).collect()
 }
 
 #[hook]
@@ -145,6 +158,9 @@ pub fn Site() -> Html {
     let render = |route: Route| {
         let view = route.view();
         let (key, start) = match route.cluster() {
+            Route::Sandbox if browser::is_embedded() => {
+                ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
+            }
             Route::Sandbox => ("sandbox".to_owned(), Start::Stored),
             Route::Shared { brokers, script } => {
                 let text = String::from_utf8(from_base64(&script)).unwrap_or_default();
@@ -155,11 +171,11 @@ pub fn Site() -> Html {
                 let start = Start::Recorded(file.unwrap_or_else(|| from_base64(&run).into()));
                 (run, start)
             }
-            Route::Lesson { name } if shore_lesson::find(&name).is_some() => {
-                let start = Start::Lesson(name.as_str().into());
-                (name, start)
-            }
-            _ => return html! { <Chapters /> },
+            Route::Lesson { name } => return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> },
+            Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
+            Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
+            Route::Write => return html! { <Learn view={LearnView::Editor} /> },
+            _ => return html! { <Learn view={LearnView::Index} /> },
         };
         // The cluster continues to run while the key stays the same.
         html! { <Page {key} {start} {view} /> }

@@ -32,17 +32,14 @@ pub fn leader(screen: &Screen) -> Option<i32> {
 #[component]
 pub fn Welcome(props: &WelcomeProps) -> Html {
     let (ui, navigator) = (use_ui(), use_navigator().expect("the site has a router"));
-    let was_seen =
-        use_state(|| browser::local_storage().is_some_and(|storage| matches!(storage.get_item(SEEN_KEY), Ok(Some(_)))));
+    let was_seen = use_state(|| browser::is_embedded() || browser::load(SEEN_KEY).is_some());
     if *was_seen || props.is_hidden {
         return Html::default();
     }
     let close_and = |then: Box<dyn Fn()>| {
         let was_seen = was_seen.setter();
         Callback::from(move |_: MouseEvent| {
-            if let Some(storage) = browser::local_storage() {
-                let _ = storage.set_item(SEEN_KEY, "yes");
-            }
+            browser::store(SEEN_KEY, Some("yes"));
             was_seen.set(true);
             then();
         })

@@ -2,7 +2,6 @@
 
 mod cluster;
 mod export;
-mod lesson;
 mod mirror;
 mod port;
 mod queries;
@@ -51,7 +50,8 @@ impl Worker {
         match (message, cluster) {
             (ToWorker::Start { store, start }, _) => {
                 *self.store.borrow_mut() = store;
-                self.is_temporary.set(matches!(start, Start::Lesson(_) | Start::Shared { .. } | Start::Recorded(_)));
+                self.is_temporary
+                    .set(matches!(start, Start::Lesson { .. } | Start::Shared { .. } | Start::Recorded(_)));
                 let worker = self.clone();
                 match start {
                     Start::Stored => spawn_local(worker.open()),
@@ -65,7 +65,9 @@ impl Worker {
                             Err(reason) => worker.run(Err(reason)),
                         }
                     }),
-                    Start::Lesson(name) => spawn_local(async move { worker.run(Cluster::start_lesson(&name).await) }),
+                    Start::Lesson { file, saved } => {
+                        spawn_local(async move { worker.run(Cluster::start_lesson(&file, saved.as_deref()).await) })
+                    }
                     Start::Recorded(bytes) => {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
                     }

@@ -156,9 +156,9 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
 }
 
 /// Starts the cluster of a lesson, and runs its start script.
-pub fn start_lesson(lesson: &Lesson) -> Result<Started, String> {
+pub fn start_lesson(lesson: Rc<Lesson>, setup: Setup) -> Result<Started, String> {
     let mut observer = Observer::default();
-    let Play { world, progress, setup } = Play::start(lesson, entropy(), wall_time_now(), observe(&mut observer))?;
+    let Play { world, progress } = Play::start(lesson, &setup, observe(&mut observer))?;
     Ok(Started { world, observer, progress: Some(progress), setup: Some(setup) })
 }
 

@@ -16,7 +16,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-sim", &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client"]]),
     ("shore-check", &[CORE]),
     ("shore-lesson", &[CORE]),
-    ("shore-view", &[CORE]),
+    ("shore-view", &[CORE, &["shore-lesson"]]),
     ("shore-web", &[CORE]),
     ("shore", &[CORE]),
     ("shore-fuzz", &[CORE]),

@@ -1,318 +1,318 @@
-//! The text form of a lesson.
-//!
-//! ```text
-//! # What becomes of a record you send?
-//! chapter: One log
-//! brokers: 1
-//!
-//! ## Start
-//! create-topic name=orders partitions=1
-//!
-//! ## Step
-//! This is a topic. Type `tea` in the box below it.
-//! guess: What does the list hold then?
-//! - nothing
-//! + one tea
-//! goal: records(orders) >= 1
-//!
-//! ## Hints
-//! - The box is right below the list.
-//!
-//! ## Solution
-//! send topic=orders value=tea
-//!
-//! ## End
-//! A topic grows at its end.
-//! ```
-//! Start and solution are scripts of actions, as in [`shore_sim::parse_script`]. Everything else is text: an empty line
-//! begins a new paragraph.
+//! A lesson, and the parser of its file. docs/LESSONS.md describes the format.
 
-use std::fmt;
-
+use serde::{Deserialize, Serialize};
+use shore_base::Duration;
 use shore_sim::{ScriptLine, parse_script};
 
 use crate::goal::{Goal, parse_goals};
+use crate::syntax::{Choice, Directive, LessonError, Line, Section, join, sections};
+use crate::target::{Control, Drawer, check_kind};
+use crate::template::Template;
 
 #[derive(Clone, Debug)]
 pub struct Lesson {
-    /// The question that the lesson answers.
-    pub title: String,
-    pub chapter: String,
-    pub brokers: i32,
+    pub text: LessonText,
     /// What has happened before the lesson begins.
     pub start: Vec<ScriptLine>,
-    pub steps: Vec<Step>,
-    /// Ordered from a vague hint to the command that solves the lesson.
+    /// One for each step, and then "What happened".
+    pub(crate) pages: Vec<PageTemplate>,
+    /// The tasks of each step.
+    pub(crate) tasks: Vec<Vec<Task>>,
+}
+
+/// The parts of a lesson that do not depend on the run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LessonText {
+    pub header: Header,
+    pub steps: Vec<StepText>,
+    /// The drawer of each step, and then of "What happened".
+    pub drawers: Vec<Drawer>,
+    pub configs: Vec<ConfigNote>,
+    /// The text of "In production".
+    pub advice: String,
+    /// The names and sources of the lesson's own programs.
+    pub programs: Vec<(String, String)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Header {
+    /// The concept.
+    pub title: String,
+    pub question: String,
+    /// Empty for a lesson outside the course.
+    pub chapter: String,
+    /// The position within the chapter.
+    pub order: u32,
+    pub minutes: u32,
+    pub brokers: u32,
+    pub controls: Vec<Control>,
+    /// The files of `code/samples` that the Code tab opens.
+    pub samples: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepText {
+    pub prediction: Option<Choice>,
+    pub tasks: Vec<TaskText>,
     pub hints: Vec<String>,
-    /// Actions that reach all goals.
-    pub solution: Vec<ScriptLine>,
-    /// The last paragraph says in one sentence what the learner has seen.
-    pub end: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TaskText {
+    pub text: String,
+    /// The actions of the solution. Dialogs open with their values. Empty if the task is to wait.
+    pub solution: Vec<String>,
+    /// The speed of the clock during this task, as a multiple of real time.
+    pub speed: Option<u32>,
+}
+
+/// A config and its default.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfigNote {
+    /// `producer`, `consumer`, `topic` or `broker`.
+    pub owner: String,
+    pub name: String,
+    pub default: String,
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Step {
-    /// Paragraphs.
-    pub text: Vec<String>,
-    pub prediction: Option<Prediction>,
-    /// All of them must hold at the same time.
-    pub goals: Vec<Goal>,
+pub(crate) struct PageTemplate {
+    pub text: Template,
+    pub callouts: Vec<Template>,
 }
 
-/// A multiple-choice question about what will happen. Answering is optional.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Prediction {
-    pub question: String,
-    pub answers: Vec<String>,
-    /// The index of the right answer.
-    pub right: usize,
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Task {
+    pub until: Vec<Goal>,
+    /// The task can no longer be done if these goals hold. The text says why.
+    pub fails: Option<(Vec<Goal>, String)>,
+    pub status: Option<Template>,
+    pub highlights: Vec<Template>,
+    pub solution: Vec<ScriptLine>,
 }
 
-/// An error in the text of a lesson.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LessonError {
-    /// The first line is 1.
-    pub line: usize,
-    /// In characters. The first one is 1.
-    pub column: usize,
-    pub message: String,
-}
-
-impl fmt::Display for LessonError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}, column {}: {}", self.line, self.column, self.message)
-    }
-}
-
-impl std::error::Error for LessonError {}
-
-/// A line of the file with its number.
-type Line<'a> = (usize, &'a str);
-
-struct Section<'a> {
-    line: usize,
-    name: &'a str,
-    lines: Vec<Line<'a>>,
-}
-
-const SECTIONS: &str = "Start, one or more Steps, Hints, Solution and End, in this order";
+const SECTIONS: &str = "Start, one or more Steps, What happened, In production, and any Programs, in this order";
+const MAX_CALLOUTS: usize = 3;
+/// A longer start would keep the learner waiting.
+const MAX_START: Duration = Duration::from_secs(3_600);
 
 impl Lesson {
-    pub fn parse(text: &str) -> Result<Self, LessonError> {
-        let mut lines = (1..).zip(text.lines().map(str::trim_end)).peekable();
-        let title = match lines.next() {
-            Some((_, line)) if line.starts_with("# ") => line[2..].trim().to_owned(),
-            _ => return fail(1, "a lesson must begin with its title: \"# What becomes of a record?\""),
+    pub fn parse(file: &str) -> Result<Self, LessonError> {
+        let sections = sections(file);
+        let text = LessonText { header: Header::read(&sections[0])?, ..LessonText::default() };
+        let mut rest = sections[1..].iter().peekable();
+        let start = expect_section(rest.next(), "Start", file)?;
+        let mut lesson = Self {
+            text,
+            start: script(start.lines.iter().map(|line| (*line, line.text)))?,
+            pages: Vec::new(),
+            tasks: Vec::new(),
         };
-        let (mut chapter, mut brokers) = (None, None);
-        while let Some((line, text)) = lines.next_if(|(_, text)| !text.starts_with("## ")) {
-            match text.split_once(':') {
-                _ if text.is_empty() => {}
-                Some(("chapter", title)) if !title.trim().is_empty() => chapter = Some(title.trim().to_owned()),
-                // The page reads this line, with `programs`.
-                Some(("programs", _)) => {}
-                Some(("brokers", count)) => match count.trim().parse() {
-                    Ok(count @ 1..=9) => brokers = Some(count),
-                    _ => return fail(line, "brokers takes a number from 1 to 9"),
-                },
-                _ => {
-                    return fail(
-                        line,
-                        "only \"chapter:\", \"brokers:\" and \"programs:\" can be between the title and the first section",
-                    );
+        if lesson.start.last().is_some_and(|line| line.at > MAX_START) {
+            return Err(start.error("the start may take one hour at most"));
+        }
+        lesson.read_step(expect_section(rest.next(), "Step", file)?)?;
+        while let Some(step) = rest.next_if(|section| section.name == "Step") {
+            lesson.read_step(step)?;
+        }
+        let outcome = expect_section(rest.next(), "What happened", file)?;
+        let (directives, text) = outcome.split(&["callout", "tab"])?;
+        lesson.read_page(outcome, &directives, &text)?;
+        let (configs, advice) = expect_section(rest.next(), "In production", file)?.split(&["config"])?;
+        lesson.text.configs = configs.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
+        lesson.text.advice = join(&advice);
+        lesson.text.programs = rest.map(program).collect::<Result<_, _>>()?;
+        Ok(lesson)
+    }
+
+    fn read_step(&mut self, section: &Section) -> Result<(), LessonError> {
+        let known = [
+            "predict",
+            "task",
+            "until",
+            "do",
+            "status",
+            "fails",
+            "because",
+            "speed",
+            "highlight",
+            "hint",
+            "callout",
+            "tab",
+        ];
+        let (directives, text) = section.split(&known)?;
+        self.read_page(section, &directives, &text)?;
+        let (mut step, mut of_tasks) = (StepText::default(), Vec::<Vec<&Directive>>::new());
+        for directive in &directives {
+            match (directive.name, of_tasks.last_mut()) {
+                ("callout" | "tab", _) => {}
+                ("predict", _) => directive.set_once(&mut step.prediction, directive.choice()?)?,
+                ("hint", _) => step.hints.push(directive.value.to_owned()),
+                ("task", _) => of_tasks.push(vec![directive]),
+                (_, Some(of_task)) => of_task.push(directive),
+                (name, None) => return Err(directive.line.error(format!("\"{name}:\" must follow a \"task:\""))),
+            }
+        }
+        if of_tasks.is_empty() {
+            return Err(section.error("a step needs a task, such as \"task: Kill broker 1.\""));
+        }
+        let tasks;
+        (step.tasks, tasks) = of_tasks.iter().map(|directives| read_task(directives)).collect::<Result<_, _>>()?;
+        self.text.steps.push(step);
+        self.tasks.push(tasks);
+        Ok(())
+    }
+
+    fn read_page(&mut self, section: &Section, directives: &[Directive], text: &[Line]) -> Result<(), LessonError> {
+        let (mut page, mut drawer) = (PageTemplate::default(), None);
+        for line in text {
+            let template = Template::parse(line.text);
+            page.text.append_line(template.map_err(|(column, message)| LessonError { column, ..line.error(message) })?);
+        }
+        let text = join(text);
+        if text.is_empty() {
+            return Err(section.error("this section needs a text"));
+        }
+        for directive in directives {
+            let number = page.callouts.len() + 1;
+            match directive.name {
+                "tab" => directive
+                    .set_once(&mut drawer, Drawer::parse(directive.value).map_err(|error| directive.error(error))?)?,
+                "callout" if number > MAX_CALLOUTS => {
+                    return Err(directive.error("a section has three callouts at most"));
                 }
+                "callout" if !text.contains(&format!("[{number}]")) => {
+                    return Err(directive.error(format!("the text must refer to this callout with [{number}]")));
+                }
+                "callout" => page.callouts.push(target(directive, directive.value)?),
+                _ => {}
             }
         }
-        let Some(chapter) = chapter else { return fail(1, "\"chapter: One log\" is missing below the title") };
-        let Some(brokers) = brokers else { return fail(1, "\"brokers: 1\" is missing below the title") };
-        let mut sections: Vec<Section> = Vec::new();
-        for (line, text) in lines {
-            match (text.strip_prefix("## "), sections.last_mut()) {
-                (Some(name), _) => sections.push(Section { line, name: name.trim(), lines: Vec::new() }),
-                (None, Some(section)) => section.lines.push((line, text)),
-                (None, None) => unreachable!("the lines begin with a section"),
-            }
+        if text.contains(&format!("[{}]", page.callouts.len() + 1)) {
+            return Err(
+                section.error(format!("[{}] needs a line such as \"callout: topic:orders\"", page.callouts.len() + 1))
+            );
         }
-        let [start, steps @ .., hints, solution, end] = &sections[..] else {
-            return fail(1, &format!("a lesson has the sections {SECTIONS}"));
-        };
-        let expect_name = |section: &Section, name: &str| match section.name == name {
-            true => Ok(()),
-            false => fail(section.line, &format!("\"{}\" cannot be here; a lesson has {SECTIONS}", section.name)),
-        };
-        expect_name(start, "Start")?;
-        steps.iter().try_for_each(|step| expect_name(step, "Step"))?;
-        expect_name(hints, "Hints")?;
-        expect_name(solution, "Solution")?;
-        expect_name(end, "End")?;
-        if steps.is_empty() {
-            return fail(hints.line, "a lesson needs a step");
-        }
-        Ok(Self {
-            title,
-            chapter,
-            brokers,
-            start: script(start)?,
-            steps: steps.iter().map(Step::parse).collect::<Result<_, _>>()?,
-            hints: items(hints)?,
-            solution: script(solution)?,
-            end: require_non_empty(paragraphs(&end.lines), end.line, "a closing sentence")?,
-        })
+        self.text.drawers.push(drawer.or(self.text.drawers.last().cloned()).unwrap_or_default());
+        self.pages.push(page);
+        Ok(())
     }
 }
 
-impl Step {
-    fn parse(section: &Section) -> Result<Self, LessonError> {
-        let mut step = Self::default();
-        let mut text = Vec::new();
-        let mut lines = section.lines.iter().copied().peekable();
-        while let Some((line, content)) = lines.next() {
-            if let Some(question) = content.strip_prefix("guess:") {
-                let mut prediction =
-                    Prediction { question: question.trim().to_owned(), answers: Vec::new(), right: usize::MAX };
-                while let Some((line, answer)) =
-                    lines.next_if(|(_, next)| next.starts_with("- ") || next.starts_with("+ "))
-                {
-                    if answer.starts_with('+') && prediction.right != usize::MAX {
-                        return fail(line, "a prediction has one right answer, which begins with +");
-                    }
-                    if answer.starts_with('+') {
-                        prediction.right = prediction.answers.len();
-                    }
-                    prediction.answers.push(answer[2..].trim().to_owned());
+impl Header {
+    pub(crate) fn read(section: &Section) -> Result<Self, LessonError> {
+        let (directives, text) =
+            section.split(&["question", "chapter", "order", "minutes", "brokers", "controls", "samples"])?;
+        let mut text = text.iter().filter(|line| !line.text.is_empty());
+        let Some(title) = text.next().and_then(|line| line.text.strip_prefix("# ")) else {
+            return Err(section.error("a lesson must begin with its title, such as \"# Records and offsets\""));
+        };
+        if let Some(line) = text.next() {
+            return Err(line.error("only settings such as \"brokers: 3\" can be between the title and \"## Start\""));
+        }
+        let mut header = Self { title: title.trim().to_owned(), brokers: 1, ..Self::default() };
+        for directive in directives {
+            let words = directive.value.split_whitespace();
+            match directive.name {
+                "question" => header.question = directive.value.to_owned(),
+                "chapter" => header.chapter = directive.value.to_owned(),
+                "order" => header.order = directive.number(1, 1_000)?,
+                "minutes" => header.minutes = directive.number(1, 120)?,
+                "brokers" => header.brokers = directive.number(1, 9)?,
+                "controls" => {
+                    header.controls =
+                        words.map(Control::parse).collect::<Result<_, _>>().map_err(|error| directive.error(error))?;
                 }
-                if prediction.answers.len() < 2 || prediction.right == usize::MAX {
-                    return fail(line, "a prediction needs two or more answers below it: \"- wrong\" and \"+ right\"");
-                }
-                if step.prediction.replace(prediction).is_some() {
-                    return fail(line, "a step has one prediction at most");
-                }
-            } else if let Some(goals) = content.strip_prefix("goal:") {
-                let column_offset = content.chars().count() - goals.trim_start().chars().count();
-                let goals = parse_goals(goals.trim_start());
-                step.goals.extend(goals.map_err(|(column, message)| LessonError {
-                    line,
-                    column: column_offset + column,
-                    message,
-                })?);
-            } else {
-                text.push((line, content));
+                _ => header.samples = words.map(str::to_owned).collect(),
             }
         }
-        step.text = require_non_empty(paragraphs(&text), section.line, "a text")?;
-        step.goals = require_non_empty(step.goals, section.line, "a goal")?;
-        Ok(step)
+        Ok(header)
     }
 }
 
-fn fail<T>(line: usize, message: &str) -> Result<T, LessonError> {
-    Err(LessonError { line, column: 1, message: message.to_owned() })
-}
-
-fn require_non_empty<T>(items: Vec<T>, line: usize, description: &str) -> Result<Vec<T>, LessonError> {
-    if items.is_empty() { fail(line, &format!("this section needs {description}")) } else { Ok(items) }
-}
-
-fn paragraphs(lines: &[Line]) -> Vec<String> {
-    let paragraphs = lines.split(|(_, text)| text.is_empty()).filter(|paragraph| !paragraph.is_empty());
-    paragraphs.map(|paragraph| paragraph.iter().map(|(_, text)| text.trim()).collect::<Vec<_>>().join(" ")).collect()
-}
-
-/// The items of a list. An item can continue on indented lines.
-fn items(section: &Section) -> Result<Vec<String>, LessonError> {
-    let mut items: Vec<String> = Vec::new();
-    for &(line, text) in section.lines.iter().filter(|(_, text)| !text.is_empty()) {
-        match (text.strip_prefix("- "), items.last_mut()) {
-            (Some(item), _) => items.push(item.trim().to_owned()),
-            (None, Some(item)) if text.starts_with("  ") => {
-                item.push(' ');
-                item.push_str(text.trim());
+impl ConfigNote {
+    pub(crate) fn read(directive: &Directive) -> Result<Self, LessonError> {
+        let parts = directive.value.split_once(' ').and_then(|(owner, config)| Some((owner, config.split_once('=')?)));
+        match parts {
+            Some((owner @ ("producer" | "consumer" | "topic" | "broker"), (name, default))) => {
+                Ok(Self { owner: owner.to_owned(), name: name.to_owned(), default: default.to_owned() })
             }
-            _ => return fail(line, "this section is a list: each line begins with \"- \""),
+            _ => Err(directive.error(
+                "write producer, consumer, topic or broker, then the config and its default: producer acks=all",
+            )),
         }
     }
-    require_non_empty(items, section.line, "a list")
 }
 
-fn script(section: &Section) -> Result<Vec<ScriptLine>, LessonError> {
-    let body: Vec<&str> = section.lines.iter().map(|(_, text)| *text).collect();
-    // The script's header takes the place of the section heading, so the line numbers match.
-    let script = parse_script(&format!("shore-script 1\n{}", body.join("\n")));
-    script.map_err(|error| LessonError {
-        line: section.line + error.line - 1,
-        column: error.column,
-        message: error.message,
+/// Reads `task:` and the directives after it.
+fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError> {
+    let (mut task, mut speed, mut fails, mut because) = (Task::default(), None, None, None);
+    for directive in directives {
+        let goals = || parse_goals(directive.value).map_err(|error| directive.error_at(error));
+        match directive.name {
+            "until" => task.until.extend(goals()?),
+            "fails" => directive.set_once(&mut fails, goals()?)?,
+            "because" => directive.set_once(&mut because, directive.value.to_owned())?,
+            "speed" => directive.set_once(&mut speed, directive.number(2, 1_000)?)?,
+            "highlight" => task.highlights.push(target(directive, directive.value)?),
+            "status" => {
+                let status = Template::parse(directive.value).map_err(|error| directive.error_at(error))?;
+                directive.set_once(&mut task.status, status)?;
+            }
+            _ => {}
+        }
+    }
+    let first = directives[0];
+    if task.until.is_empty() {
+        return Err(first.line.error("a task needs a condition, such as \"until: records(orders) >= 1\""));
+    }
+    if fails.is_some() != because.is_some() {
+        return Err(first.line.error("\"fails:\" needs a \"because:\" with the reason, and the other way round"));
+    }
+    task.fails = fails.zip(because);
+    let actions = directives.iter().filter(|directive| directive.name == "do");
+    task.solution = script(actions.map(|directive| (directive.line, directive.value)))?;
+    let solution = task.solution.iter().map(|line| line.action.to_string()).collect();
+    Ok((TaskText { text: first.value.to_owned(), solution, speed }, task))
+}
+
+fn target(directive: &Directive, text: &str) -> Result<Template, LessonError> {
+    let template = Template::parse(text).map_err(|error| directive.error_at(error))?;
+    check_kind(template.prefix()).map_err(|error| directive.error(error))?;
+    Ok(template)
+}
+
+fn expect_section<'a>(
+    section: Option<&'a Section<'a>>,
+    name: &str,
+    file: &str,
+) -> Result<&'a Section<'a>, LessonError> {
+    let message = format!("\"## {name}\" must come here; a lesson has the sections {SECTIONS}");
+    match section {
+        Some(section) if section.name == name => Ok(section),
+        Some(section) => Err(section.error(message)),
+        None => Err(LessonError { line: file.lines().count().max(1), column: 1, message }),
+    }
+}
+
+/// Parses actions. Each is the end of a line.
+fn script<'a>(actions: impl Iterator<Item = (Line<'a>, &'a str)>) -> Result<Vec<ScriptLine>, LessonError> {
+    let actions: Vec<_> = actions.collect();
+    let text = actions.iter().fold("shore-script 1".to_owned(), |text, (_, action)| text + "\n" + action);
+    parse_script(&text).map_err(|error| {
+        let (line, action) = actions[error.line - 2];
+        let column = line.text.chars().count() - action.chars().count() + error.column;
+        LessonError { column, ..line.error(error.message) }
     })
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const LESSON: &str = "\
-# Why?
-chapter: One log
-brokers: 1
-
-## Start
-create-topic name=orders partitions=1
-
-## Step
-One line,
-and another.
-
-A second paragraph.
-
-guess: What now?
-- nothing
-+ something
-goal: records(orders) >= 1, end(orders-0) >= 1
-goal: members(billing) == 0
-
-## Hints
-- Think.
-  Look.
-- Do it.
-
-## Solution
-@2s send topic=orders value=tea
-
-## End
-Because.
-";
-
-    #[test]
-    fn a_lesson_is_read_from_its_text() {
-        let lesson = Lesson::parse(LESSON).expect("a good lesson");
-        assert_eq!((&*lesson.title, &*lesson.chapter, lesson.brokers, lesson.start.len()), ("Why?", "One log", 1, 1));
-        let [step] = &lesson.steps[..] else { panic!("{:?}", lesson.steps) };
-        assert_eq!(step.text, ["One line, and another.", "A second paragraph."]);
-        let answers = ["nothing", "something"].map(str::to_owned).into();
-        assert_eq!(step.prediction, Some(Prediction { question: "What now?".into(), answers, right: 1 }));
-        assert_eq!(step.goals.len(), 3);
-        assert_eq!(lesson.hints, ["Think. Look.", "Do it."]);
-        assert_eq!(lesson.end, ["Because."]);
+fn program(section: &Section) -> Result<(String, String), LessonError> {
+    let Some(name) = section.name.strip_prefix("Program ") else {
+        return Err(section.error(format!("\"{}\" cannot be here; a lesson has the sections {SECTIONS}", section.name)));
+    };
+    if let Some(line) = section.lines.iter().find(|line| !line.is_code && !line.text.is_empty()) {
+        return Err(line.error("a program's section has only its code, between two lines of ```"));
     }
-
-    #[test]
-    fn an_error_has_a_line_and_a_column() {
-        for (from, to, expected) in [
-            ("# Why?", "Why?", "line 1, column 1: a lesson must begin with its title"),
-            ("chapter: One log", "", "line 1, column 1: \"chapter: One log\" is missing"),
-            ("brokers: 1", "brokers: many", "line 3, column 1: brokers takes a number"),
-            ("brokers: 1", "", "line 1, column 1: \"brokers: 1\" is missing"),
-            ("brokers: 1", "color: red", "line 3, column 1: only \"chapter:\", "),
-            ("## Hints", "## Help", "line 20, column 1: \"Help\" cannot be here"),
-            ("create-topic name=orders", "create-topic", "line 6, column 1: create-topic needs name="),
-            ("@2s send", "@2s sell", "line 26, column 5: no action \"sell\""),
-            ("+ something", "- something", "line 14, column 1: a prediction needs"),
-            ("goal: members(billing) == 0", "goal: members(billing) is 0", "line 18, column 24: "),
-            ("- Think.", "Think.", "line 21, column 1: this section is a list"),
-            ("Because.", "", "line 28, column 1: this section needs a closing sentence"),
-        ] {
-            assert!(LESSON.contains(from), "{from}");
-            let error = Lesson::parse(&LESSON.replace(from, to)).expect_err(to).to_string();
-            assert!(error.starts_with(expected), "{to}: {error}");
-        }
-    }
+    let code: Vec<Line> = section.lines.iter().filter(|line| !line.text.starts_with("```")).copied().collect();
+    Ok((name.trim().to_owned(), join(&code) + "\n"))
 }

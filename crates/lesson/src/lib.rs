@@ -1,16 +1,19 @@
-//! Lessons: interactive tutorials on a running cluster.
+//! Lessons: interactive tutorials on a running cluster. docs/LESSONS.md describes their files.
 //!
-//! A lesson is a text file in `lessons/` ([`Lesson::parse`]). It begins with a cluster in a known state. Each step asks
-//! the learner to reach goals, which are conditions on the state of the cluster ([`goal`]). How they are reached does
-//! not matter. [`Play`] runs a lesson.
+//! A [`Lesson`] begins with a cluster in a known state. Each of its steps has tasks, which are checked by conditions on
+//! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews
+//! and the glossary.
 
-mod facts;
+mod course;
 pub mod goal;
 mod lesson;
-mod library;
 mod play;
-mod records;
+mod syntax;
+mod target;
+mod template;
 
-pub use lesson::{Lesson, LessonError, Prediction, Step};
-pub use library::{Chapter, LESSONS, chapters, find, programs, title};
-pub use play::{Play, Progress};
+pub use course::{Chapter, Course, Entry, Question, Term};
+pub use lesson::{ConfigNote, Header, Lesson, LessonText, StepText, TaskText};
+pub use play::{Page, Play, Progress, Report, Solver};
+pub use syntax::{Choice, LessonError};
+pub use target::{Control, Drawer};

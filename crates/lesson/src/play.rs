@@ -1,147 +1,187 @@
-//! A lesson that is being played: its cluster, and the learner's progress.
+//! A lesson that is being played: its cluster, the learner's progress, and the solution.
 
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, Uuid, WallTime};
-use shore_broker::NodeConfig;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::recording::Setup;
-use shore_sim::{Event, World};
+use shore_sim::timeline::Watcher;
+use shore_sim::{Action, Event, World};
 
-use crate::Lesson;
-use crate::facts::Facts;
-use crate::goal::{ClusterState, Goal, Status, parse_goals};
+use crate::goal::{ClusterState, Goal, History, all_hold};
+use crate::lesson::{Lesson, Task, TaskText};
+use crate::target;
 
-#[derive(Clone)]
+/// A lesson after its start script.
 pub struct Play {
     pub world: World,
     pub progress: Progress,
-    /// How the world has begun.
-    pub setup: Setup,
 }
 
-/// The goals that the learner has reached. The host passes it all events of the world.
+/// Checks the tasks of a lesson, one after the other. A task that is done stays done.
 #[derive(Clone)]
 pub struct Progress {
-    facts: Facts,
-    /// The goals of each step. They remember what has held so far.
-    steps: Vec<Vec<Goal>>,
-    step: usize,
-    goals: Vec<Status>,
-    next_check: Instant,
+    lesson: Rc<Lesson>,
+    history: History,
+    /// The goals of the current task, and those that make it fail. They remember what has held so far.
+    until: Vec<Goal>,
+    fails: Vec<Goal>,
+    report: Report,
+    step_started_at: Instant,
+    task_started_at: Instant,
 }
 
-/// How often goals are checked.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The progress as the page shows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// The index of the current step, or the number of steps at the end.
+    pub step: usize,
+    /// The index of the current task.
+    pub task: usize,
+    /// The pages up to the current step. Each has the figures of the moment at which its step began.
+    pub pages: Vec<Rc<Page>>,
+    pub status: String,
+    /// The controls of the current task. The page highlights the last one that it shows.
+    pub highlights: Vec<String>,
+    /// Why the current task can no longer be done.
+    pub failure: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Page {
+    /// CommonMark.
+    pub text: String,
+    /// The targets, or `None` for one that is not in the cluster.
+    pub callouts: Vec<Option<String>>,
+}
+
+/// Takes the actions of the solution.
+#[derive(Default)]
+pub struct Solver {
+    /// The step and the task, and how many of that task's actions were taken.
+    taken: ((usize, usize), usize),
+}
 
 impl Play {
-    /// Starts the cluster of a lesson, and runs its start script. `wall` is the time of day
-    /// at the start. `on_events` gets all events.
-    pub fn start(
-        lesson: &Lesson,
-        seed: u64,
-        wall: WallTime,
-        mut on_events: impl FnMut(&World, &[Event]),
-    ) -> Result<Self, String> {
-        let nodes = node_configs(lesson.brokers, seed);
-        let setup = Setup { seed, wall, nodes, disk_capacity: None, script: lesson.start.clone() };
-        let mut progress = Progress::new(lesson);
-        let world = setup.start(|world, events| {
-            events.iter().for_each(|event| progress.observe(event));
-            on_events(world, events);
-        })?;
-        progress.begin(&world);
-        Ok(Self { world, progress, setup })
+    /// The cluster of a lesson. `wall` is the time of day at its start.
+    pub fn setup(lesson: &Lesson, seed: u64, wall: WallTime) -> Setup {
+        let layout = Layout::new(lesson.text.header.brokers as i32);
+        let base = base_config(Uuid(*b"kafka-shore test"), layout.brokers as usize, seed);
+        let nodes = fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers);
+        Setup { seed, wall, nodes, disk_capacity: None, script: lesson.start.clone() }
     }
 
-    /// Advances the clock and returns the events. Nothing happens while the clock is paused.
-    pub fn advance(&mut self, time: Duration) -> Vec<Event> {
-        let end = self.world.now() + time;
-        let mut all_events = Vec::new();
-        loop {
-            self.world.advance(end.min(self.progress.next_check.max(self.world.now())));
-            // The disks are modelled, so no output needs handling.
-            while self.world.poll().is_some() {}
-            let events = self.world.events();
-            events.iter().for_each(|event| self.progress.observe(event));
-            all_events.extend(events);
-            self.progress.check(&self.world);
-            if self.world.now() >= end || self.world.is_paused() {
-                return all_events;
+    /// Starts the cluster and runs the start script. `on_events` gets all events.
+    pub fn start(
+        lesson: Rc<Lesson>,
+        setup: &Setup,
+        mut on_events: impl FnMut(&World, &[Event]),
+    ) -> Result<Self, String> {
+        let mut history = History::default();
+        let world = setup.start(|world, events| {
+            events.iter().for_each(|event| history.observe(event));
+            on_events(world, events);
+        })?;
+        history.forget_actions();
+        let now = world.now();
+        let (until, fails, report) = (Vec::new(), Vec::new(), Report::default());
+        let mut progress =
+            Progress { lesson, history, until, fails, report, step_started_at: now, task_started_at: now };
+        progress.begin_task(&world);
+        progress.update_status(&ClusterState::new(&world, &progress.history.clone()));
+        Ok(Self { world, progress })
+    }
+}
+
+impl Watcher for Progress {
+    fn observe(&mut self, _: &World, events: &[Event]) {
+        events.iter().for_each(|event| self.history.observe(event));
+    }
+
+    fn check(&mut self, world: &World) {
+        while !self.is_done() && self.report.failure.is_none() {
+            let history = std::mem::take(&mut self.history);
+            let cluster = ClusterState::new(world, &history);
+            let is_task_done = all_hold(&mut self.until, &cluster);
+            if !is_task_done {
+                self.update_status(&cluster);
+                if !self.fails.is_empty() && all_hold(&mut self.fails, &cluster) {
+                    self.report.failure = self.task().and_then(|task| Some(task.fails.as_ref()?.1.clone()));
+                }
             }
+            self.history = history;
+            if !is_task_done {
+                return;
+            }
+            self.finish_task(world);
         }
     }
 }
 
 impl Progress {
-    /// Creates a single step that waits for goals such as `lag(billing) >= 10`, from now on. The world must keep a ledger.
-    pub fn until(goals: &str, world: &World) -> Result<Self, String> {
-        let goals =
-            parse_goals(goals).map_err(|(_, message)| format!("{message}. For example: lag(billing) >= 100"))?;
-        let (facts, next_check) = (Facts::default(), world.now());
-        goals.iter().try_for_each(|goal| goal.check_names(&ClusterState::new(world, &facts)))?;
-        let mut progress = Self { facts, steps: vec![goals], step: 0, goals: Vec::new(), next_check };
-        progress.check(world);
-        Ok(progress)
-    }
-
-    fn new(lesson: &Lesson) -> Self {
-        Self {
-            facts: Facts::default(),
-            steps: lesson.steps.iter().map(|step| step.goals.clone()).collect(),
-            step: 0,
-            goals: Vec::new(),
-            // The first check follows the start of the lesson.
-            next_check: Instant::MAX,
-        }
-    }
-
-    /// Starts checking goals. Crashes and node starts of the setup script do not count.
-    fn begin(&mut self, world: &World) {
-        self.facts.starts.clear();
-        self.facts.crashes.clear();
-        self.next_check = world.now();
-        self.check(world);
-    }
-
-    pub fn observe(&mut self, event: &Event) {
-        self.facts.observe(event);
-    }
-
-    /// Checks the goals of the current step if a check is due, and advances to the next step if all are met. Returns
-    /// whether anything has changed.
-    pub fn check(&mut self, world: &World) -> bool {
-        if world.now() < self.next_check {
-            return false;
-        }
-        self.next_check = world.now() + CHECK_INTERVAL;
-        let cluster = ClusterState::new(world, &self.facts);
-        let before = (self.step, self.goals.clone());
-        while let Some(goals) = self.steps.get_mut(self.step) {
-            self.goals = goals.iter_mut().map(|goal| goal.check(&cluster)).collect();
-            if !self.goals.iter().all(|status| status.is_met) {
-                break;
-            }
-            self.step += 1;
-        }
-        before != (self.step, self.goals.clone())
-    }
-
-    /// The index of the current step. It is the number of steps once all goals have been reached.
-    pub fn step(&self) -> usize {
-        self.step
+    pub fn report(&self) -> &Report {
+        &self.report
     }
 
     pub fn is_done(&self) -> bool {
-        self.step == self.steps.len()
+        self.report.step == self.lesson.tasks.len()
     }
 
-    /// The goals of the current step.
-    pub fn goals(&self) -> &[Status] {
-        &self.goals
+    /// The time of the check that has finished the previous step.
+    pub fn step_started_at(&self) -> Instant {
+        self.step_started_at
+    }
+
+    pub fn task_text(&self) -> Option<&TaskText> {
+        self.lesson.text.steps.get(self.report.step)?.tasks.get(self.report.task)
+    }
+
+    fn task(&self) -> Option<&Task> {
+        self.lesson.tasks.get(self.report.step)?.get(self.report.task)
+    }
+
+    fn finish_task(&mut self, world: &World) {
+        self.history.waited = world.now().since(self.task_started_at);
+        self.task_started_at = world.now();
+        self.report.task += 1;
+        if self.task().is_none() {
+            self.report.step += 1;
+            self.report.task = 0;
+            self.step_started_at = world.now();
+        }
+        self.begin_task(world);
+    }
+
+    fn begin_task(&mut self, world: &World) {
+        let task = self.task().cloned().unwrap_or_default();
+        self.until = task.until;
+        self.fails = task.fails.map(|(goals, _)| goals).unwrap_or_default();
+        self.report.status.clear();
+        self.report.highlights.clear();
+        if self.report.task == 0 {
+            let (cluster, page) = (ClusterState::new(world, &self.history), &self.lesson.pages[self.report.step]);
+            let targets = page.callouts.iter().map(|callout| callout.fill(&cluster));
+            let callouts = targets.map(|name| target::exists(&name, &cluster).then_some(name)).collect();
+            self.report.pages.push(Rc::new(Page { text: page.text.fill(&cluster), callouts }));
+        }
+    }
+
+    fn update_status(&mut self, cluster: &ClusterState) {
+        let Some(task) = self.lesson.tasks.get(self.report.step).map(|tasks| &tasks[self.report.task]) else { return };
+        self.report.status = task.status.as_ref().map(|status| status.fill(cluster)).unwrap_or_default();
+        self.report.highlights = task.highlights.iter().map(|highlight| highlight.fill(cluster)).collect();
     }
 }
 
-fn node_configs(brokers: i32, seed: u64) -> Vec<NodeConfig> {
-    let layout = Layout::new(brokers);
-    let base = base_config(Uuid(*b"kafka-shore test"), brokers as usize, seed);
-    fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers)
+impl Solver {
+    /// The next action that is due. The first one of each task comes `delay` after the task has begun.
+    pub fn next_action(&mut self, progress: &Progress, now: Instant, delay: Duration) -> Option<Action> {
+        let task = (progress.report.step, progress.report.task);
+        let taken = if self.taken.0 == task { self.taken.1 } else { 0 };
+        let line =
+            progress.task()?.solution.get(taken).filter(|line| progress.task_started_at + delay + line.at <= now)?;
+        self.taken = (task, taken + 1);
+        Some(line.action.clone())
+    }
 }

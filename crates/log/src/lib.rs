@@ -32,7 +32,7 @@ pub use epochs::{EpochCache, UNDEFINED_EPOCH};
 pub use header::BatchHeader;
 pub use log::{EPOCHS_FILE, Log};
 pub use producers::{BatchMetadata, EndMarker, ProducerEntry, ProducerError, ProducerStates};
-pub use read::{Lookup, Read, ReadError, SegmentInfo, TimestampOffset};
+pub use read::{Lookup, Read, ReadError, SeekPath, SegmentInfo, TimestampOffset};
 pub use recovery::{Expected, Recovery, RecoveryReport};
 pub use txn_index::AbortedTransaction;
 pub use verification::VerificationGuard;

@@ -69,7 +69,36 @@ pub struct SegmentInfo {
     pub cached_bytes: u64,
 }
 
+/// The steps by which a read finds an offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SeekPath {
+    /// The index of the segment, and its base offset.
+    pub segment: (usize, i64),
+    /// The number of entries in the segment's offset index.
+    pub index_entries: usize,
+    /// The number of the nearest entry that is not after the offset, counted from 1, with its offset and position.
+    pub entry: Option<(usize, i64, u32)>,
+    /// The position of the batch with the offset, and its header.
+    pub batch: (u64, BatchHeader),
+}
+
 impl Log {
+    /// `None` if the offset is not in the log, or if its segment is not in memory.
+    pub fn seek_path(&self, offset: i64) -> Option<SeekPath> {
+        let index = self.segment_at(offset);
+        let segment = &self.segments[index];
+        let (entries, _) = segment.indexes(&self.dir).ok()?;
+        let offset_of = |relative: u32| segment.base_offset + i64::from(relative);
+        let number = entries.count_matching(|entry| offset_of(entry.relative_offset) <= offset);
+        let entry = number.checked_sub(1).and_then(|index| entries.get(index));
+        Some(SeekPath {
+            segment: (index, segment.base_offset),
+            index_entries: entries.len(),
+            entry: entry.map(|entry| (number, offset_of(entry.relative_offset), entry.position)),
+            batch: segment.seek(&self.dir, offset).ok()?.filter(|_| offset >= self.start_offset())?,
+        })
+    }
+
     /// Reads batches, beginning with the one that contains `from`. Returns only batches below `end`, which is the high
     /// watermark, the last stable offset or the end of the log, and at most `max_bytes`. With `whole_first_batch`, the
     /// first batch may be larger than that. As in Kafka, a read does not cross the end of a segment.

@@ -130,6 +130,11 @@ impl<W: Watcher> Timeline<W> {
         self.state.position()
     }
 
+    /// The earliest time at which the watcher's next check has happened.
+    pub fn after_next_check(&self) -> Instant {
+        self.state.next_check + Duration::from_micros(1)
+    }
+
     /// The end of the current branch.
     pub fn end(&self) -> Position {
         self.branch().end

@@ -115,7 +115,8 @@ pub fn throughput(metrics: &Metrics, begin: Instant, end: Instant) -> Vec<u32> {
 fn mark(event: &EventEntry) -> Option<Mark> {
     let (text, kind) = event.mark()?;
     Some(Mark {
-        at_micros: event.at_micros,
+        // A seek to exactly the time of a periodic check stops before that check, and so before its events.
+        at_micros: event.at_micros + 1,
         text: format!("{} {text}", event.subject.label()).into(),
         kind: kind.into(),
     })

@@ -11,6 +11,7 @@ pub mod event;
 pub mod exchanges;
 pub mod fields;
 pub mod history;
+pub mod learner;
 pub mod message;
 pub mod metrics;
 pub mod model;

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_lesson::{LessonText, Report};
 use shore_sim::Action;
 
 use crate::fields::Field;
@@ -52,8 +53,8 @@ pub enum Start {
     Stored,
     /// Runs a cluster in memory. The store is not modified.
     InMemory,
-    /// Runs the cluster of a lesson in memory. The store is not modified.
-    Lesson(Rc<str>),
+    /// Runs the cluster of a lesson in memory. The store is not modified. `saved` is a recording to continue.
+    Lesson { file: Rc<str>, saved: Option<Rc<[u8]>> },
     /// Runs the cluster of a shared link in memory. The store is not modified.
     Shared { brokers: i32, script: Rc<str> },
     /// Replays a recording in memory. The store is not modified.
@@ -70,9 +71,11 @@ pub enum FromWorker {
     StartFailed(StartError),
     Delta(Box<Delta>),
     /// A lesson begins.
-    Lesson(Lesson),
+    Lesson(Rc<LessonText>),
     /// The learner's progress in the lesson.
-    Progress(Progress),
+    Progress(Rc<LessonProgress>),
+    /// A recording of the lesson so far, from which it can continue after a reload.
+    LessonRun(Vec<u8>),
     /// The cluster has been saved as the sandbox. Its files are as they would be after a crash.
     SavedToSandbox,
     /// The outcome of a command.
@@ -97,38 +100,13 @@ pub enum FromWorker {
     },
 }
 
-/// The text of a lesson.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lesson {
-    pub title: Rc<str>,
-    pub steps: Vec<LessonStep>,
-    pub hints: Vec<Rc<str>>,
-    /// Paragraphs.
-    pub end: Vec<Rc<str>>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LessonStep {
-    /// Paragraphs.
-    pub text: Vec<Rc<str>>,
-    pub prediction: Option<Prediction>,
-}
-
-/// A multiple-choice question that asks the learner to predict what will happen.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Prediction {
-    pub question: Rc<str>,
-    pub answers: Vec<Rc<str>>,
-    /// The index of the correct answer.
-    pub correct: usize,
-}
-
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Progress {
-    /// The index of the current step, or the number of steps at the end.
-    pub step: usize,
-    /// The goals of the current step, and whether they are met.
-    pub goals: Vec<(bool, Rc<str>)>,
+pub struct LessonProgress {
+    pub report: Report,
+    /// The lesson has paused the clock. The learner's next action resumes it.
+    pub is_pausing: bool,
+    /// "Show me" is taking the actions of the solution.
+    pub is_solving: bool,
 }
 
 /// Why no cluster runs in this tab.
@@ -166,6 +144,8 @@ pub enum Command {
     Fork,
     /// Rewinds to the start of the lesson step, and starts a new branch there.
     ResetStep,
+    /// Resets the lesson step, and plays its solution.
+    ShowSolution,
     /// Switches to another branch, at the same point in time.
     ShowBranch(u32),
     /// Adds a broker to the cluster.

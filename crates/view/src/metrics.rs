@@ -19,6 +19,8 @@ pub struct Charts {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Chart {
+    /// The name that lessons use.
+    pub name: Rc<str>,
     pub title: Rc<str>,
     pub subtitle: Rc<str>,
     pub unit: Unit,
@@ -74,28 +76,37 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
     ];
     let under_replicated =
         series("Partitions", "under_replicated_partitions", &|point| Some(point.under_replicated as f32));
-    let chart = |title: &str, subtitle: &str, unit, series| Chart {
+    let chart = |name: &str, title: &str, subtitle: &str, unit, series| Chart {
+        name: name.into(),
         title: title.into(),
         subtitle: subtitle.into(),
         unit,
         series,
     };
     let charts = vec![
-        chart("Throughput", "Records per second", Unit::Count, throughput),
+        chart("throughput", "Throughput", "Records per second", Unit::Count, throughput),
         chart(
+            "produce-latency",
             "Produce latency",
             "From send to acknowledgement, log scale",
             Unit::Millis,
             percentiles("produce_latency", |point| &point.produce_latency),
         ),
         chart(
+            "end-to-end-latency",
             "End-to-end latency",
             "From send to consumer, log scale",
             Unit::Millis,
             percentiles("end_to_end_latency", |point| &point.end_to_end_latency),
         ),
-        chart("Consumer lag", "Records, by group", Unit::Count, groups.into_iter().map(lag).collect()),
-        chart("Under-replicated partitions", "With a replica outside the ISR", Unit::Count, vec![under_replicated]),
+        chart("lag", "Consumer lag", "Records, by group", Unit::Count, groups.into_iter().map(lag).collect()),
+        chart(
+            "under-replicated",
+            "Under-replicated partitions",
+            "With a replica outside the ISR",
+            Unit::Count,
+            vec![under_replicated],
+        ),
     ];
     Charts { first_second, seconds_per_point: step, charts }
 }

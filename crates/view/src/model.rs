@@ -263,6 +263,8 @@ pub struct Producer {
     pub acks: Option<Rc<str>>,
     /// Of all producers that have had this name.
     pub counts: Counts,
+    /// The records in an average batch, and the batches per second, both rounded.
+    pub batching: (u32, u32),
     /// For a producer that only sends the records of actions: its newest record, and the hash of its key.
     pub last_sent: Option<(SentRecord, Option<i32>)>,
     pub last_error: Option<Rc<str>>,
@@ -275,6 +277,11 @@ pub struct Producer {
 impl Producer {
     pub fn belongs_to_program(&self) -> bool {
         self.settings.is_empty()
+    }
+
+    /// Whether more records wait for their result than a healthy producer has in flight.
+    pub fn is_stalled(&self) -> bool {
+        self.counts.pending >= i64::from(self.rate_milli / 1_000).max(10)
     }
 
     /// With `acks=0`, nothing is ever acknowledged.
@@ -707,6 +714,15 @@ impl Screen {
     pub fn member(&self, group: &str, name: &str) -> Option<&Rc<Member>> {
         let group = self.groups.iter().find(|candidate| &*candidate.id == group)?;
         group.members.iter().find(|member| &**member.name() == name)
+    }
+
+    /// The records after a group's committed offsets.
+    pub fn committed_lag(&self, group: &Group) -> i64 {
+        let lag = |committed: &Committed| {
+            let partition = self.partition(&committed.topic, committed.partition)?;
+            Some((partition.high_watermark - committed.offset.max(partition.log_start)).max(0))
+        };
+        group.committed.iter().filter_map(lag).sum()
     }
 
     /// The settings of a simulated client.

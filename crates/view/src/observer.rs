@@ -31,6 +31,8 @@ pub struct Observer {
     down_since: BTreeMap<NodeId, Instant>,
     rebalances: Rebalances,
     errors: Errors,
+    /// Each client's last error, and how often it has occurred in a row.
+    repeated_errors: BTreeMap<String, (String, u32)>,
     stored_batches: Rc<StoredBatches>,
     nodes: Nodes,
     /// The screen at the last check. What has changed since then becomes events.
@@ -178,9 +180,14 @@ impl Observer {
         };
         match error {
             Some(error) => {
-                self.errors.insert(name, error.as_str().into());
+                let (last, count) = self.repeated_errors.entry(name.clone()).or_default();
+                *count = if last == error { *count + 1 } else { 1 };
+                last.clone_from(error);
+                let text = if *count > 1 { format!("{error} ({count} times)") } else { error.clone() };
+                self.errors.insert(name, text.into());
             }
             None => {
+                self.repeated_errors.remove(&name);
                 self.errors.remove(&name);
             }
         }

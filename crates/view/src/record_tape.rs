@@ -3,13 +3,16 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
+use shore_log::SeekPath;
 use shore_sim::World;
-use shore_sim::ledger::{Fate, Ledger, PartitionLedger, RecordId};
+pub use shore_sim::ledger::Handling;
+use shore_sim::ledger::{Fate, Ledger, PartitionLedger, RecordId, Step};
 
 use crate::model::BatchState;
 use crate::nodes::Nodes;
 use crate::records::{self, Direction, Record, RecordFilter, RecordQuery, RecoveredLogs, SeekTarget};
 use crate::sent::RecordText;
+use crate::text::{self, format_number};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TapeQuery {
@@ -19,6 +22,8 @@ pub struct TapeQuery {
     pub from: Option<i64>,
     /// The number of cells that fit.
     pub cells: usize,
+    /// The offset whose lookup is explained.
+    pub lookup: Option<i64>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +38,8 @@ pub struct RecordTape {
     pub kept: Vec<(i64, i64)>,
     /// The number of records in these ranges.
     pub kept_records: i64,
+    /// The steps by which a fetch finds the offset of [`TapeQuery::lookup`], each with its title.
+    pub lookup: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +73,9 @@ pub struct TapeRecord {
     pub state: BatchState,
     /// The offset at which a retry has found this record in the log already.
     pub duplicate_of: Option<i64>,
+    /// The broker has recognized a retry of this record, and has not stored it again.
+    pub is_deduplicated: bool,
+    pub handling: Option<Handling>,
 }
 
 /// More lost records in a row would push the log off the tape.
@@ -75,7 +85,8 @@ const KEPT_RESOLUTION: i64 = 200;
 
 pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> RecordTape {
     let mut tape = RecordTape { topic: query.topic.clone(), partition: query.partition, ..RecordTape::default() };
-    let (Some(ledger), Some((_, _, log))) = (world.ledger(), nodes.find(&query.topic, query.partition)) else {
+    let (Some(ledger), Some((topic_id, broker, log))) = (world.ledger(), nodes.find(&query.topic, query.partition))
+    else {
         return tape;
     };
     let mut read = |from, direction| {
@@ -109,7 +120,30 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
     let excess = tape.cells.len().saturating_sub(query.cells);
     tape.cells.drain(if is_at_end { 0..excess } else { tape.cells.len() - excess..tape.cells.len() });
     tape.segments = log.segments.iter().map(|segment| segment.base_offset).collect();
+    let path = |offset| Some((offset, world.node(broker)?.log(topic_id, query.partition)?.seek_path(offset)?));
+    if let Some((offset, path)) = query.lookup.and_then(path) {
+        tape.lookup = describe_lookup(offset, &path, tape.segments.len());
+    }
     tape
+}
+
+fn describe_lookup(offset: i64, path: &SeekPath, segments: usize) -> Vec<(String, String)> {
+    let ((segment, base_offset), (position, batch)) = (path.segment, path.batch);
+    let (entry, from) = match path.entry {
+        Some((number, offset, position)) => {
+            let text = format!("offset {} is at byte {}", format_number(offset), format_number(position.into()));
+            ((format!("Index entry {number} of {}", path.index_entries), text), u64::from(position))
+        }
+        None => (("No index entry before it".to_owned(), "start at byte 0".to_owned()), 0),
+    };
+    let (found, skipped) =
+        (text::offsets(batch.base_offset, batch.last_offset), text::size(position.saturating_sub(from)));
+    vec![
+        (format!("Fetch from offset {}", format_number(offset)), String::new()),
+        (format!("Segment {} of {segments}", segment + 1), format!("begins at offset {}", format_number(base_offset))),
+        entry,
+        (format!("Batch, {skipped} further on"), found),
+    ]
 }
 
 impl Cell {
@@ -146,7 +180,17 @@ fn tape_record(record: &Record, topic: &str, ledger: &Ledger) -> TapeRecord {
         entry.appends().map(|(offset, _)| offset).filter(|offset| *offset < record.offset).find(is_copy)
     });
     let text = RecordText::new(topic, record.key.as_ref(), record.value.as_ref(), ledger);
-    TapeRecord { offset: record.offset, batch_offset: record.batch_offset, text, state: record.state, duplicate_of }
+    let entry = ledger.record_at(topic, record.partition, record.offset).map(|(_, entry)| entry);
+    let mut steps = entry.iter().flat_map(|entry| &entry.details).flat_map(|details| &details.steps);
+    TapeRecord {
+        offset: record.offset,
+        batch_offset: record.batch_offset,
+        text,
+        state: record.state,
+        duplicate_of,
+        is_deduplicated: steps.any(|(_, step)| matches!(step, Step::Deduplicated { .. })),
+        handling: entry.and_then(|entry| entry.handling()),
+    }
 }
 
 /// Inserts the lost records within `offsets` in front of the records that have their offsets now.

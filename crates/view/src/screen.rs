@@ -42,7 +42,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
         producers: snapshot
             .actors
             .iter()
-            .filter_map(|actor| producer(actor, ledger, nodes, errors))
+            .filter_map(|actor| producer(actor, snapshot.now, ledger, nodes, errors))
             .map(Rc::new)
             .collect(),
         groups: groups(snapshot, nodes, ledger, errors),
@@ -160,13 +160,16 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
         bytes: log.size_bytes,
         records: (log.high_watermark - log.start_offset - gaps.unwrap_or(0)).max(0),
         batches,
-        diverged: diverged_batches.map(|header| batch_state::batch(header, log)).collect(),
+        diverged: diverged_batches.take(MAX_DIVERGED_BATCHES).map(|header| batch_state::batch(header, log)).collect(),
         lost: lost.filter(|(from, to)| from < to).max_by_key(|(from, to)| to - from),
         open_transactions: open.into_iter().collect(),
         cleaning: cleaning(log),
         ..without_log
     }
 }
+
+/// More would push the leader's batches off their tape.
+const MAX_DIVERGED_BATCHES: usize = 2;
 
 fn cleaning(log: &LogView) -> Option<Cleaning> {
     log.cleaning.map(|cleaning| Cleaning {
@@ -197,7 +200,7 @@ fn transaction(view: &TransactionView) -> Transaction {
     }
 }
 
-fn producer(actor: &ActorSnapshot, ledger: &Ledger, nodes: &Nodes, errors: &Errors) -> Option<Producer> {
+fn producer(actor: &ActorSnapshot, now: Instant, ledger: &Ledger, nodes: &Nodes, errors: &Errors) -> Option<Producer> {
     let ActorState::Producer { topic, rate, transactions, .. } = &actor.state else { return None };
     let records = ledger.records();
     let streams = records.streams().iter().filter(|stream| *stream.producer == *actor.name);
@@ -211,7 +214,9 @@ fn producer(actor: &ActorSnapshot, ledger: &Ledger, nodes: &Nodes, errors: &Erro
         let key = entry.details.as_ref()?.content.as_ref()?.0.as_ref().filter(|key| key.bytes.len() == key.len);
         Some((SentRecord::new(stream.newest, entry, ledger, nodes), key.map(|key| key_hash(&key.bytes))))
     });
+    let per_batch = ledger.records_per_batch(&actor.name, now);
     Some(Producer {
+        batching: (per_batch.round() as u32, (ledger.rate(&actor.name, now) / per_batch).round() as u32),
         name: actor.name.as_str().into(),
         topic: topic.as_str().into(),
         rate_milli: rate.in_1000_seconds().min(u64::from(u32::MAX)) as u32,

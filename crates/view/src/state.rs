@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use shore_lesson::LessonText;
+
 use crate::api::Kind;
 use crate::event::{Category, EventEntry, Subject};
-use crate::message::{Config, Details, FromWorker, Lesson, Progress, RecordRef, Share, StartError};
+use crate::learner::Notes;
+use crate::message::{Config, Details, FromWorker, LessonProgress, RecordRef, Share, StartError};
 use crate::metrics::Charts;
 use crate::model::{Exchange, Screen};
 use crate::record_tape::RecordTape;
@@ -25,6 +28,8 @@ pub struct App {
     /// Newest last.
     pub events: VecDeque<Rc<EventEntry>>,
     pub tab: Tab,
+    /// Only the tabs of the drawer are shown.
+    pub is_drawer_closed: bool,
     pub filter: Filter,
     /// The event that a cause has linked to.
     pub linked_event: Option<u64>,
@@ -58,8 +63,9 @@ pub struct App {
     pub notice: Option<Notice>,
     pub show_internal: bool,
     /// The current lesson, and the learner's progress in it.
-    pub lesson: Option<Rc<Lesson>>,
-    pub progress: Progress,
+    pub lesson: Option<Rc<LessonText>>,
+    pub progress: Rc<LessonProgress>,
+    pub notes: Rc<Notes>,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
@@ -345,6 +351,10 @@ pub enum Msg {
     /// The dialog has sent the command with this id.
     CommandSent(u32),
     ShowTab(Tab),
+    CloseDrawer,
+    SetNotes(Notes),
+    /// Switches between the controls of the lesson and all of them.
+    ToggleControls,
     SetFilter(Filter),
     /// Opens the Records tab with these filters.
     ShowRecords {
@@ -384,6 +394,9 @@ impl App {
             }
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
             Msg::ShowTab(tab) => next.show_tab(tab),
+            Msg::CloseDrawer => next.is_drawer_closed = true,
+            Msg::SetNotes(notes) => next.notes = Rc::new(notes),
+            Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { fate, topic } => {
                 next.show_tab(Tab::Records);
@@ -400,10 +413,14 @@ impl App {
             Msg::DismissCrash => next.crash = None,
             Msg::WorkerState(worker_state) => next.worker_state = worker_state,
         }
+        if next.page_index() != self.page_index() {
+            next.turn_page();
+        }
         next
     }
 
-    fn show_tab(&mut self, tab: Tab) {
+    pub(crate) fn show_tab(&mut self, tab: Tab) {
+        self.is_drawer_closed = false;
         if std::mem::replace(&mut self.tab, tab) != tab {
             self.filter.text = Rc::default();
             self.filter.is_frozen = false;
@@ -413,7 +430,7 @@ impl App {
 
     fn handle_message(&mut self, message: FromWorker) {
         match message {
-            FromWorker::Ready | FromWorker::Exported { .. } => {}
+            FromWorker::Ready | FromWorker::Exported { .. } | FromWorker::LessonRun(_) => {}
             FromWorker::SavedToSandbox | FromWorker::StoreDeleted => {
                 self.dialog = None;
                 self.command = None;
@@ -443,10 +460,17 @@ impl App {
                 self.drop_stale_dialog();
             }
             FromWorker::Lesson(lesson) => {
-                self.lesson = Some(Rc::new(lesson));
-                self.progress = Progress::default();
+                self.lesson = Some(lesson);
+                self.progress = Rc::default();
             }
-            FromWorker::Progress(progress) => self.progress = progress,
+            FromWorker::Progress(progress) => {
+                // A dialog that waits for its command would cover the next task.
+                if self.command.is_some() && progress.report.task != self.progress.report.task {
+                    self.dialog = None;
+                    self.command = None;
+                }
+                self.progress = progress;
+            }
             FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
             FromWorker::Details { details: Details::Configs { topic, configs }, .. } => match topic {
                 Some(topic) => self.configs = Some((topic, Rc::new(configs))),

@@ -145,7 +145,7 @@ impl Cluster {
     }
 
     fn tape(&self, from: Option<i64>, cells: usize) -> String {
-        let (world, query) = (self.0.world(), TapeQuery { topic: "t".into(), partition: 0, from, cells });
+        let (world, query) = (self.0.world(), TapeQuery { topic: "t".into(), partition: 0, from, cells, lookup: None });
         let tape = record_tape::read(&query, world, &self.0.watcher().nodes(world), &mut RecoveredLogs::default());
         let describe = |cell: &Cell| match cell {
             Cell::Record(record) => match record.duplicate_of {

@@ -12,6 +12,7 @@ use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
 use super::records::TopicField;
+use super::use_preset;
 
 #[derive(PartialEq, Properties)]
 pub struct TopicsProps {
@@ -20,7 +21,11 @@ pub struct TopicsProps {
 
 #[component]
 pub fn AddProducer(props: &TopicsProps) -> Html {
-    let defaults = ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("", "") };
+    let preset =
+        use_preset(
+            |action| if let Action::Add(ClientSpec::Producer(spec)) = action { Some(spec.clone()) } else { None },
+        );
+    let defaults = (*preset).clone().unwrap_or(ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("", "") });
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
@@ -32,7 +37,7 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
     };
     html! {
         <Frame title="Add a producer" action="Add" {onsubmit}>
-            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
+            <TopicField topics={props.topics.clone()} selected={Rc::from(&*defaults.topic)} />
             { common_producer_fields(&defaults) }
             { more_settings(html! {
                 <>
@@ -41,7 +46,7 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
                         <input type="text" name="transactional" autocomplete="off" placeholder="none" />
                         <small>{ "With an id, the producer sends its records in transactions." }</small>
                     </label>
-                    { transaction_fields("5") }
+                    { transaction_fields(&TransactionSpec { abort_percent: 20, ..TransactionSpec::new("") }) }
                 </>
             }) }
         </Frame>
@@ -76,7 +81,7 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
                 <label class="field"><span>{ "Batch size (bytes)" }</span>
                     <Input kind="number" name="batch" min="1" max="1048576" value={spec.batch_bytes.to_string()} />
                 </label>
-                <label class="field"><span>{ "Wait for more records (ms)" }</span>
+                <label class="field"><span>{ "Linger (ms)" }</span>
                     <Input kind="number" name="linger" min="0" max="10000" value={spec.linger.as_millis().to_string()} />
                 </label>
             </div>
@@ -140,14 +145,14 @@ fn transactions(form: &Form, id: String) -> TransactionSpec {
     }
 }
 
-fn transaction_fields(records: &'static str) -> Html {
+fn transaction_fields(spec: &TransactionSpec) -> Html {
     html! {
         <div class="pair">
             <label class="field"><span>{ "Records per transaction" }</span>
-                <Input kind="number" name="records" min="1" max="1000" value={records} />
+                <Input kind="number" name="records" min="1" max="1000" value={spec.records.to_string()} />
             </label>
             <label class="field"><span>{ "Aborted transactions (%)" }</span>
-                <Input kind="number" name="aborts" min="0" max="100" value="20" />
+                <Input kind="number" name="aborts" min="0" max="100" value={spec.abort_percent.to_string()} />
             </label>
         </div>
     }
@@ -156,34 +161,44 @@ fn transaction_fields(records: &'static str) -> Html {
 /// A processor is a group member that writes what it reads to another topic, in transactions.
 #[component]
 pub fn AddProcessor(props: &TopicsProps) -> Html {
-    let onsubmit = OnSubmit::from(|form: Form| {
+    let preset =
+        use_preset(
+            |action| if let Action::Add(ClientSpec::Processor(spec)) = action { Some(spec.clone()) } else { None },
+        );
+    let topic = |index: usize| props.topics.get(index).map_or("", |topic| topic);
+    let defaults = (*preset).clone().unwrap_or_else(|| ProcessorSpec {
+        transactions: TransactionSpec { records: 10, abort_percent: 20, ..TransactionSpec::new("") },
+        records_per_second: 5,
+        ..ProcessorSpec::new("", "processors", topic(0), topic(1))
+    });
+    let name = defaults.name.clone();
+    let onsubmit = OnSubmit::from(move |form: Form| {
         let processor = ProcessorSpec {
             transactions: transactions(&form, form.trimmed("transactional")),
             records_per_second: form.text("pace").parse().unwrap_or(0),
             session_timeout: demo::SESSION_TIMEOUT,
-            ..ProcessorSpec::new("", form.trimmed("group"), form.text("from"), form.text("to"))
+            ..ProcessorSpec::new(&name, form.trimmed("group"), form.text("from"), form.text("to"))
         };
         Some(Action::add(processor).into())
     });
-    let target = props.topics.get(1).or(props.topics.first()).cloned();
     html! {
         <Frame title="Add a processor" action="Add" {onsubmit}>
             <p class="small">{ "A processor reads records from one topic and writes them to another. Each transaction contains the new records and the offsets of the old ones, so every record is processed exactly once." }</p>
             <div class="pair">
-                <TopicField name="from" label="Read from" topics={props.topics.clone()} selected={None::<Rc<str>>} />
-                <TopicField name="to" label="Write to" topics={props.topics.clone()} selected={target} />
+                <TopicField name="from" label="Read from" topics={props.topics.clone()} selected={Rc::from(&*defaults.from)} />
+                <TopicField name="to" label="Write to" topics={props.topics.clone()} selected={Rc::from(&*defaults.to)} />
             </div>
             <div class="pair">
                 <label class="field"><span>{ "Group" }</span>
-                    <Input name="group" value="processors" />
+                    <Input name="group" value={defaults.group.clone()} />
                 </label>
                 <label class="field"><span>{ "Transactional id" }</span>
-                    <input type="text" name="transactional" autocomplete="off" placeholder="automatic" />
+                    <Input name="transactional" placeholder="automatic" value={defaults.transactions.id.clone()} />
                 </label>
             </div>
-            { transaction_fields("10") }
+            { transaction_fields(&defaults.transactions) }
             <label class="field"><span>{ "Records per second" }</span>
-                <Input kind="number" name="pace" min="1" max="10000" value="5" />
+                <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace(defaults.records_per_second)} />
             </label>
         </Frame>
     }
@@ -200,25 +215,37 @@ const ASSIGNORS: [&str; 5] = ["range,cooperative-sticky", "range", "roundrobin",
 
 #[component]
 pub fn AddConsumer(props: &ConsumerProps) -> Html {
-    let onsubmit = OnSubmit::from(|form: Form| {
-        let consumer = ConsumerSpec {
-            instance_id: form.optional("instance"),
-            ..read_consumer(&form, &demo::consumer("", &form.trimmed("group"), &form.text("topic")))
-        };
-        Some(Action::add(consumer).into())
-    });
-    let group = props.groups.first().map_or("readers".to_owned(), ToString::to_string);
+    let preset =
+        use_preset(
+            |action| if let Action::Add(ClientSpec::Consumer(spec)) = action { Some(spec.clone()) } else { None },
+        );
+    let group = props.groups.first().map_or("readers", |group| group);
+    let defaults = (*preset).clone().unwrap_or_else(|| demo::consumer("", group, ""));
+    let onsubmit = {
+        let defaults = defaults.clone();
+        OnSubmit::from(move |form: Form| {
+            let group = form.trimmed("group");
+            let consumer = ConsumerSpec {
+                name: if group == defaults.group { defaults.name.clone() } else { String::new() },
+                group,
+                topics: vec![form.text("topic")],
+                instance_id: form.optional("instance"),
+                ..read_consumer(&form, &defaults)
+            };
+            Some(Action::add(consumer).into())
+        })
+    };
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit}>
             <label class="field"><span>{ "Group" }</span>
-                <Input name="group" value={group} list="groups" />
+                <Input name="group" value={defaults.group.clone()} list="groups" />
                 <datalist id="groups">{ for props.groups.iter().map(|group| html! { <option key={&**group} value={group.to_string()} /> }) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
-            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
+            <TopicField topics={props.topics.clone()} selected={defaults.topics.first().map(|topic| Rc::from(&**topic))} />
             { more_settings(html! {
                 <>
-                    { consumer_fields(&demo::consumer("", "", "")) }
+                    { consumer_fields(&defaults) }
                     <label class="field"><span>{ "Instance id" }</span>
                         <input type="text" name="instance" maxlength="200" autocomplete="off" placeholder="none" />
                         <small>{ "With an instance id, the consumer is a static member: it can restart without a rebalance." }</small>
@@ -248,13 +275,12 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
     };
     let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
-    let rate = if spec.records_per_second == 0 { String::new() } else { spec.records_per_second.to_string() };
     html! {
         <>
             <div class="pair">
                 { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
                 <label class="field"><span>{ "Records per second" }</span>
-                    <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={rate} />
+                    <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace(spec.records_per_second)} />
                 </label>
             </div>
             <div class="pair">
@@ -273,6 +299,11 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
             <p class="small muted">{ "All members of a group need one assignor in common." }</p>
         </>
     }
+}
+
+/// An empty field is no limit.
+fn pace(records_per_second: u64) -> String {
+    if records_per_second == 0 { String::new() } else { records_per_second.to_string() }
 }
 
 const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
@@ -346,6 +377,11 @@ pub struct ResetProps {
 
 #[component]
 pub fn ResetOffsets(props: &ResetProps) -> Html {
+    let preset = use_preset(|action| match action {
+        Action::Admin(AdminAction::ResetOffsets { topic, offset, .. }) => Some((Rc::<str>::from(&**topic), *offset)),
+        _ => None,
+    });
+    let (topic, offset) = (*preset).clone().unzip();
     let onsubmit = {
         let group = props.group.to_string();
         OnSubmit::from(move |form: Form| {
@@ -357,11 +393,11 @@ pub fn ResetOffsets(props: &ResetProps) -> Html {
     let positions = [("-2", "the first record"), ("-1", "the next new record")];
     html! {
         <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
-            <TopicField topics={props.topics.clone()} selected={None::<Rc<str>>} />
+            <TopicField topics={props.topics.clone()} selected={topic} />
             <div class="pair">
                 { select_field("position", "Continue with", &positions, "-2") }
                 <label class="field"><span>{ "Or with offset" }</span>
-                    <input type="number" name="offset" min="0" autocomplete="off" placeholder="none" />
+                    <Input kind="number" name="offset" min="0" placeholder="none" value={offset.filter(|offset| *offset >= 0).map(|offset| offset.to_string()).unwrap_or_default()} />
                 </label>
             </div>
             <p class="small muted">{ "This applies to every partition of the topic. The group must have no members." }</p>

@@ -145,7 +145,7 @@ pub struct InputProps {
     #[prop_or_default]
     pub min: Option<&'static str>,
     #[prop_or_default]
-    pub max: Option<&'static str>,
+    pub max: Option<AttrValue>,
     #[prop_or_default]
     pub step: Option<&'static str>,
     #[prop_or_default]
@@ -166,7 +166,7 @@ pub fn Input(props: &InputProps) -> Html {
         })
     };
     html! {
-        <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off" min={props.min} max={props.max}
+        <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off" min={props.min} max={props.max.clone()}
             step={props.step} list={props.list} placeholder={props.placeholder} value={(*value).clone()} {oninput} />
     }
 }

@@ -20,6 +20,7 @@ use self::clients::{AddConsumer, AddProcessor, AddProducer, ClientSettings, Rese
 use self::frame::{Confirm, Frame, OnSubmit};
 use self::help::Help;
 use self::records::{DeleteRecords, SendRecord};
+pub use self::share::CopyField;
 use self::share::ShareDialog;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
@@ -39,6 +40,7 @@ pub fn dialogs(app: &App) -> Html {
     let Some(dialog) = &app.dialog else { return Html::default() };
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
+    let presets: Rc<[Action]> = app.presets().map(|action| without_taken_name(action, app)).collect();
     let content = match dialog {
         Dialog::NewProducer | Dialog::NewMember | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
@@ -109,7 +111,28 @@ pub fn dialogs(app: &App) -> Html {
         Dialog::Help => html! { <Help /> },
     };
     let pending = Pending { command: app.command.clone(), paused: app.screen.clock.paused };
-    html! { <ContextProvider<Pending> context={pending}>{ content }</ContextProvider<Pending>> }
+    html! {
+        <ContextProvider<Pending> context={pending}>
+            <ContextProvider<Rc<[Action]>> context={presets}>{ content }</ContextProvider<Rc<[Action]>>>
+        </ContextProvider<Pending>>
+    }
+}
+
+/// The first action of the lesson's solution that `pick` accepts. A dialog opens with its values.
+#[hook]
+fn use_preset<T: 'static>(pick: impl Fn(&Action) -> Option<T>) -> Rc<Option<T>> {
+    let presets: Option<Rc<[Action]>> = use_context();
+    use_memo((), |()| presets?.iter().find_map(pick))
+}
+
+/// A client without a name gets a free one.
+fn without_taken_name(mut action: Action, app: &App) -> Action {
+    if let Action::Add(client) = &mut action
+        && app.screen.client(client.name()).is_some()
+    {
+        client.set_name(String::new());
+    }
+    action
 }
 
 #[derive(PartialEq, Properties)]

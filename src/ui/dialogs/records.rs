@@ -8,7 +8,8 @@ use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, OnSubmit, more_settings};
+use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use super::use_preset;
 
 #[derive(PartialEq, Properties)]
 pub struct SendProps {
@@ -28,7 +29,17 @@ pub fn SendRecord(props: &SendProps) -> Html {
             Some(Action::Send(record.ok()?).into())
         })
     };
-    let selected = use_state(|| props.topic.clone().or_else(|| props.topics.first().cloned()));
+    let preset = use_preset(|action| if let Action::Send(record) = action { Some(record.clone()) } else { None });
+    let initial = (*preset).clone().unwrap_or(RecordSpec { value: Some(String::new()), ..RecordSpec::default() });
+    let selected = use_state(|| {
+        let preset = props.topics.iter().find(|topic| ***topic == *initial.topic);
+        props.topic.as_ref().or(preset).or(props.topics.first()).cloned()
+    });
+    let is_tombstone = use_state(|| initial.value.is_none());
+    let toggle_tombstone = {
+        let is_tombstone = is_tombstone.clone();
+        Callback::from(move |_| is_tombstone.set(!*is_tombstone))
+    };
     let onchange = {
         let selected = selected.clone();
         Callback::from(move |topic| selected.set(Some(topic)))
@@ -40,16 +51,17 @@ pub fn SendRecord(props: &SendProps) -> Html {
             <div class="pair">
                 <TopicField topics={props.topics.clone()} selected={(*selected).clone()} {onchange} />
                 <label class="field"><span>{ "Partition" }</span>
-                    <input type="number" name="partition" min="0" max={partitions.saturating_sub(1).to_string()} placeholder="automatic" />
+                    <Input kind="number" name="partition" min="0" max={AttrValue::from(partitions.saturating_sub(1).to_string())} placeholder="automatic"
+                        value={initial.partition.map(|partition| partition.to_string()).unwrap_or_default()} />
                 </label>
             </div>
             <label class="field"><span>{ "Key" }</span>
-                <input type="text" name="key" autocomplete="off" placeholder="none" />
+                <Input name="key" placeholder="none" value={initial.key.unwrap_or_default()} />
             </label>
             <label class="field"><span>{ "Value" }</span>
-                <textarea name="value" />
+                <textarea name="value" disabled={*is_tombstone} defaultvalue={initial.value.unwrap_or_default()} />
             </label>
-            <label class="group small"><input type="checkbox" name="tombstone" />{ "No value (tombstone)" }</label>
+            <label class="group small"><input type="checkbox" name="tombstone" checked={*is_tombstone} onchange={toggle_tombstone} />{ "No value (tombstone)" }</label>
             { more_settings(html! {
                 <label class="field"><span>{ "Headers" }</span>
                     <textarea name="headers" rows="2" placeholder="trace-id: 42" />
@@ -98,7 +110,7 @@ pub struct TopicFieldProps {
 
 #[component]
 pub fn TopicField(props: &TopicFieldProps) -> Html {
-    let selected = props.selected.as_ref().or(props.topics.first());
+    let selected = props.selected.as_ref().filter(|topic| props.topics.contains(topic)).or(props.topics.first());
     let onchange =
         props.onchange.reform(|event: Event| event.target_unchecked_into::<HtmlSelectElement>().value().into());
     html! {

@@ -2,18 +2,15 @@
 
 use std::rc::Rc;
 
-use gloo::file::futures::read_as_bytes;
 use shore_view::message::Share;
 use shore_view::text;
-use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use yew_router::components::Link;
 use yew_router::hooks::use_navigator;
 
 use super::frame::Frame;
 use crate::ui::browser;
-use crate::ui::context::{Ui, use_ui};
-use crate::ui::site::Route;
+use crate::ui::site::{Route, use_current_route};
 
 /// Chat and mail programs cut longer links. In base64, this is 8,000 characters.
 const MAX_LINK_BYTES: usize = 6_000;
@@ -26,30 +23,29 @@ pub struct ShareProps {
 
 #[component]
 pub fn ShareDialog(props: &ShareProps) -> Html {
-    let (ui, navigator) = (use_ui(), use_navigator().expect("the site has a router"));
-    let open_file = Callback::from(move |event: Event| {
-        let file = event.target_unchecked_into::<HtmlInputElement>().files().and_then(|files| files.get(0));
-        let navigator = navigator.clone();
-        wasm_bindgen_futures::spawn_local(async move {
-            let Some(file) = file else { return };
-            navigator.push(&Route::run_from_file(read_as_bytes(&file.into()).await.unwrap_or_default()));
-        });
-    });
+    let navigator = use_navigator().expect("the site has a router");
+    let open_file = browser::on_file_chosen(move |bytes| navigator.push(&Route::run_from_file(bytes)));
+    let lesson = Some(use_current_route().cluster()).filter(|route| matches!(route, Route::Lesson { .. }));
     html! {
         <Frame title="Share" wide=true>
+            if let Some(lesson) = lesson {
+                <h3>{ "This lesson" }</h3>
+                { link("Link to this lesson", &lesson) }
+                { embed_code("HTML that embeds this lesson", &lesson) }
+            }
             if let Some(share) = &props.share {
                 <h3>{ "This run" }</h3>
-                { run(&ui, share) }
+                { run(share) }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>{ "It has the same topics, clients and faults, but no records and no history." }</p>
-                { link(&ui, "Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
+                { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
                 <label class="field"><span>{ "Open a run from a file" }</span><input type="file" accept=".shore-run" onchange={open_file} /></label>
             }
         </Frame>
     }
 }
 
-fn run(ui: &Ui, share: &Share) -> Html {
+fn run(share: &Share) -> Html {
     match &share.run {
         Ok(recording) => {
             let bytes = recording.clone();
@@ -58,7 +54,8 @@ fn run(ui: &Ui, share: &Share) -> Html {
                     <p>{ "It replays everything that has happened, with the same leaders and records, and opens at this point in time. \
                         It contains the records that you and your programs have sent." }</p>
                     if recording.len() <= MAX_LINK_BYTES {
-                        { link(ui, "Link to this run", &Route::run(recording)) }
+                        { link("Link to this run", &Route::run(recording)) }
+                        { embed_code("HTML that embeds this run", &Route::run(recording)) }
                     } else {
                         <div class="group">
                             <button type="button" class="button primary" onclick={Callback::from(move |_| browser::download("run.shore-run", &bytes))}>
@@ -79,25 +76,43 @@ fn run(ui: &Ui, share: &Share) -> Html {
     }
 }
 
-fn link(ui: &Ui, label: &'static str, route: &Route) -> Html {
-    let url = route.url();
+fn link(label: &'static str, route: &Route) -> Html {
+    html! { <CopyField {label} action="Copy link" text={route.url()} /> }
+}
+
+fn embed_code(label: &'static str, route: &Route) -> Html {
+    html! { <CopyField {label} action="Copy HTML" text={route.iframe()} /> }
+}
+
+#[derive(PartialEq, Properties)]
+pub struct CopyProps {
+    pub label: &'static str,
+    pub action: &'static str,
+    pub text: AttrValue,
+}
+
+#[component]
+pub fn CopyField(props: &CopyProps) -> Html {
+    let status = use_state(|| "");
     let copy = {
-        let (ui, url) = (ui.clone(), url.clone());
+        let (status, text) = (status.setter(), props.text.clone());
         Callback::from(move |_: MouseEvent| {
-            let (ui, url) = (ui.clone(), url.clone());
+            let (status, text) = (status.clone(), text.clone());
             wasm_bindgen_futures::spawn_local(async move {
-                if browser::copy_to_clipboard(&url).await {
-                    ui.notify("Link copied", false);
+                let is_copied = browser::copy_to_clipboard(&text).await;
+                status.set(if is_copied {
+                    "Copied"
                 } else {
-                    ui.notify("Clipboard access was denied. Select the link and copy it.", true);
-                }
+                    "Clipboard access was denied. Select the text and copy it."
+                });
             });
         })
     };
     html! {
         <div class="link">
-            <input type="text" readonly=true aria-label={label} value={url} />
-            <button type="button" class="button primary" onclick={copy}>{ "Copy link" }</button>
+            <input type="text" readonly=true aria-label={props.label} value={props.text.clone()} />
+            <span class="small muted" role="status">{ *status }</span>
+            <button type="button" class="button" onclick={copy}>{ props.action }</button>
         </div>
     }
 }

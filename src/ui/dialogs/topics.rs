@@ -1,14 +1,15 @@
 //! Dialogs that create a topic, change its configs and add partitions.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_sim::{Action, AdminAction};
-use web_sys::HtmlSelectElement;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::LoadedConfigs;
-use super::configs::{ConfigRows, Row, next_number, rows};
+use super::configs::{ConfigRows, next_number, rows};
 use super::frame::{Form, Frame, Input, OnSubmit};
+use super::{LoadedConfigs, use_preset};
 
 #[derive(PartialEq, Properties)]
 pub struct NewTopicProps {
@@ -37,7 +38,19 @@ const PRESETS: [Preset; 3] = [
 
 #[component]
 pub fn NewTopic(props: &NewTopicProps) -> Html {
-    let overrides = use_state(Vec::<Row>::new);
+    let preset = use_preset(|action| match action {
+        Action::Admin(AdminAction::CreateTopic { name, partitions, config, .. }) => {
+            Some((name.clone(), *partitions, config.clone()))
+        }
+        _ => None,
+    });
+    let (name, partitions, config) = (*preset).clone().unwrap_or((String::new(), 3, BTreeMap::new()));
+    let overrides = use_state(|| rows(0, &config.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>()));
+    let name = use_state(|| name);
+    let set_name = {
+        let name = name.setter();
+        Callback::from(move |event: InputEvent| name.set(event.target_unchecked_into::<HtmlInputElement>().value()))
+    };
     let onsubmit = {
         let overrides = overrides.clone();
         OnSubmit::from(move |form: Form| {
@@ -66,11 +79,11 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
         <Frame title="New topic" action="Create" wide=true {onsubmit}>
             <div class="name-and-numbers">
                 <label class="field"><span>{ "Name" }</span>
-                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments"
+                    <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments" value={(*name).clone()} oninput={set_name}
                         maxlength="249" pattern=r"\s*[A-Za-z0-9._\-]+\s*" title="Letters, digits, dots, underscores and hyphens" />
                 </label>
                 <label class="field"><span>{ "Partitions" }</span>
-                    <Input kind="number" name="partitions" value="3" />
+                    <Input kind="number" name="partitions" value={partitions.to_string()} />
                 </label>
                 <label class="field"><span>{ "Replicas" }</span>
                     <Input kind="number" name="replicas" value={props.brokers.clamp(1, 3).to_string()} />
@@ -110,13 +123,17 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
             .map(|config| (config.name.clone(), config.value.clone()))
             .collect::<Vec<_>>()
     });
-    let overrides = {
-        let initial = initial.clone();
-        use_state(move || {
-            let initial: Vec<(&str, &str)> = initial.iter().map(|(name, value)| (&**name, &**value)).collect();
-            rows(0, &initial)
-        })
-    };
+    let preset = use_preset(|action| match action {
+        Action::Admin(AdminAction::AlterConfigs { topic, config, .. }) if **topic == *props.topic => {
+            Some(config.clone())
+        }
+        _ => None,
+    });
+    let overrides = use_state(|| {
+        let mut all: BTreeMap<&str, &str> = initial.iter().map(|(name, value)| (&**name, &**value)).collect();
+        all.extend(preset.iter().flatten().map(|(name, value)| (&**name, &**value)));
+        rows(0, &Vec::from_iter(all))
+    });
     let onchange = {
         let overrides = overrides.clone();
         Callback::from(move |rows| overrides.set(rows))

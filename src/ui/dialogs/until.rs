@@ -44,7 +44,8 @@ pub fn RunUntil(props: &UntilProps) -> Html {
 
 /// Conditions for the cluster's topics and groups.
 pub fn choices(screen: &Screen) -> Vec<(String, String)> {
-    let mut choices = Vec::new();
+    let now = screen.clock.now_micros / 1_000_000;
+    let mut choices = vec![("30 seconds have passed".to_owned(), format!("time() >= {}", now + 30))];
     for topic in screen.topics.iter().filter(|topic| !topic.internal) {
         let (name, end) = (&topic.name, topic.partitions.iter().map(|partition| partition.high_watermark).sum::<i64>());
         choices.push((format!("{name} has 1,000 more records"), format!("end({name}) >= {}", end + 1_000)));
@@ -55,7 +56,7 @@ pub fn choices(screen: &Screen) -> Vec<(String, String)> {
         }
         choices.push((format!("all partitions of {name} have a running leader"), format!("offline({name}) == 0")));
         choices.push((format!("a record of {name} is lost"), format!("lost({name}) >= 1")));
-        choices.push((format!("a record of {name} is duplicated"), format!("doubled({name}) >= 1")));
+        choices.push((format!("a record of {name} is duplicated"), format!("duplicated({name}) >= 1")));
     }
     for id in screen.groups.iter().map(|group| &group.id) {
         choices.push((format!("{id} has read all records"), format!("lag({id}) == 0")));

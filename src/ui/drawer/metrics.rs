@@ -29,6 +29,7 @@ pub struct MetricsProps {
 #[component]
 pub fn MetricCharts(props: &MetricsProps) -> Html {
     let ui = use_ui();
+    let guide = ui.guide.clone();
     use_query(Query::Metrics { topic: props.topic.clone() }, props.refresh);
     let (overlay, hovered) = (use_node_ref(), use_state_eq(|| None::<u64>));
     let history = &props.history;
@@ -77,7 +78,7 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
                     </div>
                     <p>{ format!("Values at {}", text::clock_in_seconds(charts.start_micros(point))) }</p>
                 </div>
-                <>{ for (0..charts.charts.len()).map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
+                <>{ for (0..charts.charts.len()).filter(|&index| guide.shows_chart(&charts.charts[index].name)).map(|index| html! { <ChartRow charts={charts.clone()} {index} {point} /> }) }</>
                 <div class="chart-rules" ref={overlay} aria-hidden="true">
                     <>{ for history.marks.iter().map(|mark| html! { <i class={format!("kind-{}", mark.kind)} style={at(mark.at_micros)}></i> }) }</>
                     if let Some(micros) = cursor {
@@ -104,7 +105,7 @@ fn ChartRow(props: &ChartProps) -> Html {
     let style = |index: usize| format!("series-{}", index % STYLES);
     let value = |series: &Series| series.points.get(props.point).copied().flatten();
     html! {
-        <section class="chart" aria-label={chart.title.to_string()}>
+        <section class="chart" data-anchor={format!("chart:{}", chart.name)} aria-label={chart.title.to_string()}>
             <div><h3>{ chart.title.clone() }</h3><p class="small muted">{ chart.subtitle.clone() }</p></div>
             <div class="plot" aria-hidden="true">
                 <small class="top">{ chart.format(axis.1) }</small>

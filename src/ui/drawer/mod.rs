@@ -9,6 +9,7 @@ mod requests;
 
 use std::rc::Rc;
 
+use shore_lesson::LessonText;
 use shore_view::sent::Counts;
 use shore_view::state::{App, Filter, Msg, Selection, Tab};
 use wasm_bindgen::JsCast;
@@ -21,6 +22,7 @@ use self::metrics::MetricCharts;
 use self::records::SentList;
 use self::requests::RequestList;
 use super::context::use_ui;
+use super::icons::icon;
 use super::measure::use_size;
 
 /// Older requests are not listed. The filter still finds them.
@@ -37,7 +39,7 @@ const TABS: [(Tab, &str); 5] = [
     (Tab::Code, "Code"),
 ];
 
-pub fn drawer(app: &App, lesson: Option<Rc<str>>, welcome: Html) -> Html {
+pub fn drawer(app: &App, lesson: Option<AttrValue>, welcome: Html) -> Html {
     let (selected_request, selected_record) = match app.selection {
         Some(Selection::Exchange { id }) => (Some(id), None),
         Some(Selection::Sent { id }) => (None, Some(id)),
@@ -47,9 +49,11 @@ pub fn drawer(app: &App, lesson: Option<Rc<str>>, welcome: Html) -> Html {
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
     html! {
-        <section class={classes!("drawer", (app.tab == Tab::Code).then_some("with-code"))} aria-label="Records, events, metrics, requests and code">
-            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.unwrap_or_default()} {topics} {counts} />
+        <section class={classes!("drawer", (app.tab == Tab::Code && !app.is_drawer_closed).then_some("with-code"))} aria-label="Records, events, metrics, requests and code">
+            <DrawerHead filter={app.filter.clone()} tab={app.tab} lesson={lesson.zip(app.lesson.clone())} {topics} {counts}
+                is_closed={app.is_drawer_closed} />
             { match app.tab {
+                _ if app.is_drawer_closed => Html::default(),
                 Tab::Records => html! {
                     <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
                         refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
@@ -78,7 +82,9 @@ pub fn drawer(app: &App, lesson: Option<Rc<str>>, welcome: Html) -> Html {
 struct HeadProps {
     filter: Filter,
     tab: Tab,
-    lesson: AttrValue,
+    is_closed: bool,
+    /// The name and the text of the lesson.
+    lesson: Option<(AttrValue, Rc<LessonText>)>,
     topics: Vec<Rc<str>>,
     /// For the filters of the Records tab.
     counts: Counts,
@@ -88,7 +94,7 @@ struct HeadProps {
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
-    let code = use_code_tab(props.tab == Tab::Code, props.lesson.clone());
+    let code = use_code_tab(props.tab == Tab::Code && !props.is_closed, props.lesson.clone());
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
         let (ui, tab) = (ui.clone(), props.tab);
@@ -108,21 +114,32 @@ fn DrawerHead(props: &HeadProps) -> Html {
             }
         })
     };
+    let toggle = {
+        let (ui, message) = (ui.clone(), if props.is_closed { Msg::ShowTab(props.tab) } else { Msg::CloseDrawer });
+        Callback::from(move |_| ui.send(message.clone()))
+    };
     html! {
         <div class="drawer-head">
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
                 { for TABS.map(|(tab, label)| {
                     let ui = ui.clone();
                     html! {
-                        <button key={label} class="button slim" role="tab" aria-selected={(tab == props.tab).to_string()} aria-controls="drawer-list"
+                        <button key={label} class="button slim" role="tab" aria-selected={(tab == props.tab && !props.is_closed).to_string()}
+                            aria-controls={(!props.is_closed).then_some("drawer-list")} data-anchor={format!("tab:{}", label.to_lowercase())}
                             tabindex={if tab == props.tab { "0" } else { "-1" }}
                             onclick={Callback::from(move |_| ui.send(Msg::ShowTab(tab)))}>{ label }</button>
                     }
                 }) }
             </div>
-            { filters::of_tab(&ui, props) }
-            if props.tab == Tab::Code {
+            if props.tab == Tab::Code && !props.is_closed {
                 <div class="code" id="drawer-list" role="tabpanel" aria-label="Code" ref={code}></div>
+            } else {
+                if !props.is_closed {
+                    { filters::of_tab(&ui, props) }
+                }
+                <button class="button plain slim icon toggle" aria-label="Drawer" aria-expanded={(!props.is_closed).to_string()} onclick={toggle}>
+                    { icon(if props.is_closed { "M6 15l6-6 6 6" } else { "M6 9l6 6 6-6" }) }
+                </button>
             }
         </div>
     }
@@ -141,8 +158,8 @@ fn use_row_count(scroll: &NodeRef) -> (usize, Callback<Event>) {
         let scrolled = scrolled.setter();
         Callback::from(move |event: Event| {
             let rows = f64::from(event.target_unchecked_into::<Element>().scroll_top()) / ROW_HEIGHT;
-            // Round to 8 rows, so that scrolling rarely causes a render.
-            scrolled.set((rows / 8.0).ceil() as usize * 8);
+            // Whoever scrolls at all may want to go far, so the list doubles.
+            scrolled.set(if rows > 0.0 { (rows as usize * 2).next_power_of_two().max(32) } else { 0 });
         })
     };
     let visible = (height / ROW_HEIGHT).ceil() as usize;

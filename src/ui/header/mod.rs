@@ -38,13 +38,15 @@ pub fn Header(props: &HeaderProps) -> Html {
         <Bar>
             <p class="cluster-state group" role="status"><i class={classes!("dot", dot)}></i>{ state }</p>
             <div class="group push">
-                if props.worker_state == WorkerState::Running {
+                if browser::is_embedded() {
+                    <FullPageLink />
+                } else if props.worker_state == WorkerState::Running {
                     if props.is_temporary {
                         <SaveToSandboxButton />
                     }
                     <ShareButton />
                 }
-                if let Some(storage) = props.storage.clone().filter(|_| props.worker_state == WorkerState::Running) {
+                if let Some(storage) = props.storage.clone().filter(|_| props.worker_state == WorkerState::Running && !browser::is_embedded()) {
                     <StorageMenu {storage} />
                 }
                 <ThemeButton />
@@ -64,7 +66,8 @@ pub struct BarProps {
 pub fn Bar(props: &BarProps) -> Html {
     let current = use_current_route();
     let has_topics = current.clone().cluster() != current;
-    let is_learning = matches!(current, Route::Learn | Route::Lesson { .. });
+    let is_learning =
+        matches!(current, Route::Learn | Route::Glossary | Route::Review { .. } | Route::Write | Route::Lesson { .. });
     let routes = [
         (Route::Sandbox, "Sandbox", !is_learning && !has_topics),
         (Route::Learn, "Learn", is_learning),
@@ -73,7 +76,7 @@ pub fn Bar(props: &BarProps) -> Html {
     html! {
         <header class="bar">
             <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>
-            <nav class="site-nav" aria-label="Main">
+            <nav class="site-nav" aria-label="Main" hidden={browser::is_embedded()}>
                 { for routes.into_iter().map(|(route, name, is_current)| html! {
                     <Link<Route> to={route} classes={classes!(is_current.then_some("here"))}>{ name }</Link<Route>>
                 }) }
@@ -105,6 +108,12 @@ pub fn ThemeButton() -> Html {
     html! {
         <button class="button plain icon" {onclick} aria-label={label} title={label}>{ icon(path) }</button>
     }
+}
+
+#[component]
+fn FullPageLink() -> Html {
+    let route = use_current_route();
+    html! { <a class="button plain" href={route.url()} target="_blank" rel="noopener">{ "Open in a new tab" }</a> }
 }
 
 #[component]

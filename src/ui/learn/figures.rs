@@ -22,29 +22,29 @@ fn mark(index: usize, y: f64, kind: &'static str) -> Html {
 
 pub fn figure(chapter: &str) -> Html {
     let drawing = match chapter {
-        "One log" => html! { <>{ boxes(0..8, 10.0, 14.0, "") }{ mark(5, 27.0, "kind-group") }</> },
-        "Real tools, real code" => html! {
+        "Topics and offsets" => html! { <>{ boxes(0..8, 10.0, 14.0, "") }{ mark(5, 27.0, "kind-group") }</> },
+        "Command line and code" => html! {
             <><path class="line" d="M14 12L3 22l11 10M73 12l11 10-11 10" />{ boxes(2..6, 15.0, 14.0, "") }</>
         },
         "Partitions and keys" => {
             html! { <>{ boxes(0..5, 2.0, 10.0, "") }{ boxes(0..8, 17.0, 10.0, "") }{ boxes(0..3, 32.0, 10.0, "") }</> }
         }
-        "Working in groups" => html! {
+        "Consumer groups" => html! {
             <>
                 { boxes(0..8, 5.0, 10.0, "") }{ mark(5, 16.0, "kind-group") }
                 { boxes(0..8, 26.0, 10.0, "") }{ mark(7, 37.0, "kind-produce") }
             </>
         },
-        "Lost, twice, once" => html! {
+        "Delivery guarantees" => html! {
             <>
                 { boxes(0..4, 15.0, 14.0, "") }{ boxes(4..6, 15.0, 14.0, "open") }
                 <rect class="done" x="67.5" y="15" width="19" height="14" rx="7" /><path class="line kind-good" d="M73 22l3 3 5-6" />
             </>
         },
-        "What is kept" => {
+        "Retention and compaction" => {
             html! { <>{ boxes(0..2, 15.0, 14.0, "old") }{ boxes(3..4, 15.0, 14.0, "") }{ boxes(5..8, 15.0, 14.0, "") }</> }
         }
-        "Several brokers" => html! {
+        "Replication" => html! {
             <>
                 { boxes(0..7, 3.0, 16.0, "") }{ boxes(0..6, 25.0, 5.0, "") }{ boxes(0..6, 36.0, 5.0, "") }
                 <path class="line" d="M66 0v44" />
@@ -62,5 +62,5 @@ pub fn figure(chapter: &str) -> Html {
             </>
         },
     };
-    html! { <svg class="figure" viewBox="0 0 88 44" width="88" height="44" aria-hidden="true">{ drawing }</svg> }
+    html! { <svg class="figure" viewBox="0 0 88 44" width="56" height="28" aria-hidden="true">{ drawing }</svg> }
 }

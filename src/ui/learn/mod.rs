@@ -1,28 +1,85 @@
-//! Lessons: their index, and the panel of the one that is open.
+//! Everything under "Learn": the index, the column of a lesson, reviews, the glossary and the editor.
 
-mod chapters;
-mod done;
+mod callouts;
+mod column;
+mod course;
+mod editor;
 mod figures;
-mod lesson;
+mod glossary;
+mod index;
+mod markdown;
+mod review;
+pub mod saved;
 
-pub use chapters::Chapters;
-pub use lesson::LessonPanel;
+use std::rc::Rc;
 
+use shore_lesson::Course;
+use shore_view::message::Start;
 use yew::prelude::*;
 
-/// Renders inline markup: `` ` `` for code, and `*` for emphasis.
-fn inline_markup(text: &str) -> Html {
-    let parts = text.split('`').enumerate().map(|(index, part)| match index % 2 {
-        1 => html! { <code>{ part }</code> },
-        _ => emphasis(part),
-    });
-    html! { <>{ for parts }</> }
+pub use self::column::{ControlsSwitch, LessonColumn};
+use self::course::use_course;
+pub use self::glossary::TermButton;
+use super::app::{Page, PageView};
+use super::browser;
+use super::header::{Bar, ThemeButton};
+
+#[derive(Clone, PartialEq)]
+pub enum LearnView {
+    Index,
+    Lesson(AttrValue, PageView),
+    Glossary,
+    /// The first chapter is 1.
+    Review(usize),
+    Editor,
 }
 
-fn emphasis(text: &str) -> Html {
-    let parts = text.split('*').enumerate().map(|(index, part)| match index % 2 {
-        1 => html! { <em>{ part }</em> },
-        _ => html! { { part } },
-    });
-    html! { <>{ for parts }</> }
+#[derive(PartialEq, Properties)]
+pub struct LearnProps {
+    pub view: LearnView,
+}
+
+/// The name of a lesson begins with this if the rest of it is the lesson's file, in base64.
+const OWN_LESSON: char = '~';
+
+#[component]
+pub fn Learn(props: &LearnProps) -> Html {
+    let content = match (use_course(true), &props.view) {
+        (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
+        (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },
+        (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_file(&course, name) {
+            Some(file) => return html! { <LessonPage key={&**name} {name} {file} view={view.clone()} /> },
+            None => html! {
+                <><p class="form-error" role="alert">{ format!("There is no lesson \"{name}\". Choose one below.") }</p><index::Index {course} /></>
+            },
+        },
+        (Some(Ok(course)), LearnView::Review(number)) if (1..=course.chapters.len()).contains(number) => {
+            html! { <review::Review key={*number} {course} chapter={number - 1} /> }
+        }
+        (Some(Ok(course)), LearnView::Index | LearnView::Review(_)) => html! { <index::Index {course} /> },
+        (Some(Ok(course)), LearnView::Glossary) => html! { <glossary::Glossary {course} /> },
+        (Some(Ok(course)), LearnView::Editor) => html! { <editor::Editor example={course.example.clone()} /> },
+    };
+    html! { <><Bar><div class="group push"><ThemeButton /></div></Bar><main class="learn">{ content }</main></> }
+}
+
+fn lesson_file(course: &Course, name: &str) -> Option<Rc<str>> {
+    match name.strip_prefix(OWN_LESSON) {
+        Some(encoded) => Some(String::from_utf8_lossy(&browser::from_base64(encoded)).into()),
+        None => course.lesson(name).map(|entry| entry.file.as_str().into()),
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct LessonProps {
+    name: AttrValue,
+    file: Rc<str>,
+    view: PageView,
+}
+
+#[component]
+fn LessonPage(props: &LessonProps) -> Html {
+    // The saved run changes while the lesson is open, which must not restart it.
+    let start = use_memo((), |()| Start::Lesson { file: props.file.clone(), saved: saved::run(&props.name) });
+    html! { <Page start={(*start).clone()} view={props.view.clone()} lesson={props.name.clone()} /> }
 }

@@ -87,7 +87,7 @@ fn ResetButton(props: &ResetProps) -> Html {
     let ui = use_ui();
     html! {
         <div class="actions">
-            <button class="button" onclick={ui.on_open(Dialog::ResetOffsets { group: props.group.clone() })}>{ "Reset offsets" }</button>
+            <button data-anchor="control:reset-offsets" class="button" onclick={ui.on_open(Dialog::ResetOffsets { group: props.group.clone() })}>{ "Reset offsets" }</button>
         </div>
     }
 }

@@ -90,26 +90,26 @@ fn MemberPanel(props: &MemberProps) -> Html {
     let has_controls = member.processing.is_none() && !member.belongs_to_program();
     html! {
         <Sheet title={member.client_id.to_string()} subtitle={if member.processing.is_some() { "Processor" } else { "Consumer" }}>
-            { facts(&rows) }
             if let Some(actor) = &member.actor {
                 <div class="actions">
                     if has_controls {
-                        <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), if member.running { ClientAction::Pause } else { ClientAction::Resume }))}>
+                        <button data-anchor="control:pause-fetching" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), if member.running { ClientAction::Pause } else { ClientAction::Resume }))}>
                             { if member.running { "Pause fetching" } else { "Resume fetching" } }
                         </button>
-                        <button class="button" onclick={ui.on_open(Dialog::ClientSettings { name: actor.clone() })}>{ "Settings" }</button>
+                        <button data-anchor="control:settings" class="button" onclick={ui.on_open(Dialog::ClientSettings { name: actor.clone() })}>{ "Settings" }</button>
                     }
                     if !member.belongs_to_program() {
-                        <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
+                        <button data-anchor="control:remove" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Stop))}
                             title="The consumer leaves its group and stops">{ "Remove" }</button>
                     }
-                    <button class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Vanish))}
+                    <button data-anchor="control:crash" class="button" onclick={ui.on_command(Action::Client(actor.to_string(), ClientAction::Vanish))}
                         title="The process dies. Its group has to notice that">{ "Crash" }</button>
                     if has_controls && !member.assignment.is_empty() {
-                        <button class="button" onclick={seek_to_start(&ui, actor, member)}>{ "Read from offset 0" }</button>
+                        <button data-anchor="control:seek" class="button" onclick={seek_to_start(&ui, actor, member)}>{ "Read from offset 0" }</button>
                     }
                 </div>
             }
+            { facts(&rows) }
             <section>
                 <h3>{ "Assigned partitions" }</h3>
                 if member.assignment.is_empty() {

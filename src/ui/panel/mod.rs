@@ -37,8 +37,8 @@ use super::icons::icon;
 #[derive(PartialEq, Properties)]
 pub struct PanelProps {
     pub app: Rc<App>,
-    /// Shown while nothing is selected. By default, this is the legend.
-    pub children: Html,
+    /// Shows the legend while nothing is selected.
+    pub has_legend: bool,
 }
 
 #[component]
@@ -48,7 +48,7 @@ pub fn Panel(props: &PanelProps) -> Html {
     let node = use_node_ref();
     use_focus(&node, &app.selection);
     let content = match &app.selection {
-        None if props.children != Html::default() => props.children.clone(),
+        None if !props.has_legend => Html::default(),
         None => html! {
             <div class="panel">
                 <header>
@@ -76,11 +76,8 @@ pub fn Panel(props: &PanelProps) -> Html {
     // A new key for each selection resets the scroll position and the component state.
     let key = format!("{:?}", app.selection);
     html! {
-        <aside {key} ref={node} class={classes!("panel-region", match (&app.selection, &app.lesson) {
-            (Some(_), _) => None,
-            (None, Some(_)) => Some("lesson"),
-            (None, None) => Some("empty"),
-        })} aria-label="Details">
+        <aside {key} ref={node} class={classes!("panel-region", app.selection.is_none().then_some("empty"))}
+            hidden={app.selection.is_none() && !props.has_legend} aria-label="Details">
             { content }
         </aside>
     }

@@ -74,9 +74,9 @@ fn NodePanel(props: &NodeProps) -> Html {
         <Sheet title={node.name()} {subtitle}>
             <div class="actions">
                 if node.state == NodeState::Down {
-                    <button class="button" onclick={act(NodeAction::Start)}>{ "Start" }</button>
+                    <button data-anchor="control:start" class="button" onclick={act(NodeAction::Start)}>{ "Start" }</button>
                 } else {
-                    <button class="button" disabled={node.state != NodeState::Running} onclick={act(NodeAction::Stop)}
+                    <button data-anchor="control:stop" class="button" disabled={node.state != NodeState::Running} onclick={act(NodeAction::Stop)}
                         title="Moves its partitions to other brokers first">{ "Stop cleanly" }</button>
                     <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>
                 }
@@ -117,7 +117,7 @@ fn rack(ui: &Ui, props: &NodeProps) -> Html {
                 <small>{ "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }</small>
             </label>
             if let Some(rack) = current.filter(|_| !props.rack_members.is_empty()) {
-                <div class="actions"><button class="button danger" onclick={kill}>{ format!("Kill rack {rack}") }</button></div>
+                <div class="actions"><button data-anchor="control:kill-rack" class="button danger" onclick={kill}>{ format!("Kill rack {rack}") }</button></div>
             }
         </>
     }

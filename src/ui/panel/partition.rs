@@ -82,7 +82,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
                         <button class="button" onclick={ui.on_open(Dialog::Reassign { topic: topic.clone(), partition: index })}>{ "Reassign" }</button>
                     }
                     if let Some((label, title)) = election {
-                        <button class="button" {title} onclick={ui.on_command(Action::Admin(elect))}>{ label }</button>
+                        <button data-anchor="control:elect" class="button" {title} onclick={ui.on_command(Action::Admin(elect))}>{ label }</button>
                     }
                 </div>
             }

@@ -67,6 +67,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         ("Lost", number(counts.lost())),
         ("Duplicated", number(counts.duplicated)),
         ("Retried", number(counts.retried)),
+        ("Records per batch", number(producer.batching.0.into())),
         ("Last error", producer.last_error.as_deref().unwrap_or("none").to_owned()),
     ];
     let spec = match props.client.as_deref() {
@@ -84,13 +85,12 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     html! {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
             <RateControl producer={producer.clone()} />
-            { facts(&rows) }
             <div class="actions">
                 if spec.is_some() {
-                    <button class="button" onclick={ui.on_open(Dialog::ClientSettings { name: producer.name.clone() })}>{ "Settings" }</button>
+                    <button data-anchor="control:settings" class="button" onclick={ui.on_open(Dialog::ClientSettings { name: producer.name.clone() })}>{ "Settings" }</button>
                 }
                 if spec.is_some() || producer.belongs_to_program() {
-                    <button class="button" onclick={ui.on_command(lose_response(&producer.name))}
+                    <button data-anchor="control:lose-response" class="button" onclick={ui.on_command(lose_response(&producer.name))}
                         title="The broker handles the next request, but the connection breaks before the response arrives">
                         { "Lose the next response" }
                     </button>
@@ -99,6 +99,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                     <button class="button" onclick={ui.on_command(Action::Client(producer.name.to_string(), ClientAction::Stop))}>{ "Remove" }</button>
                 }
             </div>
+            { facts(&rows) }
         </Sheet>
     }
 }

@@ -49,9 +49,9 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
                 <td>{ text::format_number(node.metadata_end) }</td>
                 <td>
                     if node.state == NodeState::Down {
-                        <button class="button slim" onclick={act(NodeAction::Start)} aria-label={format!("Start controller {}", node.id)}>{ "Start" }</button>
+                        <button data-anchor={format!("power:{}", node.id)} class="button slim" onclick={act(NodeAction::Start)} aria-label={format!("Start controller {}", node.id)}>{ "Start" }</button>
                     } else {
-                        <button class="button slim" onclick={act(NodeAction::Kill)} aria-label={format!("Kill controller {}", node.id)}>{ "Kill" }</button>
+                        <button data-anchor={format!("power:{}", node.id)} class="button slim" onclick={act(NodeAction::Kill)} aria-label={format!("Kill controller {}", node.id)}>{ "Kill" }</button>
                     }
                 </td>
             </tr>

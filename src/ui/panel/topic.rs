@@ -44,8 +44,8 @@ fn TopicPanel(props: &TopicProps) -> Html {
             if !topic.internal {
                 <div class="actions">
                     <button class="button" onclick={ui.on_open(Dialog::Send { topic: Some(name()) })}>{ "Send a record" }</button>
-                    <button class="button" onclick={ui.on_open(Dialog::AlterConfigs { topic: name() })}>{ "Edit configs" }</button>
-                    <button class="button" onclick={ui.on_open(Dialog::CreatePartitions { topic: name() })}>{ "Add partitions" }</button>
+                    <button data-anchor="control:edit-configs" class="button" onclick={ui.on_open(Dialog::AlterConfigs { topic: name() })}>{ "Edit configs" }</button>
+                    <button data-anchor="control:add-partitions" class="button" onclick={ui.on_open(Dialog::CreatePartitions { topic: name() })}>{ "Add partitions" }</button>
                     <button class="button danger" onclick={ui.on_open(Dialog::DeleteTopic { topic: name() })}>{ "Delete topic" }</button>
                 </div>
             }
@@ -56,12 +56,13 @@ fn TopicPanel(props: &TopicProps) -> Html {
             <section>
                 <h3>{ "Partitions" }</h3>
                 <table class="table">
-                    <thead><tr><th>{ "Partition" }</th><th>{ "Start" }</th><th>{ "End" }</th><th>{ "Size" }</th></tr></thead>
+                    <thead><tr><th>{ "Partition" }</th><th>{ "Leader" }</th><th>{ "ISR" }</th><th>{ "End" }</th><th>{ "Size" }</th></tr></thead>
                     <tbody>
                         { for topic.partitions.iter().filter(|partition| !topic.internal || partition.log_end > 0).map(|partition| html! {
                             <tr key={partition.index}>
                                 <td>{ partition_button(&ui, &topic.name, partition.index) }</td>
-                                <td>{ text::format_number(partition.log_start) }</td>
+                                <td>{ if partition.leader < 0 { "none".into() } else { partition.leader.to_string() } }</td>
+                                <td>{ text::list(&partition.replicas.iter().filter(|it| it.is_in_sync).map(|it| it.broker).collect::<Vec<_>>()) }</td>
                                 <td>{ text::format_number(partition.log_end) }</td>
                                 <td>{ text::size(partition.bytes) }</td>
                             </tr>

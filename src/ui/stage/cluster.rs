@@ -4,6 +4,7 @@
 use std::rc::Rc;
 
 use shore_base::NodeId;
+use shore_lesson::Control;
 use shore_sim::{Action, AdminAction, NodeAction};
 use shore_view::columns::{self, Columns, Detail};
 use shore_view::message::Command;
@@ -21,6 +22,7 @@ use super::replica::{ConsumerPosition, ReplicaCell, TAPE_EDGE};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::faults::{FaultMenus, FaultProps};
+use crate::ui::learn::{ControlsSwitch, TermButton};
 use crate::ui::measure::use_size;
 use crate::ui::panel::partition_button;
 
@@ -80,7 +82,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     html! {
         <section class="cluster" aria-label="Brokers">
             <header>
-                <h2>{ "Brokers" }</h2>
+                <h2><TermButton term="Broker" label="Brokers" /></h2>
                 if props.running {
                     <span class="small muted">{ format!("{running} of {brokers} running") }</span>
                 }
@@ -88,9 +90,14 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                     <span class={classes!("small", "problems", worst.slug())}>{ problems }</span>
                 }
                 <div class="group push">
-                    <button class="button slim" onclick={ui.on_command(Command::AddBroker)} aria-label="Add broker">{ "Add" }</button>
-                    <button class="button slim" onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
-                    <button class="button slim" onclick={ui.on_open(Dialog::Send { topic: None })}>{ "Send a record" }</button>
+                    <button class="button slim" hidden={ui.guide.is_lesson} onclick={ui.on_command(Command::AddBroker)} aria-label="Add broker">{ "Add" }</button>
+                    <button class="button slim" hidden={!ui.guide.shows(Control::NewTopic)} data-anchor="control:new-topic"
+                        onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
+                    <button class="button slim" hidden={!ui.guide.shows(Control::SendDialog)} data-anchor="control:send-dialog"
+                        onclick={ui.on_open(Dialog::Send { topic: None })}>{ "Send a record" }</button>
+                    if ui.guide.is_lesson {
+                        <ControlsSwitch />
+                    }
                 </div>
             </header>
             <div ref={matrix}>
@@ -124,7 +131,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
             } else if topics.is_empty() {
                 <p class="empty-state">{ "No topics yet. Create one to see its partitions here." }</p>
             }
-            if !internal.is_empty() {
+            if !internal.is_empty() && ui.guide.shows(Control::InternalTopics) {
                 <InternalTopics topics={internal} shown={props.show_internal} />
             }
         </section>
@@ -205,7 +212,7 @@ fn controllers(ui: &Ui, screen: &Screen) -> Html {
     let class = if up < all.len() { "failing" } else { "" };
     html! {
         <p class="quorum">
-            <button class="button plain slim" onclick={ui.on_select(Selection::Quorum)}
+            <button class="button plain slim" hidden={!ui.guide.shows(Control::Controllers)} data-anchor="control:controllers" onclick={ui.on_select(Selection::Quorum)}
                 title="Controllers keep the metadata and elect leaders">
                 { "Controllers" }<span {class}>{ format!("{up} of {} up", all.len()) }</span>
             </button>
@@ -229,7 +236,7 @@ fn TopicHead(props: &TopicHeadProps) -> Html {
     let partitions = if props.detail == Detail::Counts { &[][..] } else { &topic.partitions };
     let replication = replication(topic).filter(|_| props.detail > Detail::Marks);
     html! {
-        <section class={classes!("topic", props.detail.slug())} aria-label={format!("Topic {}", topic.name)}
+        <section class={classes!("topic", props.detail.slug())} data-anchor={format!("topic:{}", topic.name)} aria-label={format!("Topic {}", topic.name)}
             style={format!("grid-column:{}/span {}", props.line, props.columns)}>
             <header>
                 <h3>
@@ -255,7 +262,8 @@ fn partition_head(ui: &Ui, props: &TopicHeadProps, partition: &Partition) -> Htm
     let (health, status_text) = health(topic, partition);
     let selection = Selection::Partition { topic: topic.name.clone(), partition: partition.index };
     html! {
-        <p key={partition.index} class={classes!("head", health.slug())} title={partition.offsets_text()}>
+        <p key={partition.index} class={classes!("head", health.slug())} title={partition.offsets_text()}
+            data-anchor={format!("partition:{}", text::partition(&topic.name, partition.index))}>
             <button class={classes!("index", (props.selected == Some(partition.index)).then_some("selected"))}
                 aria-label={format!("Partition {}", partition.index)} onclick={ui.on_select(selection)}>
                 <span class="name">{ topic.name.clone() }{ "-" }</span>{ partition.index }
@@ -286,6 +294,7 @@ fn single_broker(ui: &Ui, props: &ClusterProps, node: &Node, topics: &[Rc<Topic>
     let rows: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
     let size = match rows {
         ..=2 => "tall",
+        3 | 4 if ui.guide.is_lesson => "large",
         3 => "large",
         4..=5 => "medium",
         _ => "compact",
@@ -299,7 +308,7 @@ fn single_broker(ui: &Ui, props: &ClusterProps, node: &Node, topics: &[Rc<Topic>
         html! {
             <section key={&*topic.name} class="topic-rows" aria-label={format!("Topic {}", topic.name)}>
                 <header>
-                    <h3>
+                    <h3 data-anchor={format!("topic:{}", topic.name)}>
                         <button class="button plain slim" onclick={ui.on_select(Selection::Topic { name: topic.name.clone() })}>{ topic.name.clone() }</button>
                     </h3>
                     <span class="small muted">{ summary }</span>
@@ -346,7 +355,7 @@ fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
 /// A broker with its replicas.
 fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
     let content = html! {
-        if !layouts.is_empty() && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
+        if !layouts.is_empty() && !ui.guide.is_limited && node.state == NodeState::Running && !has_replicas(&props.screen, node.id) {
             <p class="spread-hint">
                 { "No partitions yet." }
                 <button class="button slim" onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>{ "Spread partitions over all brokers" }</button>
@@ -388,11 +397,15 @@ fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, conte
                     <p class="state">{ status_text }</p>
                 }
                 if is_down {
-                    <button class="button slim power" onclick={act(NodeAction::Start)} aria-label={format!("Start {}", name.to_lowercase())}>{ "Start" }</button>
+                    <button class="button slim power" hidden={!ui.guide.shows(Control::Power)} data-anchor={format!("power:{}", node.id)}
+                        onclick={act(NodeAction::Start)} aria-label={format!("Start {}", name.to_lowercase())}>{ "Start" }</button>
                 } else {
                     <div class="group">
-                        <button class="button slim power" onclick={act(NodeAction::Kill)} aria-label={format!("Kill {}", name.to_lowercase())}>{ "Kill" }</button>
-                        <FaultMenus ..FaultProps::new(node, &props.screen, true) />
+                        <button class="button slim power" hidden={!ui.guide.shows(Control::Power)} data-anchor={format!("power:{}", node.id)}
+                        onclick={act(NodeAction::Kill)} aria-label={format!("Kill {}", name.to_lowercase())}>{ "Kill" }</button>
+                        if ui.guide.shows(Control::Faults) {
+                            <FaultMenus ..FaultProps::new(node, &props.screen, true) />
+                        }
                     </div>
                 }
             </div>

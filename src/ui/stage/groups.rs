@@ -21,6 +21,8 @@ pub struct GroupProps {
     pub selection: Option<Selection>,
     /// The members are hidden until the visitor unfolds the group.
     pub is_foldable: bool,
+    /// The lag of the committed offsets, if the group has no members.
+    pub lag: i64,
 }
 
 #[component]
@@ -60,6 +62,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             }) }</>
             if group.members.is_empty() {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
+                <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ format!("lag {}", text::format_number(props.lag)) }</p>
             }
             if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
                 { rebalance::strip(rebalance, group, *now) }
@@ -130,6 +133,9 @@ fn MemberCard(props: &MemberProps) -> Html {
             } else {
                 <ul class="assigned">{ for member.assignment.iter().map(assigned) }</ul>
                 { total_lag(std::slice::from_ref(member)) }
+                if ui.guide.is_lesson && member.processing.is_none() && member.silence.is_none() {
+                    <p class="figures"><span><b>{ text::format_number(member.read as i64) }</b>{ " read" }</span></p>
+                }
                 if !member.last_handled.is_empty() {
                     <div class="last-handled" role="group" aria-label="Last records">
                         { for member.last_handled.iter().map(|(offset, content)| html! {

@@ -9,6 +9,7 @@ pub mod rebalance;
 mod replica;
 mod send_form;
 
+use shore_lesson::Control;
 use shore_view::model::Screen;
 use shore_view::state::{Dialog, Selection, Tapes};
 use yew::prelude::*;
@@ -19,6 +20,7 @@ pub use self::producers::RateControl;
 use self::producers::{ProducerCard, TransactionCard};
 use self::send_form::SendForm;
 use super::context::use_ui;
+use super::learn::TermButton;
 use super::motion::Motion;
 
 #[derive(PartialEq, Properties)]
@@ -45,12 +47,23 @@ pub fn Stage(props: &StageProps) -> Html {
     }
     let screen = &props.screen;
     let has_rows = has_partition_rows(screen);
-    let topics = screen.topics.iter().filter(|topic| !topic.internal && has_rows);
+    let topics = screen.topics.iter().filter(|topic| !topic.internal && has_rows && ui.guide.shows(Control::SendForm));
     let form_topics: Vec<_> = topics.map(|topic| (topic.name.clone(), topic.partitions.len())).collect();
-    let is_crowded = screen.producers.len() >= 4 || screen.groups.len() >= 3 || screen.brokers().count() >= 5;
+    // The producer behind the form and the dialog has no topic.
+    let producers: Vec<_> = screen
+        .producers
+        .iter()
+        .filter(|it| !ui.guide.is_limited || !it.topic.is_empty() || it.belongs_to_program())
+        .collect();
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
-    let has_no_producers =
-        props.running && screen.producers.is_empty() && screen.transactions.is_empty() && form_topics.is_empty();
+    // In a lesson, the cards of consumers are evidence, unless the rebalances need their room.
+    let has_many_consumers =
+        if ui.guide.is_limited { ui.guide.shows(Control::Rebalances) } else { screen.groups.len() >= 3 };
+    let is_crowded = producers.len() >= 4 || has_many_consumers || screen.brokers().count() >= 5;
+    let has_no_producers = props.running
+        && producers.is_empty()
+        && (screen.transactions.is_empty() || ui.guide.is_limited)
+        && form_topics.is_empty();
     let has_no_consumers = props.running && screen.groups.is_empty();
     let class = classes!(
         "stage",
@@ -63,11 +76,11 @@ pub fn Stage(props: &StageProps) -> Html {
         <div {class} ref={stage}>
             <div class="column clients producers">
                 <header>
-                    <h2>{ "Producers" }</h2>
-                    <button class="button slim" onclick={ui.on_open(Dialog::NewProducer)} aria-label="Add producer">{ if has_no_producers { "Add producer" } else { "Add" } }</button>
+                    <h2><TermButton term="Producer" label="Producers" /></h2>
+                    <button class="button slim" hidden={!ui.guide.shows(Control::AddProducer)} data-anchor="control:add-producer" onclick={ui.on_open(Dialog::NewProducer)} aria-label="Add producer">{ if has_no_producers { "Add producer" } else { "Add" } }</button>
                 </header>
                 <div class="cards">
-                    <>{ for screen.producers.iter().map(|producer| html! {
+                    <>{ for producers.iter().map(|&producer| html! {
                         <ProducerCard key={&*producer.name} producer={producer.clone()}
                             selected={props.selection == Some(Selection::Producer { name: producer.name.clone() })} />
                     }) }</>
@@ -75,7 +88,7 @@ pub fn Stage(props: &StageProps) -> Html {
                         <SendForm topics={form_topics} last_sent={screen.producers.iter().find_map(|producer| producer.last_sent.clone())} />
                     }
                 </div>
-                if !screen.transactions.is_empty() {
+                if !screen.transactions.is_empty() && !ui.guide.is_limited {
                     <header><h2>{ "Transactional ids" }</h2></header>
                     <div class="cards">
                         { for screen.transactions.iter().map(|transaction| html! {
@@ -89,16 +102,17 @@ pub fn Stage(props: &StageProps) -> Html {
                 running={props.running} tapes={props.tapes.clone()} jumps={props.jumps} />
             <div class="column clients consumers">
                 <header>
-                    <h2>{ "Consumers" }</h2>
-                    <button class="button slim" onclick={ui.on_open(Dialog::NewMember)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
+                    <h2><TermButton term="Consumer" label="Consumers" /></h2>
+                    <button class="button slim" hidden={!ui.guide.shows(Control::AddConsumer)} data-anchor="control:add-consumer" onclick={ui.on_open(Dialog::NewMember)} aria-label="Add consumer">{ if has_no_consumers { "Add consumer" } else { "Add" } }</button>
                 </header>
                 <div class="cards">
                     <>{ for screen.groups.iter().map(|group| html! {
                         <GroupCard key={&*group.id} group={group.clone()} selection={props.selection.clone()}
-                            rebalance={rebalance::recent(screen, &group.id)} is_foldable={is_crowded && member_count > MAX_UNFOLDED_MEMBERS} />
+                            rebalance={rebalance::recent(screen, &group.id, &ui.guide)} lag={if group.members.is_empty() { screen.committed_lag(group) } else { 0 }}
+                            is_foldable={is_crowded && member_count > MAX_UNFOLDED_MEMBERS} />
                     }) }</>
                 </div>
-                <button class="button plain slim" onclick={ui.on_open(Dialog::NewProcessor)}
+                <button class="button plain slim" hidden={!ui.guide.shows(Control::AddProcessor)} data-anchor="control:add-processor" onclick={ui.on_open(Dialog::NewProcessor)}
                     title="A processor reads one topic and writes to another, in transactions">{ "Add processor" }</button>
             </div>
             <canvas class="motion" ref={canvas} aria-hidden="true"></canvas>

@@ -64,7 +64,7 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
     });
     let value = props.from.or(shown.map(|(first, _)| first)).unwrap_or(start);
     html! {
-        <div class="overview" role="group" aria-label={format!("Overview of {}", props.name)}>
+        <div class="overview" data-anchor={format!("overview:{}", props.name)} role="group" aria-label={format!("Overview of {}", props.name)}>
             if start > 0 {
                 { span("deleted", overview.axis.0, start) }
             }

@@ -2,9 +2,10 @@
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
 use shore_view::message::Query;
 use shore_view::model::{BatchState, Partition};
-use shore_view::record_tape::{Cell, RecordTape, TapeQuery, TapeRecord};
+use shore_view::record_tape::{Cell, Handling, RecordTape, TapeQuery, TapeRecord};
 use shore_view::sent::{RecordText, describe_fate};
 use shore_view::state::Selection;
 use shore_view::text;
@@ -14,6 +15,7 @@ use super::member_color;
 use super::overview::LogOverview;
 use super::replica::{ConsumerPosition, move_focus};
 use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::learn::TermButton;
 use crate::ui::record_text;
 
 /// The width of a cell with the gap after it, and the padding of a row and its tape. `records.css` has the same.
@@ -47,27 +49,37 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     let ui = use_ui();
     let (partition, from) = (&props.partition, use_state_eq(|| None::<i64>));
     let cells = (((props.width - PADDING) / CELL_WIDTH) as usize).max(1);
-    let query = TapeQuery { topic: props.topic.clone(), partition: partition.index, from: *from, cells };
+    let name = text::partition(&props.topic, partition.index);
+    let committed = props.commits.first().map(|(_, offset)| *offset).filter(|_| ui.guide.shows(Control::Lookup));
+    let lookup = if let Some(Selection::Record { offset, .. }) = props.selection { Some(offset) } else { committed };
+    // Centres the records that a lesson points at.
+    let pinned = ui.guide.pinned_offsets(&name).or(committed.map(|offset| (offset, offset)));
+    let pinned = pinned.map(|(first, last)| (first - (cells as i64 - 1 - (last - first)).max(0) / 2).max(0));
+    let query =
+        TapeQuery { topic: props.topic.clone(), partition: partition.index, from: from.or(pinned), cells, lookup };
     use_query(Query::Tape(query), (partition.clone(), props.jumps));
     let tape = props.tape.clone().unwrap_or_default();
-    let name = text::partition(&props.topic, partition.index);
     let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
     let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
-    let has_overview = !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty();
+    let has_overview = ui.guide.shows(Control::Overview)
+        && (ui.guide.is_limited || !is_whole_log || partition.log_start > 0 || !tape.kept.is_empty());
     let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
     let on_move = {
         let from = from.setter();
         Callback::from(move |offset| from.set(offset))
     };
     html! {
-        <div class="partition-row">
+        <div class="partition-row" data-anchor={format!("partition:{name}")}>
             <header title={partition.offsets_text()}>
                 <button class="button plain slim" onclick={ui.on_select(selection)}>{ title }</button>
                 <span class="small failing">{ &props.status }</span>
                 if from.is_some() {
                     <button class="button slim" onclick={on_move.reform(|_| None)}>{ "Follow the end" }</button>
                 }
-                <span class="small muted">{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
+                if ui.guide.shows(Control::Batching) {
+                    <span class="small">{ partition.batches.last().map(|batch| format!("{} bytes per record", batch.bytes / batch.records.max(1))) }</span>
+                }
+                <span class="small muted"><TermButton term="High watermark" label="high watermark" />{ " " }{ text::format_number(partition.high_watermark) }</span>
             </header>
             <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={Callback::from(move_focus)}>
                 <>{ for (0..tape.cells.len()).map(|index| cell(&ui, props, &tape.cells, index)) }</>
@@ -76,6 +88,11 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
                 }
             </div>
             <div class="positions">{ positions(&props.consumers, &tape) }</div>
+            if !tape.lookup.is_empty() {
+                <ol class="lookup" data-anchor={format!("lookup:{name}")}>
+                    { for tape.lookup.iter().map(|(title, detail)| html! { <li><b>{ title }</b>{ " " }{ detail }</li> }) }
+                </ol>
+            }
             if has_overview {
                 <LogOverview {name} partition={partition.clone()} {tape} commits={props.commits.clone()} width={props.width - PADDING}
                     from={*from} {on_move} />
@@ -118,11 +135,12 @@ fn cell(ui: &Ui, props: &PartitionRowProps, cells: &[Cell], index: usize) -> Htm
         class.push("hue-0");
     }
     let is_marker = class.contains("marker");
-    let shown_note = if class.contains("lost") { "lost" } else { &note };
+    let is_lost = class.contains("lost");
+    let shown_note = if is_lost { "lost" } else { &note };
     let label = label(offset, content, is_marker, &note);
     html! {
         <button {key} class={classes!("cell", record_text::hue(content), class)} {tabindex} onclick={ui.on_select(selection)}
-            title={label.clone()}>
+            title={label.clone()} data-anchor={(!is_lost).then(|| format!("record:{}-{}/{offset}", props.topic, props.partition.index))}>
             <small aria-hidden="true">{ offset }</small>
             if is_marker {
                 <b aria-hidden="true">{ shown_note }</b>
@@ -147,6 +165,9 @@ fn state(record: &TapeRecord, props: &PartitionRowProps, cells: &[Cell], index: 
         (BatchState::Aborted, _) => ("aborted", "aborted".to_owned()),
         (BatchState::Open, _) => ("in-transaction", "open".to_owned()),
         _ if record.text.key.is_some() && record.text.value.is_none() => ("tombstone", "tombstone".to_owned()),
+        _ if record.handling == Some(Handling::Interrupted) => ("unhandled", "not handled".to_owned()),
+        _ if record.handling == Some(Handling::Repeated) => ("repeated", "handled twice".to_owned()),
+        _ if record.is_deduplicated => ("deduplicated", "retried".to_owned()),
         _ => ("", String::new()),
     };
     let is_same_batch =

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
 use shore_sim::{Action, ClientAction, Rate};
 use shore_view::model::{Producer, Transaction};
 use shore_view::sent::{self, FateFilter, Tone};
@@ -48,6 +49,12 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             if let Some(error) = &producer.last_error {
                 <p class="small error">{ error.clone() }</p>
             }
+            if ui.guide.shows(Control::Batching) {
+                <p class="figures">
+                    <span><b>{ producer.batching.0 }</b>{ " per batch" }</span>
+                    <span><b>{ producer.batching.1 }</b>{ " requests/s" }</span>
+                </p>
+            }
             <RateControl producer={producer.clone()} />
         </article>
     }
@@ -58,7 +65,11 @@ fn fates(ui: &Ui, producer: &Producer) -> Html {
     let (counts, number) = (&producer.counts, text::format_number);
     let (count, label) =
         if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
-    let outcomes = sent::outcomes(counts);
+    let mut outcomes = sent::outcomes(counts);
+    if producer.is_stalled() {
+        outcomes.retain(|(_, tone, _)| *tone != Tone::Safe);
+        outcomes.push((format!("{} waiting", number(counts.pending)), Tone::Warning, FateFilter::All));
+    }
     let outcome = |(label, tone, fate): &(String, Tone, FateFilter)| {
         let topic = Some(producer.topic.clone()).filter(|topic| !topic.is_empty());
         let (ui, message) = (ui.clone(), Msg::ShowRecords { fate: *fate, topic });
@@ -69,19 +80,16 @@ fn fates(ui: &Ui, producer: &Producer) -> Html {
     };
     html! {
         <>
+            <>{ for outcomes.iter().map(outcome) }</>
             <p class="figures">
                 if !outcomes.is_empty() && producer.expects_acks() {
                     <span><b>{ number(counts.sent) }</b>{ " sent" }</span>
                 }
                 <span><b>{ number(count) }</b>{ label }</span>
-                if !outcomes.is_empty() && counts.pending >= MIN_SHOWN_PENDING {
-                    <span class="failing"><b>{ number(counts.pending) }</b>{ " waiting" }</span>
-                }
                 if !outcomes.is_empty() {
                     <span><b>{ number(counts.in_log) }</b>{ " in the leader's log" }</span>
                 }
             </p>
-            <>{ for outcomes.iter().map(outcome) }</>
         </>
     }
 }
@@ -115,9 +123,6 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
     }
 }
 
-/// A healthy producer has a few records in flight too.
-const MIN_SHOWN_PENDING: i64 = 10;
-
 /// The rates that the buttons offer, in thousandths of a record per second.
 const RATES: [u32; 12] = [0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 500_000, 1_000_000];
 
@@ -136,6 +141,10 @@ pub fn RateControl(props: &RateProps) -> Html {
     if producer.topic.is_empty() {
         return html! { <p class="small muted target">{ "sends your records" }</p> };
     }
+    if !ui.guide.shows(Control::Rate) {
+        let is_sending = producer.rate_milli > 0 && !producer.settings.contains("limit=");
+        return html! { <p class="small muted" hidden={!is_sending}>{ text::rate(producer.rate_milli) }{ " per second" }</p> };
+    }
     let set = |rate: Option<u32>| {
         let rate_milli = rate.unwrap_or(producer.rate_milli);
         let rate = Rate::per_1000_seconds(rate_milli.into());
@@ -144,7 +153,7 @@ pub fn RateControl(props: &RateProps) -> Html {
     let slower = RATES.iter().rev().copied().find(|&rate| rate < producer.rate_milli);
     let faster = RATES.iter().copied().find(|&rate| rate > producer.rate_milli);
     html! {
-        <div class="rate above" role="group" aria-label={format!("Records per second of {}", producer.name)}>
+        <div class="rate above" data-anchor={format!("rate:{}", producer.name)} role="group" aria-label={format!("Records per second of {}", producer.name)}>
             <button class="button slim icon" disabled={slower.is_none()} onclick={set(slower)} aria-label="Slower">{ "−" }</button>
             <output>{ text::rate(producer.rate_milli) }{ "/s" }</output>
             <button class="button slim icon" disabled={faster.is_none()} onclick={set(faster)} aria-label="Faster">{ "+" }</button>

@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
+use shore_view::learner::Guide;
 use shore_view::model::{Group, Screen};
 use shore_view::rebalance::{Lane, Rebalance};
 use shore_view::text;
@@ -17,13 +19,17 @@ const MAX_STRIP_LANES: usize = 6;
 const MIN_WINDOW_MICROS: u64 = 2_000_000;
 
 /// The group's rebalance that is in progress or has just ended, and the time at which to draw it.
-pub fn recent(screen: &Screen, group: &str) -> Option<(Rc<Rebalance>, u64)> {
+pub fn recent(screen: &Screen, group: &str, guide: &Guide) -> Option<(Rc<Rebalance>, u64)> {
     let now = screen.clock.now_micros;
-    let last = last(screen, |rebalance| *rebalance.group == *group)?;
+    let last = last(screen, |rebalance| *rebalance.group == *group).filter(|_| guide.shows(Control::Rebalances))?;
+    // A lesson keeps the learner's rebalances on the stage, and hides those of its start.
+    let is_shown = |end| {
+        if guide.is_limited { last.start_micros >= screen.history.begin_micros } else { end + SHOWN_MICROS > now }
+    };
     match last.end_micros {
         None => Some((last.clone(), now)),
         // A constant time avoids rendering the finished rebalance again.
-        Some(end) => (end + SHOWN_MICROS > now).then(|| (last.clone(), end)),
+        Some(end) => is_shown(end).then(|| (last.clone(), end)),
     }
 }
 
@@ -34,7 +40,7 @@ fn last(screen: &Screen, predicate: impl Fn(&Rebalance) -> bool) -> Option<&Rc<R
 /// The small version on the stage.
 pub fn strip(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
-        <figure class="rebalance strip" aria-label={label(rebalance, now)}>
+        <figure class="rebalance strip" data-anchor={format!("rebalance:{}", group.id)} aria-label={label(rebalance, now)}>
             <figcaption class="small"><b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }</figcaption>
             if rebalance.lanes.len() <= MAX_STRIP_LANES {
                 { lanes(rebalance, group, now) }

@@ -42,7 +42,7 @@ pub fn SendForm(props: &SendFormProps) -> Html {
         })
     };
     html! {
-        <form class="card client send-form" aria-label="Your record" {onsubmit}>
+        <form class="card client send-form" aria-label="Your record" data-anchor="control:send-form" {onsubmit}>
             if props.topics.len() > 1 {
                 <label class="field"><span>{ "Topic" }</span>
                     <select ref={topic}>
@@ -69,7 +69,7 @@ fn receipt(record: &SentRecord, hash: Option<i32>, topics: &[(Rc<str>, usize)]) 
         None => partition.to_string(),
     });
     html! {
-        <dl class="facts small" aria-label="Last record sent">
+        <dl class="facts small" aria-label="Last record sent" data-anchor="control:receipt">
             <dt>{ "Key" }</dt><dd>{ record.content.as_ref().map(record_text::key) }</dd>
             if let Some(hash) = hash {
                 <dt>{ "Hash" }</dt><dd><code>{ hash }</code></dd>

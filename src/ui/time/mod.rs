@@ -4,6 +4,7 @@ mod activity;
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
 use shore_sim::{Action, ClockAction, Speed};
 use shore_view::history::History;
 use shore_view::message::Command;
@@ -19,7 +20,7 @@ use super::context::use_ui;
 use super::icons::icon;
 
 /// Speeds in percent of real time. The fastest are upper limits.
-const SPEEDS: [(u32, &str); 10] = [
+const SPEEDS: [(u32, &str); 11] = [
     (5, "0.05×"),
     (10, "0.1×"),
     (25, "0.25×"),
@@ -27,6 +28,7 @@ const SPEEDS: [(u32, &str); 10] = [
     (100, "1×"),
     (200, "2×"),
     (500, "5×"),
+    (1_000, "10×"),
     (2_000, "20×"),
     (10_000, "100×"),
     (100_000, "1000×"),
@@ -36,6 +38,8 @@ const SPEEDS: [(u32, &str); 10] = [
 pub struct TimeProps {
     pub clock: Clock,
     pub history: Rc<History>,
+    #[prop_or_default]
+    pub is_paused_by_lesson: bool,
 }
 
 #[component]
@@ -51,6 +55,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
             }
         })
     };
+    let is_basic = !ui.guide.shows(Control::Time);
     let actual_speed = use_actual_speed(props.clock);
     let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
     let show_branch = on_select(Command::ShowBranch);
@@ -63,14 +68,14 @@ pub fn TimeBar(props: &TimeProps) -> Html {
         <section class="time" aria-label="Time">
             <div class="time-controls">
                 <div class="transport" role="group" aria-label="Clock">
-                    <button class="button icon" onclick={ui.on_command(Command::StepBack)} aria-label="Step back"
+                    <button class="button icon" hidden={is_basic} onclick={ui.on_command(Command::StepBack)} aria-label="Step back"
                         title="Back to the last event (,)">{ icon("M18 5l-8 7 8 7zM6 5v14") }</button>
-                    <button class="button play" onclick={ui.on_command(Action::Clock(action))} title={format!("{label} (space)")}>
+                    <button class="button play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))} title={format!("{label} (space)")}>
                         { icon(path) }<span>{ label }</span>
                     </button>
-                    <button class="button icon" disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
+                    <button class="button icon" hidden={is_basic} disabled={!paused} onclick={ui.on_command(Command::Step)} aria-label="Step"
                         title="Run to the next event (.)">{ icon("M6 5l8 7-8 7zM18 5v14") }</button>
-                    <button class="button icon" onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
+                    <button class="button icon" hidden={is_basic} onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
                         title="Run until a condition holds (u)">{ icon("M4 5l7 7-7 7zM12 5l7 7-7 7zM21 5v14") }</button>
                 </div>
                 <p class="clock">
@@ -81,10 +86,13 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                         </button>
                     }
                 </p>
+                if props.is_paused_by_lesson {
+                    <span class="tag lesson-pause" title="Your next action resumes the clock">{ "Paused by the lesson" }</span>
+                }
             </div>
             <Scrubber clock={props.clock} history={history.clone()} />
             <div class="time-options">
-                if history.branches.len() > 1 {
+                if history.branches.len() > 1 && !is_basic {
                     <select aria-label="Run" onchange={show_branch} title="A change to the history starts a new run">
                         { for history.branches.iter().map(|branch| html! {
                             <option value={branch.number.to_string()} selected={branch.number == history.branch}>{ format!("Run {}", branch.number) }</option>
@@ -99,7 +107,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                 if let Some(speed) = actual_speed {
                     <span class="small actual-speed" title="This device cannot simulate the cluster faster">{ format!("runs at {speed:.0}\u{d7}") }</span>
                 }
-                <button class="button slim fork" disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
+                <button class="button slim fork" hidden={is_basic} disabled={history.is_live} onclick={ui.on_command(Command::Fork)}
                     title="Start a new run at this point in time. The current run is kept." aria-label="Fork from here">
                     { icon("M6 4v16M6 14c0-5 12-3 12-10M15 7l3-3 3 3") }<span>{ "Fork from here" }</span>
                 </button>

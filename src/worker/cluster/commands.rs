@@ -1,7 +1,7 @@
 //! Executes the page's commands.
 
 use shore_base::Instant;
-use shore_lesson::Progress;
+use shore_lesson::goal::Condition;
 use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError};
 use shore_view::message::Command;
@@ -26,19 +26,15 @@ impl Inner {
                 result
             }
             Command::ShowBranch(number) => self.seek(|timeline| timeline.switch_branch(number)),
-            Command::RunUntil(goals) => Progress::until(&goals, self.timeline.world()).map(|until| {
+            Command::RunUntil(goals) => Condition::new(&goals, self.timeline.world()).map(|until| {
                 self.until = Some(until);
                 self.is_paused = false;
-                self.stop_if_reached();
+                self.release_clock();
+                self.handle_events(&[], false);
                 None
             }),
-            Command::ResetStep => {
-                let begin = self.timeline.watcher().step_started_at;
-                let result = self.seek(|timeline| timeline.go_to(begin));
-                self.timeline.fork();
-                self.is_paused = false;
-                result
-            }
+            Command::ResetStep => self.reset_step(false).map(|()| None),
+            Command::ShowSolution => self.reset_step(true).map(|()| None),
             Command::Fork => {
                 self.timeline.fork();
                 Ok(None)
@@ -66,13 +62,18 @@ impl Inner {
             Action::Clock(ClockAction::Pause) => {
                 self.is_paused = true;
                 self.until = None;
+                self.lesson.is_pausing = false;
             }
             Action::Clock(ClockAction::Resume) => {
+                self.resume_lesson();
                 self.is_paused = false;
                 self.resumes_at_end = false;
             }
             Action::Clock(ClockAction::SetSpeed { speed }) => self.speed = speed,
-            action => return self.timeline.input(Input::Act(action)),
+            action => {
+                self.resume_lesson();
+                return self.timeline.input(Input::Act(action));
+            }
         }
         Ok(None)
     }
@@ -119,6 +120,8 @@ impl Inner {
         move_timeline(&mut self.timeline);
         self.is_paused = true;
         self.until = None;
+        self.follow_lesson();
+        self.release_clock();
         self.screen.jump();
         self.history_updated_micros = 0;
         Ok(None)
@@ -141,6 +144,9 @@ impl Inner {
         marks.truncate(&self.timeline.watcher().observer);
         self.marks.insert(branch, marks);
         self.history_updated_micros = 0;
+        if self.timeline.watcher().progress.is_some() && programs.is_empty() {
+            return;
+        }
         self.respond(0, Ok(format!("Run {branch} started at {}{programs}", text::clock_in_tenths(now.as_micros()))));
     }
 }

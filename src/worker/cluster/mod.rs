@@ -7,6 +7,7 @@
 //!    everything a visitor has seen survives a killed tab.
 
 mod commands;
+mod lesson;
 mod programs;
 mod replay;
 mod space;
@@ -19,7 +20,7 @@ use std::rc::Rc;
 use cap::Cap;
 use gloo::timers::future::TimeoutFuture;
 use shore_base::{Duration, Instant, WallTime};
-use shore_lesson::Progress;
+use shore_lesson::goal::Condition;
 use shore_sim::layout::Layout;
 use shore_sim::pace::Pace;
 use shore_sim::recording::{Recording, Setup};
@@ -34,12 +35,13 @@ use shore_web::browser::now_micros;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
 
+use self::lesson::LessonRun;
 use self::programs::Programs;
 use self::watcher::PageWatcher;
 use super::mirror::Mirror;
 use super::screen::ScreenUpdates;
 use super::start::{self, Opened, Started};
-use super::{lesson, port, queries};
+use super::{port, queries};
 
 #[global_allocator]
 static MEMORY: Cap<std::alloc::System> = Cap::new(std::alloc::System, usize::MAX);
@@ -70,7 +72,7 @@ struct Inner {
     /// The page shows another cluster.
     is_suspended: bool,
     /// The cluster runs at full speed until these goals are reached.
-    until: Option<Progress>,
+    until: Option<Condition>,
     /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
     mirror: Mirror,
@@ -98,8 +100,7 @@ struct Inner {
     programs: Programs,
     /// For queries about brokers that are down.
     recovered: RecoveredLogs,
-    /// The lesson progress that was last sent to the page.
-    progress: Option<shore_view::message::Progress>,
+    lesson: LessonRun,
     /// The generation of the newest timer. Timers of older generations do nothing.
     timer_generation: u64,
     is_stopped: bool,
@@ -121,19 +122,16 @@ impl Cluster {
                 }
             }
         }
+        let is_restored = started.setup.is_none() && write_error.is_none();
         let cluster = Self::new(opened, started);
+        if is_restored {
+            let notice =
+                "Restored the topics, records and clients. The history and the faults of the last visit are gone.";
+            cluster.0.borrow_mut().respond(0, Ok(notice.to_owned()));
+        }
         // Starting has taken more virtual time than real time.
         let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(start::wall_time_now()));
         write_error.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
-        Ok(cluster)
-    }
-
-    /// Runs the cluster of a lesson. Nothing is stored.
-    pub async fn start_lesson(name: &str) -> Result<Self, String> {
-        let lesson = lesson::find(name)?;
-        let started = start::start_lesson(&lesson)?;
-        let cluster = Self::new(start::open_in_memory("").await, started);
-        cluster.0.borrow_mut().messages.push(FromWorker::Lesson(lesson::text(&lesson)));
         Ok(cluster)
     }
 
@@ -150,7 +148,7 @@ impl Cluster {
             Storage { kind: kind.into(), memory_only: memory_only.filter(|_| !is_lesson), ..Storage::default() };
         let mut marks = Marks::default();
         marks.record(&observer);
-        let watcher = PageWatcher { observer, progress, step_started_at: world.now() };
+        let watcher = PageWatcher { observer, progress };
         let timeline = Timeline::new(world, watcher, HISTORY_BYTES, || MEMORY.allocated() as u64);
         Self(Rc::new(RefCell::new(Inner {
             persisted: timeline.position(),
@@ -178,7 +176,7 @@ impl Cluster {
             screen: ScreenUpdates::new(storage),
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
-            progress: None,
+            lesson: LessonRun::default(),
             timer_generation: 0,
             is_stopped: false,
         })))
@@ -365,9 +363,12 @@ impl Inner {
         let until = until.min(limit);
         while !self.is_paused {
             let slice_end = until.min(self.timeline.world().now() + CLOCK_CHECK_INTERVAL);
+            // A lesson pauses exactly where its check has taken the figures.
+            let slice_end = slice_end.min(self.timeline.after_next_check());
             let is_live = self.timeline.is_live();
             let events = self.timeline.advance(slice_end);
             self.handle_events(&events, is_live);
+            self.follow_lesson();
             if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
@@ -388,8 +389,8 @@ impl Inner {
         if self.until.is_some() {
             return Some(self.pace.sleep(Duration::ZERO, true));
         }
-        if !self.programs.is_empty() {
-            // Only the programs know when their timers are due.
+        if !self.programs.is_empty() || self.timeline.watcher().progress.is_some() {
+            // Only the programs know when their timers are due, and a lesson checks its tasks even in an idle cluster.
             return Some(self.pace.sleep(MIN_ITERATION_INTERVAL, true));
         }
         const MAX_SLEEP: Duration = Duration::from_secs(1_000);
@@ -400,10 +401,9 @@ impl Inner {
 
     /// Processes the world's events. `is_live` is false during a replay.
     fn handle_events(&mut self, events: &[Event], is_live: bool) {
-        if let Some(until) = &mut self.until {
-            events.iter().for_each(|event| until.observe(event));
-            until.check(self.timeline.world());
-            self.stop_if_reached();
+        if let Some(until) = self.until.take_if(|until| until.holds(self.timeline.world(), events)) {
+            self.is_paused = true;
+            self.respond(0, Ok(format!("Paused, because {}", until.text)));
         }
         if !is_live {
             return;
@@ -420,26 +420,8 @@ impl Inner {
         }
     }
 
-    /// Pauses the cluster if the condition of "Run until" holds.
-    fn stop_if_reached(&mut self) {
-        if let Some(until) = self.until.take_if(|until| until.is_done()) {
-            self.is_paused = true;
-            let goals: Vec<&str> = until.goals().iter().map(|goal| goal.text.as_str()).collect();
-            self.respond(0, Ok(goals.join("; ")));
-        }
-    }
-
     fn respond(&mut self, id: u32, result: Result<String, String>) {
         self.messages.push(FromWorker::CommandResult { id, result: result.map(Into::into).map_err(Into::into) });
-    }
-
-    /// Sends the lesson progress to the page if it has changed.
-    fn send_progress(&mut self) {
-        let progress = self.timeline.watcher().progress.as_ref().map(lesson::progress);
-        if progress != self.progress {
-            self.messages.extend(progress.clone().map(FromWorker::Progress));
-            self.progress = progress;
-        }
     }
 
     fn send_screen(&mut self) {

@@ -63,6 +63,7 @@ enum TickState {
 impl Cluster {
     pub fn add_program(&self, port: MessagePort) {
         let mut inner = self.0.borrow_mut();
+        inner.resume_lesson();
         let programs = &mut inner.programs;
         programs.last_id += 1;
         let (id, cluster) = (ProgramId(programs.last_id), self.clone());

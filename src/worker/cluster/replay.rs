@@ -46,6 +46,9 @@ impl Inner {
             self.is_paused = true;
             self.screen.jump();
             self.history_updated_micros = 0;
+            if self.timeline.watcher().progress.is_some() {
+                return self.follow_lesson();
+            }
             let time = text::clock_in_tenths(self.timeline.world().now().as_micros());
             self.respond(0, Ok(format!("Replayed the shared run up to {time}. Rewind it, or press Play.")));
         }

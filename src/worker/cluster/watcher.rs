@@ -1,6 +1,5 @@
 //! The page's timeline watcher.
 
-use shore_base::Instant;
 use shore_lesson::Progress;
 use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Event, World};
@@ -12,8 +11,6 @@ pub struct PageWatcher {
     pub observer: Observer,
     /// Set if this is the cluster of a lesson.
     pub progress: Option<Progress>,
-    /// When the learner reached the current step.
-    pub step_started_at: Instant,
 }
 
 impl Watcher for PageWatcher {
@@ -23,19 +20,11 @@ impl Watcher for PageWatcher {
 
     fn observe(&mut self, world: &World, events: &[Event]) {
         self.observer.observe(world, events);
-        if let Some(progress) = &mut self.progress {
-            events.iter().for_each(|event| progress.observe(event));
-        }
+        self.progress.iter_mut().for_each(|progress| progress.observe(world, events));
     }
 
     fn check(&mut self, world: &World) {
         self.observer.check(world);
-        if let Some(progress) = &mut self.progress {
-            let step = progress.step();
-            progress.check(world);
-            if progress.step() != step {
-                self.step_started_at = world.now();
-            }
-        }
+        self.progress.iter_mut().for_each(|progress| progress.check(world));
     }
 }

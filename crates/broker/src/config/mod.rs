@@ -129,6 +129,16 @@ pub(crate) fn broker_config(name: &str) -> Option<&'static BrokerConfig> {
     BROKER_CONFIGS.binary_search_by(|config| config.name.cmp(name)).ok().map(|index| &BROKER_CONFIGS[index])
 }
 
+/// Apache Kafka's default, which is empty if the config has none. `None` if there is no such config.
+pub fn broker_config_default(name: &str) -> Option<&'static str> {
+    broker_config(name).map(|config| config.default.unwrap_or_default())
+}
+
+/// Like [`broker_config_default`].
+pub fn topic_config_default(name: &str) -> Option<&'static str> {
+    topic_config(name).map(|config| config.default)
+}
+
 /// Checks the value of a broker config. Unknown configs can have any value.
 pub(crate) fn check_broker_config(name: &str, value: &str) -> Result<(), String> {
     broker_config(name).map_or(Ok(()), |config| check_broker::check_config(config, value))

@@ -1,20 +1,40 @@
 //! The text form of goals.
 
+use std::cmp::Ordering::{self, Equal, Greater, Less};
+
 use shore_base::Duration;
 
-use super::{Comparison, FACTS, Goal, Operand, Operator, Query, Value};
+use super::{FACTS, Goal, Operand, Query, Value};
 
 /// The column, counted from 1, and a message.
-type SyntaxError = (usize, String);
+pub(crate) type SyntaxError = (usize, String);
+
+/// Each operator with the orders that satisfy it. `None` stands for two different texts.
+const OPERATORS: [(&str, &[Option<Ordering>]); 6] = [
+    ("==", &[Some(Equal)]),
+    ("!=", &[Some(Less), Some(Greater), None]),
+    (">=", &[Some(Greater), Some(Equal)]),
+    ("<=", &[Some(Less), Some(Equal)]),
+    (">", &[Some(Greater)]),
+    ("<", &[Some(Less)]),
+];
+/// Deeper goals could overflow the stack.
+const MAX_DEPTH: usize = 8;
 
 /// Parses comma-separated goals.
 pub(crate) fn parse_goals(text: &str) -> Result<Vec<Goal>, SyntaxError> {
     let mut parser = Parser { text, position: 0 };
-    let goals = parser.goals()?;
+    let goals = parser.goals(0)?;
     match parser.rest() {
         "" => Ok(goals),
         _ => parser.fail("a comma or the end of the line must follow"),
     }
+}
+
+pub(crate) fn parse_query(text: &str) -> Result<Query, SyntaxError> {
+    let mut parser = Parser { text, position: 0 };
+    let query = parser.query()?;
+    if parser.rest().is_empty() { Ok(query) } else { parser.fail("\"}\" must follow") }
 }
 
 struct Parser<'a> {
@@ -56,17 +76,20 @@ impl<'a> Parser<'a> {
         taken
     }
 
-    fn goals(&mut self) -> Result<Vec<Goal>, SyntaxError> {
-        let mut goals = vec![self.goal()?];
+    fn goals(&mut self, depth: usize) -> Result<Vec<Goal>, SyntaxError> {
+        if depth > MAX_DEPTH {
+            return self.fail("the goals are nested too deeply");
+        }
+        let mut goals = vec![self.goal(depth)?];
         while self.take(",") {
-            goals.push(self.goal()?);
+            goals.push(self.goal(depth)?);
         }
         Ok(goals)
     }
 
-    fn goal(&mut self) -> Result<Goal, SyntaxError> {
+    fn goal(&mut self, depth: usize) -> Result<Goal, SyntaxError> {
         if self.take("ever(") {
-            let goals = self.goals()?;
+            let goals = self.goals(depth + 1)?;
             self.expect_token(")")?;
             return Ok(Goal::Ever { goals, has_held: false });
         }
@@ -75,18 +98,18 @@ impl<'a> Parser<'a> {
             let Ok(seconds) = seconds.parse() else { return self.fail("a time such as 30s must follow") };
             self.expect_token("s")?;
             self.expect_token(",")?;
-            let goals = self.goals()?;
+            let goals = self.goals(depth + 1)?;
             self.expect_token(")")?;
             return Ok(Goal::For { time: Duration::from_secs(seconds), goals, since: None });
         }
         let left = self.query()?;
-        let Some((_, operator)) = Operator::ALL.into_iter().find(|(text, _)| self.take(text)) else {
+        let Some((_, orders)) = OPERATORS.into_iter().find(|(text, _)| self.take(text)) else {
             return self.fail("a comparison must follow: ==, !=, >=, <=, > or <");
         };
         let is_query = self.rest().starts_with(|ch: char| ch.is_ascii_alphabetic())
             && self.rest().trim_start_matches(|ch: char| ch.is_ascii_alphabetic()).starts_with('(');
         let right = if is_query { Operand::Query(self.query()?) } else { Operand::Value(self.value()?) };
-        Ok(Goal::Compare(Comparison { left, operator, right }))
+        Ok(Goal::Compare(left, orders, right))
     }
 
     fn query(&mut self) -> Result<Query, SyntaxError> {
@@ -95,17 +118,23 @@ impl<'a> Parser<'a> {
         let Some(fact) = FACTS.iter().find(|fact| fact.name == name) else {
             self.position = start;
             return self.fail(format!(
-                "\"{name}\" cannot be measured; use records, lag, lost, insync or another name from docs/goals.md"
+                "\"{name}\" cannot be measured; use records, lag, lost, insync, rate or time, for example"
             ));
         };
         self.expect_token("(")?;
         let (mut argument, mut options) = (String::new(), Vec::new());
         while !self.take(")") {
+            let start = self.position;
             let token = self.take_while(|ch| !matches!(ch, ',' | ')')).trim();
-            match token.split_once('=') {
-                Some((option, value)) => options.push((option.to_owned(), value.to_owned())),
-                None if argument.is_empty() && options.is_empty() => argument = token.to_owned(),
-                None => options.push((token.to_owned(), String::new())),
+            let (option, value) = token.split_once('=').unwrap_or((token, ""));
+            if argument.is_empty() && options.is_empty() && !token.contains('=') {
+                argument = token.to_owned();
+            } else if fact.options.contains(&option) {
+                options.push((option.to_owned(), value.to_owned()));
+            } else {
+                self.position = start;
+                let known = if fact.options.is_empty() { "none".to_owned() } else { fact.options.join(", ") };
+                return self.fail(format!("{name} has no option \"{option}\"; it has {known}"));
             }
             if !self.take(",") && !self.rest().starts_with(')') {
                 return self.fail("\")\" must follow");
@@ -128,11 +157,7 @@ impl<'a> Parser<'a> {
             self.position += 1;
         }
         self.skip_spaces();
-        match text.parse() {
-            _ if text.is_empty() => self.fail("a value must follow"),
-            Ok(number) => Ok(Value::Number(number)),
-            Err(_) => Ok(Value::Text(text)),
-        }
+        if text.is_empty() { self.fail("a value must follow") } else { Ok(Value::parse(Some(text))) }
     }
 }
 
@@ -143,13 +168,13 @@ mod tests {
     #[test]
     fn goals_can_be_combined() {
         let text = "isr(orders-0) == 2,3,4, for(20s, rate(shop) > 0.5, ever(owned(my-app) == 2+1)), \
-                    home(a, user1, by=old) == home(a, user1, by=new)";
+                    partition(a, by=old) == partition(a, by=new)";
         let goals = parse_goals(text).expect("good goals");
-        let [Goal::Compare(isr), Goal::For { goals: inner, .. }, Goal::Compare(_)] = &goals[..] else {
+        let [Goal::Compare(_, _, isr), Goal::For { goals: inner, .. }, Goal::Compare(..)] = &goals[..] else {
             panic!("{goals:?}");
         };
-        assert_eq!(isr.right, Operand::Value(Value::text("2,3,4")));
-        assert!(matches!(&inner[..], [Goal::Compare(_), Goal::Ever { .. }]), "{inner:?}");
+        assert_eq!(*isr, Operand::Value(Value::Text("2,3,4".into())));
+        assert!(matches!(&inner[..], [Goal::Compare(..), Goal::Ever { .. }]), "{inner:?}");
     }
 
     #[test]
@@ -157,6 +182,7 @@ mod tests {
         for (text, column, message) in [
             ("", 1, "\"\" cannot be measured"),
             ("sales(orders) > 1", 1, "\"sales\" cannot be measured; use records"),
+            ("lag(billing, topic=a) > 1", 14, "lag has no option \"topic\"; it has partition"),
             ("records orders", 8, "\"(\" must follow"),
             ("records(orders", 15, "\")\" must follow"),
             ("records(orders) is 1", 17, "a comparison must follow"),

@@ -154,7 +154,7 @@ impl ClientSpec {
         Self::RESTART_VERBS[index.expect("every client has a verb")]
     }
 
-    pub(super) fn set_name(&mut self, name: String) {
+    pub fn set_name(&mut self, name: String) {
         match self {
             Self::Producer(spec) => spec.name = name,
             Self::Consumer(spec) => spec.name = name,

@@ -44,7 +44,7 @@ fn every_action_round_trips_through_its_text_form() {
         "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
         "add-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
-        "restart-producer name=shop topic=orders rate=2 generator=steps keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
+        "restart-producer name=shop topic=orders rate=2 generator=goods keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
         "restart-consumer name=a group=g topics=x pace=0 assignors=cooperative-sticky reset=earliest isolation=read_uncommitted auto-commit=5s session-timeout=45s on-error=retry",
         "restart-processor name=c group=g from=x to=y transactional-id=c-1 transaction-records=50 transaction-aborts=0% transaction-timeout=10s pace=100 session-timeout=45s",
         "limit-version actor=shop api=OffsetCommit newest=2",
@@ -123,7 +123,7 @@ fn random_transactions(random: &mut Random) -> TransactionSpec {
 }
 
 fn random_producer(random: &mut Random) -> Action {
-    let generators = [Generator::Orders, Generator::Steps, Generator::Clicks, Generator::Numbered, Generator::Noise(9)];
+    let generators = [Generator::Orders, Generator::Goods, Generator::Clicks, Generator::Numbered, Generator::Noise(9)];
     Action::add(ProducerSpec {
         rate: Rate::per_1000_seconds(random.below(10_000_000_000)),
         generator: one_of(random, &generators),

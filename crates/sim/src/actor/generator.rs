@@ -9,8 +9,12 @@ use crate::action::values::Value;
 pub enum Generator {
     /// Orders of a shop, as JSON; the key is the customer.
     Orders,
-    /// The steps of orders, as JSON: each order is placed, paid and shipped. The key is the order, if there are keys.
-    Steps,
+    /// The names of goods, short enough for a box on the stage; the key is the name of a customer.
+    Goods,
+    /// Street addresses. The customers take turns.
+    Addresses,
+    /// Pairs of a debit and a credit; the key is the owner of the account.
+    Transfers,
     /// Page views, as JSON; the key is the visitor.
     Clicks,
     /// `NAME-NUMBER`: short and unique. Every third record has a header.
@@ -20,7 +24,9 @@ pub enum Generator {
 }
 
 const GOODS: [&str; 8] = ["tea", "lamp", "chair", "kettle", "bicycle", "notebook", "umbrella", "clock"];
-const STEPS: [&str; 3] = ["placed", "paid", "shipped"];
+const NAMES: [&str; 12] =
+    ["alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy", "ken", "lena"];
+const STREETS: [&str; 4] = ["Elm St", "Oak Rd", "Mill Ln", "Bay Ave"];
 const PAGES: [&str; 6] = ["/", "/search", "/goods", "/basket", "/checkout", "/help"];
 
 impl Generator {
@@ -28,6 +34,11 @@ impl Generator {
     pub fn record(self, random: &mut Random, name: &str, number: u64, keys: u32) -> (Option<Bytes>, Bytes) {
         let key_number = random.below(u64::from(keys));
         let key = |prefix: &str| (keys > 0).then(|| Bytes::from(format!("{prefix}-{key_number}")));
+        let customer = |index: u64| {
+            let name =
+                NAMES.get(index as usize).map_or_else(|| format!("user{index}").into(), |name| Bytes::from(*name));
+            (keys > 0).then_some(name)
+        };
         match self {
             Self::Orders => {
                 let item = GOODS[random.below(GOODS.len() as u64) as usize];
@@ -40,11 +51,14 @@ impl Generator {
                 );
                 (key("customer"), Bytes::from(value))
             }
-            Self::Steps => {
-                let (order, step) = (number / STEPS.len() as u64, number as usize % STEPS.len());
-                let order = format!("{name}-{order}");
-                let value = format!(r#"{{"order":"{order}","step":{},"state":"{}"}}"#, step + 1, STEPS[step]);
-                ((keys > 0).then(|| Bytes::from(order)), Bytes::from(value))
+            Self::Goods => (customer(key_number), GOODS[random.below(GOODS.len() as u64) as usize].into()),
+            Self::Addresses => {
+                let street = STREETS[random.below(STREETS.len() as u64) as usize];
+                (customer(number % u64::from(keys.max(1))), format!("{} {street}", number + 1).into())
+            }
+            Self::Transfers => {
+                let side = if number.is_multiple_of(2) { "debit" } else { "credit" };
+                (customer(number % u64::from(keys.max(1))), format!("{side} {}", 10 * (number / 2 % 9 + 1)).into())
             }
             Self::Clicks => {
                 let page = PAGES[random.below(PAGES.len() as u64) as usize];
@@ -75,13 +89,15 @@ impl Value for Generator {
     fn parse(text: &str) -> Result<Self, String> {
         match text {
             "orders" => Ok(Self::Orders),
-            "steps" => Ok(Self::Steps),
+            "goods" => Ok(Self::Goods),
+            "addresses" => Ok(Self::Addresses),
+            "transfers" => Ok(Self::Transfers),
             "clicks" => Ok(Self::Clicks),
             "numbered" => Ok(Self::Numbered),
             _ => match text.strip_prefix("noise:").map(str::parse::<u32>) {
                 Some(Ok(len)) if len <= MAX_NOISE => Ok(Self::Noise(len)),
                 _ => Err(format!(
-                    "no record generator \"{text}\": it must be orders, steps, clicks, numbered or noise:BYTES (at most {MAX_NOISE})"
+                    "no record generator \"{text}\": it must be orders, goods, addresses, transfers, clicks, numbered or noise:BYTES (at most {MAX_NOISE})"
                 )),
             },
         }
@@ -90,7 +106,9 @@ impl Value for Generator {
     fn text(&self) -> String {
         match self {
             Self::Orders => "orders".into(),
-            Self::Steps => "steps".into(),
+            Self::Goods => "goods".into(),
+            Self::Addresses => "addresses".into(),
+            Self::Transfers => "transfers".into(),
             Self::Clicks => "clicks".into(),
             Self::Numbered => "numbered".into(),
             Self::Noise(len) => format!("noise:{len}"),

@@ -51,8 +51,9 @@ struct Append {
 pub struct Loss {
     /// Later losses have greater ids.
     pub id: u64,
-    pub at: Instant,
-    pub last_at: Instant,
+    last_at: Instant,
+    /// When the oldest and the newest of the records were sent.
+    pub sent: (Instant, Instant),
     pub producer: Rc<str>,
     pub topic: Rc<str>,
     pub partition: i32,
@@ -370,8 +371,8 @@ impl Ledger {
             }
             self.losses.push_back(Loss {
                 id: loss_id,
-                at: now,
                 last_at: now,
+                sent: (entry.sent_at, entry.sent_at),
                 producer,
                 topic,
                 partition,
@@ -385,6 +386,7 @@ impl Ledger {
         let loss = &mut self.losses[index];
         loss.count += 1;
         loss.last_at = now;
+        loss.sent = (loss.sent.0.min(entry.sent_at), loss.sent.1.max(entry.sent_at));
         if let Some((offset, _)) = entry.appends().next_back() {
             loss.offsets =
                 Some(loss.offsets.map_or((offset, offset), |(low, high)| (low.min(offset), high.max(offset))));

@@ -95,6 +95,14 @@ pub struct Preview {
     pub len: usize,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Handling {
+    /// A group has handled the record more than once.
+    Repeated,
+    /// A consumer crashed during its work on the record, and nobody has handled it since.
+    Interrupted,
+}
+
 /// Something that happened to a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
@@ -348,6 +356,17 @@ impl RecordEntry {
     }
 
     /// Whether the producer has reported an error.
+    /// What has gone wrong when groups have handled the record.
+    pub fn handling(&self) -> Option<Handling> {
+        let steps = self.details.iter().flat_map(|details| &details.steps);
+        steps.fold(None, |handling, (_, step)| match step {
+            Step::Interrupted { .. } => Some(Handling::Interrupted),
+            Step::Handled { is_repeated: true, .. } => Some(Handling::Repeated),
+            Step::Handled { .. } => handling.filter(|handling| *handling == Handling::Repeated),
+            _ => handling,
+        })
+    }
+
     pub fn has_failed(&self) -> bool {
         self.result == SendResult::Failed
     }

@@ -102,14 +102,12 @@ pub fn describe_loss(loss: &Loss) -> EventEntry {
         _ => format!("{count} {noun} of {producer} {verb} lost"),
     };
     let offsets = loss.offsets.map(|(first, last)| text::offsets(first, last)).unwrap_or_default();
-    // The event keeps the time of the first lost record, while its count grows.
-    let is_long = loss.last_at.since(loss.at).as_secs() > 0;
-    let last = text::clock(loss.last_at.as_micros());
-    let until = if is_long { format!("from this time until {last}") } else { String::new() };
+    let [first, last] = [loss.sent.0, loss.sent.1].map(|at| text::clock(at.as_micros()));
+    let sent = if first == last { format!("sent at {first}") } else { format!("sent from {first} to {last}") };
     let kind = Kind::RecordsLost { loss: loss.id, fate: loss.fate };
     EventEntry::new(
         kind,
         Subject::Partition(loss.topic.clone(), loss.partition),
-        text::join_non_empty([&text, &offsets, &until]),
+        text::join_non_empty([&text, &offsets, &sent]),
     )
 }

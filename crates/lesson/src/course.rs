@@ -1,0 +1,155 @@
+//! All lessons in their chapters, the reviews of the chapters, and the glossary.
+
+use crate::lesson::{ConfigNote, Header};
+use crate::syntax::{Choice, LessonError, Section, join, sections};
+
+#[derive(Debug, Default, PartialEq)]
+pub struct Course {
+    pub chapters: Vec<Chapter>,
+    /// In the order of the glossary's file.
+    pub terms: Vec<Term>,
+    /// The lesson that the editor begins with.
+    pub example: String,
+}
+
+#[derive(Debug, PartialEq)]
+pub struct Chapter {
+    pub title: String,
+    pub lessons: Vec<Entry>,
+    pub review: Vec<Question>,
+}
+
+/// A lesson in the index. Only its header and its configs are parsed.
+#[derive(Debug, PartialEq)]
+pub struct Entry {
+    /// The name of its file, without `.md`.
+    pub name: String,
+    pub header: Header,
+    pub configs: Vec<ConfigNote>,
+    pub file: String,
+}
+
+#[derive(Debug, PartialEq)]
+pub struct Question {
+    pub choice: Choice,
+    /// One for each answer.
+    pub explanations: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Term {
+    pub name: String,
+    /// Other words for it.
+    pub aliases: Vec<String>,
+    pub definition: String,
+    /// The name of the lesson that teaches it.
+    pub lesson: String,
+    /// It is so frequent that lessons link it only where they introduce it.
+    pub is_basic: bool,
+}
+
+impl Course {
+    /// Reads the files of `lessons/`, each with its path in that folder.
+    pub fn parse<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Self, String> {
+        let (mut course, mut entries) = (Self::default(), Vec::new());
+        for (path, file) in files {
+            let sections = sections(file);
+            let result = match path {
+                "course/chapters.md" => {
+                    sections[1..].iter().map(Chapter::read).collect::<Result<_, _>>().map(|all| course.chapters = all)
+                }
+                "course/glossary.md" => {
+                    sections[1..].iter().map(Term::read).collect::<Result<_, _>>().map(|all| course.terms = all)
+                }
+                "course/example.md" => {
+                    course.example = file.to_owned();
+                    Ok(())
+                }
+                _ => Entry::read(path, file, &sections).map(|entry| entries.push(entry)),
+            };
+            result.map_err(|error| format!("lessons/{path}, {error}"))?;
+        }
+        entries.sort_by(|one, other| (one.header.order, &one.name).cmp(&(other.header.order, &other.name)));
+        for entry in entries {
+            let Some(chapter) = course.chapters.iter_mut().find(|chapter| chapter.title == entry.header.chapter) else {
+                return Err(format!("lessons/{}.md: its chapter is not in lessons/course/chapters.md", entry.name));
+            };
+            chapter.lessons.push(entry);
+        }
+        Ok(course)
+    }
+
+    /// In the order in which they build on each other.
+    pub fn lessons(&self) -> impl Iterator<Item = &Entry> + Clone {
+        self.chapters.iter().flat_map(|chapter| &chapter.lessons)
+    }
+
+    pub fn lesson(&self, name: &str) -> Option<&Entry> {
+        self.lessons().find(|entry| entry.name == name)
+    }
+
+    /// Finds a term by its name or an alias, in any case, in the singular or the plural.
+    pub fn term(&self, words: &str) -> Option<&Term> {
+        self.terms.iter().find(|term| term.length_at(words) == Some(words.len()))
+    }
+
+    /// The longest term at the start of a text, and its length in bytes.
+    pub fn term_at(&self, text: &str) -> Option<(&Term, usize)> {
+        let found = self.terms.iter().filter_map(|term| Some((term, term.length_at(text)?)));
+        found.max_by_key(|(_, length)| *length)
+    }
+}
+
+impl Chapter {
+    fn read(section: &Section) -> Result<Self, LessonError> {
+        let mut review = Vec::new();
+        for directive in section.split(&["ask"])?.0 {
+            let mut choice = directive.choice()?;
+            let split =
+                |answer: &String| answer.split_once(" | ").map(|(answer, why)| (answer.to_owned(), why.to_owned()));
+            let parts: Option<(Vec<_>, Vec<_>)> = choice.answers.iter().map(split).collect();
+            let (answers, explanations) =
+                parts.ok_or_else(|| directive.error("each answer needs \" | \" and an explanation"))?;
+            choice.answers = answers;
+            review.push(Question { choice, explanations });
+        }
+        Ok(Self { title: section.name.to_owned(), lessons: Vec::new(), review })
+    }
+}
+
+impl Entry {
+    fn read(path: &str, file: &str, sections: &[Section]) -> Result<Self, LessonError> {
+        let mut configs = Vec::new();
+        for section in sections.iter().filter(|section| section.name == "In production") {
+            configs = section.split(&["config"])?.0.iter().map(ConfigNote::read).collect::<Result<_, _>>()?;
+        }
+        let name = path.trim_end_matches(".md").to_owned();
+        Ok(Self { name, header: Header::read(&sections[0])?, configs, file: file.to_owned() })
+    }
+}
+
+impl Term {
+    fn read(section: &Section) -> Result<Self, LessonError> {
+        let (directives, text) = section.split(&["lesson", "also", "basic"])?;
+        let value = |name: &str| directives.iter().find(|directive| directive.name == name).map(|found| found.value);
+        Ok(Self {
+            name: section.name.to_owned(),
+            aliases: value("also").into_iter().flat_map(|all| all.split(", ")).map(str::to_owned).collect(),
+            definition: join(&text),
+            lesson: value("lesson").ok_or_else(|| section.error("a term needs \"lesson: NAME\""))?.to_owned(),
+            is_basic: value("basic").is_some(),
+        })
+    }
+
+    /// The length of this term, if the text begins with it as a whole word.
+    fn length_at(&self, text: &str) -> Option<usize> {
+        let names = std::iter::once(&self.name).chain(&self.aliases);
+        let length = |name: &String| {
+            text.get(..name.len()).filter(|start| start.eq_ignore_ascii_case(name))?;
+            let rest = &text[name.len()..];
+            let ending = &rest[..rest.find(|ch: char| !ch.is_alphanumeric() && ch != '-').unwrap_or(rest.len())];
+            matches!(ending, "" | "s" | "es").then_some(name.len() + ending.len())
+        };
+        names.filter_map(length).max()
+    }
+}

@@ -1,0 +1,528 @@
+//! The facts that goals can compare, and that the text of a lesson can contain as figures.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use shore_broker::group::StateName;
+use shore_broker::view::LogView;
+use shore_log::BatchHeader;
+use shore_sim::Action;
+use shore_sim::ledger::{Counts, Fate, Handling, Lag};
+use shore_sim::snapshot::{ActorState, NodeState};
+use shore_wire::error::ErrorCode;
+
+use super::state::{Record, matches};
+use super::{ClusterState, Query, Value};
+
+/// Something that can be measured, such as the number of records in a topic.
+pub struct Fact {
+    pub name: &'static str,
+    pub(super) argument: Argument,
+    pub(super) options: &'static [&'static str],
+    /// The description in docs/goals.md.
+    pub doc: &'static str,
+    pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
+}
+
+/// What the argument of a fact names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Argument {
+    /// A topic, or one or all of its partitions.
+    Topic,
+    Group,
+    /// A client, or a group of them.
+    Client,
+    Other,
+}
+
+pub const FACTS: &[Fact] = &[
+    Fact {
+        name: "partitions",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`partitions(t)`: how many there are; 0 without the topic",
+        evaluate: |cluster, query| Value::count(cluster.partitions(&query.argument).len()),
+    },
+    Fact {
+        name: "start",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`start(t-p)`: the log start offset",
+        evaluate: |cluster, query| of_logs(cluster, query, |log| log.start_offset),
+    },
+    Fact {
+        name: "end",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`end(t-p)`: the high watermark",
+        evaluate: |cluster, query| of_logs(cluster, query, |log| log.high_watermark),
+    },
+    Fact {
+        name: "segments",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`segments(t-p)`: the number of segments",
+        evaluate: |cluster, query| of_logs(cluster, query, |log| log.segments.len() as i64),
+    },
+    Fact {
+        name: "size",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`size(t)`: the bytes per record in the newest batch",
+        evaluate: |cluster, query| {
+            let per_record = |batch: &BatchHeader| i64::from(batch.size) / (batch.last_offset - batch.base_offset + 1);
+            of_logs(cluster, query, |log| log.batches.last().map_or(0, per_record))
+        },
+    },
+    Fact {
+        name: "config",
+        argument: Argument::Topic,
+        options: &["name"],
+        doc: "`config(t, name=retention.ms)`: the value that overrides the default, or `none`",
+        evaluate: |cluster, query| {
+            let configs = cluster.topic(&query.argument).into_iter().flat_map(|topic| &topic.configs);
+            let mut found = configs.filter(|(name, _)| query.option("name") == Some(&**name));
+            Value::parse(found.next().map(|(_, value)| value))
+        },
+    },
+    Fact {
+        name: "records",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`records(t, FILTERS)`: how many a consumer with `read_committed` finds",
+        evaluate: |cluster, query| Value::count(filtered(cluster, query).len()),
+    },
+    Fact {
+        name: "spread",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`spread(t, FILTERS)`: how many partitions have such records",
+        evaluate: |cluster, query| {
+            Value::count(BTreeSet::from_iter(filtered(cluster, query).iter().map(|record| record.partition)).len())
+        },
+    },
+    Fact {
+        name: "keys",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`keys(t, FILTERS)`: how many different keys they have",
+        evaluate: |cluster, query| {
+            Value::count(
+                BTreeSet::from_iter(filtered(cluster, query).into_iter().filter_map(|record| record.key)).len(),
+            )
+        },
+    },
+    Fact {
+        name: "partition",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`partition(t, FILTERS)`: the partition of the newest such record, or `none`",
+        evaluate: |cluster, query| Value::parse(filtered(cluster, query).pop().map(|record| record.partition)),
+    },
+    Fact {
+        name: "offset",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`offset(t, FILTERS)`: its offset",
+        evaluate: |cluster, query| Value::parse(filtered(cluster, query).pop().map(|record| record.offset)),
+    },
+    Fact {
+        name: "key",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`key(t, FILTERS)`: its key",
+        evaluate: |cluster, query| {
+            Value::parse(filtered(cluster, query).pop().and_then(|record| text(record.key.as_ref())))
+        },
+    },
+    Fact {
+        name: "value",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`value(t, FILTERS)`: its value; `none` for a tombstone",
+        evaluate: |cluster, query| {
+            Value::parse(filtered(cluster, query).pop().and_then(|record| text(record.value.as_ref())))
+        },
+    },
+    Fact {
+        name: "record",
+        argument: Argument::Topic,
+        options: RECORD_FILTERS,
+        doc: "`record(t, FILTERS)`: the record as the target of a callout",
+        evaluate: |cluster, query| {
+            let found = filtered(cluster, query).pop().zip(cluster.partitions(&query.argument).pop());
+            Value::parse(
+                found.map(|(record, (topic, _))| {
+                    format!("record:{}-{}/{}", topic.name, record.partition, record.offset)
+                }),
+            )
+        },
+    },
+    Fact {
+        name: "lost",
+        argument: Argument::Topic,
+        options: &["by"],
+        doc: "`lost(t, by=c)`: records that the leader does not have, although their producer has reported no error",
+        evaluate: |cluster, query| Value::count(of_topic(cluster, query).lost()),
+    },
+    Fact {
+        name: "duplicated",
+        argument: Argument::Topic,
+        options: &["by"],
+        doc: "`duplicated(t, by=c)`: records that a retry has duplicated",
+        evaluate: |cluster, query| Value::count(of_topic(cluster, query).duplicated),
+    },
+    Fact {
+        name: "acknowledged",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`acknowledged(c)`: records that were acknowledged to a producer",
+        evaluate: |cluster, query| Value::count(of_producer(cluster, query).acknowledged),
+    },
+    Fact {
+        name: "waiting",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`waiting(c)`: records that have no result yet",
+        evaluate: |cluster, query| Value::count(of_producer(cluster, query).pending),
+    },
+    Fact {
+        name: "retried",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`retried(c)`: records that a producer has sent again",
+        evaluate: |cluster, query| Value::count(of_producer(cluster, query).retried),
+    },
+    Fact {
+        name: "rate",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`rate(c)` or `rate(g)`: records that a producer has stored or a group has handled per second, in the last 10 s",
+        evaluate: |cluster, query| Value::Number(cluster.ledger.rate(&query.argument, cluster.world.now()).round()),
+    },
+    Fact {
+        name: "batch",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`batch(c)`: the records in an average batch of a producer, in the last 10 s",
+        evaluate: |cluster, query| {
+            Value::Number(cluster.ledger.records_per_batch(&query.argument, cluster.world.now()).round())
+        },
+    },
+    Fact {
+        name: "setting",
+        argument: Argument::Client,
+        options: &["name"],
+        doc: "`setting(c, name=acks)`: a field of the action that would add this client, or `none`",
+        evaluate: |cluster, query| {
+            let spec =
+                cluster.actors.iter().find(|actor| actor.name == query.argument).and_then(|actor| actor.spec.clone());
+            let action = spec.map(|spec| Action::Add(spec).to_string()).unwrap_or_default();
+            let mut fields = action.split(' ').filter_map(|field| field.split_once('='));
+            Value::parse(fields.find(|(name, _)| query.option("name") == Some(name)).map(|(_, value)| value))
+        },
+    },
+    Fact {
+        name: "refused",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`refused(NOT_ENOUGH_REPLICAS)`: how often producers got this error",
+        evaluate: |cluster, query| {
+            let has_name = |code: i16| ErrorCode::from_code(code).is_some_and(|error| error.name() == query.argument);
+            let errors = cluster.history.produce_errors.iter().filter(|(code, _)| has_name(**code));
+            Value::count(errors.map(|(_, count)| *count).sum::<u64>())
+        },
+    },
+    Fact {
+        name: "members",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`members(g)`: how many a group has",
+        evaluate: |cluster, query| Value::count(cluster.group(&query.argument).map_or(0, |group| group.members.len())),
+    },
+    Fact {
+        name: "owned",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`owned(g)`: the partitions of each member, largest first, such as `2+1`; `none` during a rebalance",
+        evaluate: |cluster, query| {
+            let mut owned: Vec<usize> = stable_members(cluster, query).iter().map(|(_, owned)| owned.len()).collect();
+            owned.sort_unstable_by(|one, other| other.cmp(one));
+            Value::parse(Some(join(&owned, "+")).filter(|_| !owned.is_empty()))
+        },
+    },
+    Fact {
+        name: "owner",
+        argument: Argument::Group,
+        options: &["partition"],
+        doc: "`owner(g, partition=t-p)`: the consumer of a partition; without the option, one that has no partition",
+        evaluate: |cluster, query| {
+            let is_match = |owned: &[String]| match query.option("partition") {
+                Some(name) => owned.iter().any(|owned| owned == name),
+                None => owned.is_empty(),
+            };
+            Value::parse(
+                stable_members(cluster, query).into_iter().find(|(_, owned)| is_match(owned)).map(|(name, _)| name),
+            )
+        },
+    },
+    Fact {
+        name: "revoked",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`revoked(g)`: partitions that were revoked since a member last joined or left",
+        evaluate: |cluster, query| {
+            Value::count(cluster.history.revoked_partitions.get(&query.argument).copied().unwrap_or_default())
+        },
+    },
+    Fact {
+        name: "lag",
+        argument: Argument::Group,
+        options: &["partition"],
+        doc: "`lag(g, partition=t-p)`: records that the group has not read yet, as on the cards and in the Metrics tab",
+        evaluate: |cluster, query| {
+            let is_match = |lag: &Lag| *lag.group == *query.argument && is_selected(query, &lag.topic, lag.partition);
+            Value::count(
+                cluster.ledger.lags(cluster.world).into_iter().filter(is_match).map(|lag| lag.lag).sum::<i64>(),
+            )
+        },
+    },
+    Fact {
+        name: "committed",
+        argument: Argument::Group,
+        options: &["partition"],
+        doc: "`committed(g, partition=t-p)`: the committed offset, or the sum of all",
+        evaluate: |cluster, query| {
+            let offsets = cluster.group(&query.argument).into_iter().flat_map(|group| &group.offsets);
+            Value::count(
+                offsets.filter(|it| is_selected(query, &it.topic, it.partition)).map(|it| it.offset).sum::<i64>(),
+            )
+        },
+    },
+    Fact {
+        name: "handled",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`handled(g)`: records that the group has handled, each counted once",
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).handled),
+    },
+    Fact {
+        name: "repeated",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`repeated(g)`: how often the group has handled a record again",
+        evaluate: |cluster, query| Value::count(cluster.ledger.group_counts(&query.argument).repeated),
+    },
+    Fact {
+        name: "crashes",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`crashes(c)`: how often a client has crashed",
+        evaluate: |cluster, query| {
+            Value::count(cluster.history.crashed.iter().filter(|name| matches(&query.argument, name)).count())
+        },
+    },
+    Fact {
+        name: "actions",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`actions(create-topic)`: how many actions with this verb were taken",
+        evaluate: |cluster, query| {
+            Value::count(cluster.history.actions.get(&query.argument).copied().unwrap_or_default())
+        },
+    },
+    Fact {
+        name: "time",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`time()`: the seconds since the cluster has started",
+        evaluate: |cluster, _| Value::count(cluster.world.now().as_micros() / 1_000_000),
+    },
+    Fact {
+        name: "waited",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`waited()`: the seconds that the last finished task has taken",
+        evaluate: |cluster, _| Value::Number(cluster.history.waited.as_secs_f64().round()),
+    },
+    Fact {
+        name: "starts",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`starts(n)`: how often a node has started",
+        evaluate: |cluster, query| {
+            Value::count(
+                query.argument.parse().ok().and_then(|id| cluster.history.starts.get(&id).copied()).unwrap_or_default(),
+            )
+        },
+    },
+    Fact {
+        name: "running",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`running(n)`: 1 if a node runs, else 0; `running(10*)` counts the controllers",
+        evaluate: |cluster, query| {
+            let running = cluster.nodes.iter().filter(|node| node.state == NodeState::Ready);
+            Value::count(running.filter(|node| matches(&query.argument, &node.id.0.to_string())).count())
+        },
+    },
+    Fact {
+        name: "brokers",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`brokers()`: how many are running",
+        evaluate: |cluster, _| {
+            Value::count(cluster.nodes.iter().filter(|node| node.is_broker && node.state == NodeState::Ready).count())
+        },
+    },
+    Fact {
+        name: "controller",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`controller()`: the id of the active controller, or `none`",
+        evaluate: |cluster, _| {
+            let leaders = cluster.views.iter().filter(|view| view.controller.leader == Some(view.node_id.0));
+            Value::parse(leaders.max_by_key(|view| view.controller.epoch).map(|view| view.node_id.0))
+        },
+    },
+    Fact {
+        name: "leader",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`leader(t-p)`: the id of the leader, or `none`",
+        evaluate: |cluster, query| {
+            Value::parse(cluster.named_partition(&query.argument).map(|it| it.leader).filter(|id| *id >= 0))
+        },
+    },
+    Fact {
+        name: "isr",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`isr(t-p)`: the brokers with an in-sync replica, such as `1,2,3`",
+        evaluate: |cluster, query| {
+            let isr = cluster.named_partition(&query.argument).into_iter().flat_map(|partition| &partition.isr);
+            Value::parse(Some(join(BTreeSet::from_iter(isr), ",")))
+        },
+    },
+    Fact {
+        name: "insync",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`insync(t)`: how many replicas are in sync, in the worst partition",
+        evaluate: |cluster, query| {
+            Value::count(
+                cluster.partitions(&query.argument).iter().map(|(_, it)| it.isr.len()).min().unwrap_or_default(),
+            )
+        },
+    },
+    Fact {
+        name: "offline",
+        argument: Argument::Topic,
+        options: &[],
+        doc: "`offline(t)`: how many partitions have no running leader",
+        evaluate: |cluster, query| {
+            Value::count(
+                cluster.partitions(&query.argument).into_iter().filter(|it| cluster.log(*it).is_none()).count(),
+            )
+        },
+    },
+];
+
+/// The descriptions of all facts. Unlike [`FACTS`], this does not link their evaluation into the page's UI.
+pub fn fact_docs() -> impl Iterator<Item = &'static str> {
+    const DOCS: [&str; FACTS.len()] = {
+        let (mut docs, mut index) = ([""; FACTS.len()], 0);
+        while index < docs.len() {
+            docs[index] = FACTS[index].doc;
+            index += 1;
+        }
+        docs
+    };
+    DOCS.into_iter()
+}
+
+const RECORD_FILTERS: &[&str] =
+    &["key", "value", "by", "keyed", "open", "aborted", "duplicate", "retried", "repeated", "missed", "first"];
+
+/// The records that match the filters of a query, oldest first.
+fn filtered<'a>(cluster: &ClusterState<'a>, query: &Query) -> Vec<Record<'a>> {
+    let has = |flag| query.option(flag).is_some();
+    let is_equal = |option, actual: Option<String>| {
+        query.option(option).is_none_or(|expected| actual.as_deref() == Some(expected))
+    };
+    let is_match = |record: &Record| {
+        let producer = record.entry.map(|entry| cluster.ledger.records().stream_of(entry).producer.to_string());
+        let (fate, handling) =
+            (record.entry.map(|entry| entry.fate()), record.entry.and_then(|entry| entry.handling()));
+        is_equal("key", text(record.key.as_ref()))
+            && is_equal("value", text(record.value.as_ref()))
+            && is_equal("by", producer)
+            && has("open") == record.is_open
+            && has("aborted") == (fate == Some(Fate::Aborted))
+            && (!has("keyed") || record.key.is_some())
+            && (!has("duplicate") || fate == Some(Fate::Duplicated))
+            && (!has("retried") || fate == Some(Fate::Retried))
+            && (!has("repeated") || handling == Some(Handling::Repeated))
+            && (!has("missed") || handling == Some(Handling::Interrupted))
+    };
+    let records = cluster.records(&query.argument).into_iter().filter(is_match);
+    records.take(if has("first") { 1 } else { usize::MAX }).collect()
+}
+
+/// The sum over a topic (`orders`), the value of one partition (`orders-0`), or the minimum of all (`orders-*`).
+fn of_logs(cluster: &ClusterState, query: &Query, number: impl Fn(&LogView) -> i64) -> Value {
+    let numbers = cluster.partitions(&query.argument).into_iter().map(|it| cluster.log(it).map_or(0, &number));
+    Value::count(if query.argument.ends_with("-*") { numbers.min().unwrap_or_default() } else { numbers.sum() })
+}
+
+fn of_topic(cluster: &ClusterState, query: &Query) -> Counts {
+    let is_selected = |producer: &str| query.option("by").is_none_or(|by| by == producer);
+    cluster.ledger.records().counts(|stream| *stream.topic == *query.argument && is_selected(&stream.producer))
+}
+
+fn of_producer(cluster: &ClusterState, query: &Query) -> Counts {
+    cluster.ledger.records().counts(|stream| matches(&query.argument, &stream.producer))
+}
+
+/// The clients of a group with their partitions. Empty until all of them have received their assignment.
+fn stable_members<'a>(cluster: &'a ClusterState, query: &Query) -> Vec<(&'a str, Vec<String>)> {
+    let Some(group) = cluster.group(&query.argument).filter(|group| group.state == StateName::Stable) else {
+        return Vec::new();
+    };
+    let members = group.members.iter().map(|member| {
+        cluster.actors.iter().find_map(|actor| match &actor.state {
+            ActorState::Consumer { member_id, partitions, .. }
+            | ActorState::Processor { member_id, partitions, .. }
+                if **member_id == *member.member && partitions.len() == member.assignment.len() =>
+            {
+                Some((&*actor.name, partitions.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect()))
+            }
+            _ => None,
+        })
+    });
+    members.collect::<Option<_>>().unwrap_or_default()
+}
+
+fn is_selected(query: &Query, topic: &str, partition: i32) -> bool {
+    query.option("partition").is_none_or(|name| name == format!("{topic}-{partition}"))
+}
+
+fn text(bytes: Option<&Bytes>) -> Option<String> {
+    bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+}
+
+fn join(numbers: impl IntoIterator<Item = impl ToString>, separator: &str) -> String {
+    numbers.into_iter().map(|number| number.to_string()).collect::<Vec<_>>().join(separator)
+}
+
+impl PartialEq for Fact {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl std::fmt::Debug for Fact {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name)
+    }
+}

@@ -1,0 +1,61 @@
+//! Text with figures from the run: `lost {lost(orders)} records`.
+
+use crate::goal::{ClusterState, Query, SyntaxError, parse_query};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Template {
+    /// Each figure with the text in front of it.
+    parts: Vec<(String, Query)>,
+    end: String,
+}
+
+impl Template {
+    /// Braces are ordinary text, unless they begin with a name and a parenthesis.
+    pub fn parse(text: &str) -> Result<Self, SyntaxError> {
+        let (mut parts, mut done) = (Vec::new(), 0);
+        for (open, _) in text.match_indices('{') {
+            let rest = &text[open + 1..];
+            let after_name = rest.trim_start_matches(|ch: char| ch.is_ascii_lowercase());
+            if open < done || after_name.len() == rest.len() || !after_name.starts_with('(') {
+                continue;
+            }
+            let column = text[..=open].chars().count();
+            let length = rest.find('}').ok_or((column, "this figure needs a closing \"}\"".to_owned()))?;
+            let query = parse_query(&rest[..length]).map_err(|(within, message)| (column + within, message))?;
+            parts.push((text[done..open].to_owned(), query));
+            done = open + length + 2;
+        }
+        Ok(Self { parts, end: text[done..].to_owned() })
+    }
+
+    pub fn append_line(&mut self, mut line: Self) {
+        let before = std::mem::take(&mut self.end) + "\n";
+        line.parts.first_mut().map_or(&mut line.end, |(text, _)| text).insert_str(0, &before);
+        self.parts.append(&mut line.parts);
+        self.end = line.end;
+    }
+
+    /// The text before the first figure.
+    pub fn prefix(&self) -> &str {
+        self.parts.first().map_or(&self.end, |(text, _)| text)
+    }
+
+    pub fn fill(&self, cluster: &ClusterState) -> String {
+        let (mut filled, mut follows_one) = (String::new(), false);
+        for (text, query) in self.parts.iter().map(|(text, query)| (text, Some(query))).chain([(&self.end, None)]) {
+            let plural = PLURALS.iter().find(|plural| follows_one && text.starts_with(**plural));
+            match plural {
+                Some(plural) => filled.extend([&plural[..plural.len() - 1], &text[plural.len()..]]),
+                None => filled += text,
+            }
+            let value = query.map(|query| query.evaluate(cluster).to_string()).unwrap_or_default();
+            follows_one = value == "1";
+            filled += &value;
+        }
+        filled.trim().to_owned()
+    }
+}
+
+/// After the figure 1, these words lose their last letter.
+const PLURALS: [&str; 8] =
+    [" records", " partitions", " orders", " seconds", " segments", " replicas", " consumers", " e-mails"];

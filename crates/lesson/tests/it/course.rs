@@ -1,0 +1,170 @@
+//! Plays all lessons, and checks their texts, the reviews and the glossary.
+
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_lesson::{Entry, Lesson};
+
+use crate::player::{course, solve, start};
+
+/// Each seed has a learner who needs this many seconds before each task.
+const DELAYS: [(u64, u64); 5] = [(1, 0), (2, 1), (3, 3), (4, 11), (5, 29)];
+/// A learner who is slower may be too late for a task, if the lesson then says so.
+const MAX_SAFE_DELAY: u64 = 11;
+const WORDS: RangeInclusive<usize> = 250..=450;
+
+#[test]
+fn the_solutions_of_the_first_half_finish_their_lessons() {
+    check_all(|index, entry| if index % 2 == 0 { play(entry) } else { Ok(()) });
+}
+
+#[test]
+fn the_solutions_of_the_second_half_finish_their_lessons() {
+    check_all(|index, entry| if index % 2 == 1 { play(entry) } else { Ok(()) });
+}
+
+fn play(entry: &Entry) -> Result<(), String> {
+    let lesson = Rc::new(Lesson::parse(&entry.file).map_err(|error| error.to_string())?);
+    let mut idle = start(&lesson, 1)?;
+    idle.advance(idle.world().now() + Duration::from_secs(60));
+    if idle.watcher().report().step > 0 && lesson.text.steps[0].tasks.iter().any(|task| !task.solution.is_empty()) {
+        return Err("the first step is done without the learner".into());
+    }
+    for (seed, delay) in DELAYS {
+        let report = solve(start(&lesson, seed)?, Duration::from_secs(delay), drop)
+            .map_err(|error| format!("seed {seed}: {error}"))?;
+        if let Some(failure) = report.failure.filter(|_| delay <= MAX_SAFE_DELAY) {
+            return Err(format!("seed {seed}: {failure}"));
+        }
+        if let Some(page) = report.pages.iter().find(|page| page.callouts.contains(&None)) {
+            return Err(format!("seed {seed}: a callout has no target: {:?}", page.callouts));
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn the_example_of_the_editor_can_be_finished() {
+    let lesson = Rc::new(Lesson::parse(&course().example).expect("a valid lesson"));
+    let report = solve(start(&lesson, 1).expect("a valid start"), Duration::ZERO, drop).expect("a solution");
+    assert_eq!(report.step, lesson.text.steps.len());
+}
+
+#[test]
+fn each_lesson_has_a_question_a_prediction_evidence_and_the_right_length() {
+    check_all(|_, entry| {
+        let text = Lesson::parse(&entry.file).map_err(|error| error.to_string())?.text;
+        let words = prose(entry).split_whitespace().count();
+        let outcome = entry.file.split("## What happened").nth(1).unwrap_or_default();
+        let problems = [
+            (!text.header.question.ends_with('?'), "it needs a question".to_owned()),
+            (text.header.minutes == 0, "it needs minutes".to_owned()),
+            (text.steps.iter().all(|step| step.prediction.is_none()), "it needs a prediction".to_owned()),
+            (text.steps.iter().any(|step| step.hints.is_empty()), "each step needs a hint".to_owned()),
+            (!outcome.contains("callout: "), "its end needs a callout".to_owned()),
+            (text.configs.is_empty(), "it needs a config".to_owned()),
+            (!WORDS.contains(&words), format!("it has {words} words instead of {WORDS:?}")),
+        ];
+        problems.into_iter().find(|(is_present, _)| *is_present).map_or(Ok(()), |(_, problem)| Err(problem))
+    });
+}
+
+#[test]
+fn each_bold_term_is_in_the_glossary() {
+    let course = course();
+    check_all(|_, entry| {
+        let unknown: Vec<&str> =
+            entry.file.split("**").skip(1).step_by(2).filter(|words| course.term(words).is_none()).collect();
+        if unknown.is_empty() { Ok(()) } else { Err(format!("the glossary lacks {unknown:?}")) }
+    });
+}
+
+#[test]
+fn configs_exist_and_have_the_stated_defaults() {
+    check_all(|_, entry| {
+        for note in &entry.configs {
+            let actual = default_of(&note.owner, &note.name);
+            if actual != Some(&note.default) {
+                return Err(format!("the default of {} is {actual:?}", note.name));
+            }
+        }
+        check_config_names(&prose(entry))
+    });
+    for term in course().terms {
+        check_config_names(&term.definition).unwrap_or_else(|error| panic!("{}: {error}", term.name));
+    }
+}
+
+#[test]
+fn each_term_has_a_short_definition_and_a_lesson() {
+    let course = course();
+    assert!(course.terms.len() >= 60);
+    for term in &course.terms {
+        let sentences = term.definition.matches(". ").count() + 1;
+        assert!((2..=3).contains(&sentences), "{} has {sentences} sentences", term.name);
+        assert!(course.lesson(&term.lesson).is_some(), "{}: there is no lesson {}", term.name, term.lesson);
+        assert_eq!(course.term(&term.name), Some(term), "an earlier term has the same name");
+    }
+}
+
+#[test]
+fn each_chapter_has_lessons_and_a_review() {
+    for chapter in course().chapters {
+        assert!(!chapter.lessons.is_empty() && (3..=5).contains(&chapter.review.len()), "{}", chapter.title);
+    }
+}
+
+fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
+    let course = course();
+    let check = |(index, entry): (usize, &Entry)| {
+        check(index, entry).err().map(|error| format!("lessons/{}.md: {error}", entry.name))
+    };
+    let errors: Vec<String> = course.lessons().enumerate().filter_map(check).collect();
+    assert!(errors.is_empty(), "\n{}", errors.join("\n"));
+}
+
+/// The lines that every learner reads.
+fn prose(entry: &Entry) -> String {
+    const UNREAD: [&str; 12] = [
+        "until:",
+        "do:",
+        "status:",
+        "fails:",
+        "because:",
+        "speed:",
+        "highlight:",
+        "hint:",
+        "callout:",
+        "tab:",
+        "config:",
+        "## ",
+    ];
+    let lines = entry.file.lines().skip_while(|line| *line != "## Step");
+    lines.filter(|line| !UNREAD.iter().any(|start| line.trim_start().starts_with(start))).collect::<Vec<_>>().join("\n")
+}
+
+/// Checks the code spans that look like configs, such as `linger.ms=5`.
+fn check_config_names(text: &str) -> Result<(), String> {
+    let names = text.split('`').skip(1).step_by(2).filter_map(|code| code.split('=').next());
+    let is_config = |name: &&str| {
+        name.contains('.')
+            && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'.')
+            && !name.ends_with(".ts")
+            && !name.starts_with('.')
+    };
+    let is_known =
+        |name: &str| ["producer", "consumer", "topic", "broker"].iter().any(|owner| default_of(owner, name).is_some());
+    names
+        .filter(is_config)
+        .find(|name| !is_known(name))
+        .map_or(Ok(()), |name| Err(format!("there is no config {name}")))
+}
+
+fn default_of(owner: &str, name: &str) -> Option<&'static str> {
+    match owner {
+        "topic" => shore_broker::topic_config_default(name),
+        "broker" => shore_broker::broker_config_default(name),
+        _ => include_str!("java-configs.txt").lines().find_map(|line| line.strip_prefix(&format!("{owner} {name}="))),
+    }
+}

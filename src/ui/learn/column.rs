@@ -1,0 +1,299 @@
+//! The column of a lesson: the text of a step, its prediction, its tasks and its hints, and at the end the explanation.
+
+use std::rc::Rc;
+
+use shore_lesson::{Choice, ConfigNote, Course, LessonText, StepText};
+use shore_sim::{Action, ClockAction};
+use shore_view::learner::Notes;
+use shore_view::message::{Command, LessonProgress, Start};
+use shore_view::state::{App, Msg};
+use shore_view::text;
+use yew::prelude::*;
+use yew_router::components::Link;
+
+use super::callouts::use_callouts;
+use super::course::use_course;
+use super::markdown::{Markdown, inline};
+use super::saved;
+use crate::ui::browser;
+use crate::ui::context::{Ui, use_ui};
+use crate::ui::icons::icon;
+use crate::ui::site::Route;
+
+pub const CHECK: &str = "M5 12.5l4.5 4.5L19 7.5";
+
+#[derive(PartialEq, Properties)]
+pub struct ColumnProps {
+    pub name: AttrValue,
+    pub app: Rc<App>,
+    pub start: Start,
+}
+
+/// Connects the column with the page. [`Column`] renders less often than the page.
+#[component]
+pub fn LessonColumn(props: &ColumnProps) -> Html {
+    let (ui, app) = (use_ui(), &props.app);
+    let task = app.current_task();
+    let highlights = task.map(|_| app.progress.report.highlights.clone()).unwrap_or_default();
+    use_callouts(app.callouts().to_vec(), highlights);
+    use_effect_with((props.name.clone(), app.notes.clone()), |(name, notes)| saved::set_notes(name, notes));
+    // A task that only waits has no action that would resume the clock.
+    let must_resume = app.progress.is_pausing
+        && app.progress.report.failure.is_none()
+        && task.is_some_and(|task| task.solution.is_empty());
+    use_effect_with(must_resume, move |&must_resume| {
+        if must_resume {
+            ui.command(Action::Clock(ClockAction::Resume));
+        }
+    });
+    let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
+        return html! { <section class="lesson" aria-label="Lesson"><p class="lesson-body muted">{ "Starting the lesson" }</p></section> };
+    };
+    html! {
+        <Column name={props.name.clone()} start={props.start.clone()} {lesson} {index} progress={app.progress.clone()} notes={app.notes.clone()}
+            awaits_prediction={app.awaits_prediction()} is_pinned={app.selection.is_some()} />
+    }
+}
+
+#[derive(PartialEq, Properties)]
+struct Props {
+    name: AttrValue,
+    start: Start,
+    lesson: Rc<LessonText>,
+    /// The index of the page.
+    index: usize,
+    progress: Rc<LessonProgress>,
+    notes: Rc<Notes>,
+    awaits_prediction: bool,
+    /// A panel is open below the column.
+    is_pinned: bool,
+}
+
+#[component]
+fn Column(props: &Props) -> Html {
+    let (ui, course) = (use_ui(), use_course(true).and_then(Result::ok));
+    let (lesson, index, report) = (&props.lesson, props.index, &props.progress.report);
+    let (step, heading) = (lesson.steps.get(index), use_node_ref());
+    // On a phone, the column is a sheet that can be folded to its current task.
+    let is_folded = use_state_eq(|| false);
+    use_effect_with(index, {
+        let (is_folded, heading, name, is_end) =
+            (is_folded.setter(), heading.clone(), props.name.clone(), step.is_none());
+        let is_turned = props.notes.page > 0;
+        move |_| {
+            is_folded.set(false);
+            if is_turned {
+                browser::focus(&heading);
+            }
+            if is_end && !name.starts_with(super::OWN_LESSON) {
+                saved::add_finished(&[&name]);
+            }
+        }
+    });
+    let toggle = {
+        let is_folded = is_folded.clone();
+        Callback::from(move |_| is_folded.set(!*is_folded))
+    };
+    let position = if step.is_some() {
+        format!("Step {} of {}", index + 1, lesson.steps.len())
+    } else {
+        "Lesson complete".to_owned()
+    };
+    let earlier = index.checked_sub(1).and_then(|earlier| {
+        Some((lesson.steps[earlier].prediction.as_ref()?, props.notes.predictions.get(&earlier).copied()))
+    });
+    html! {
+        <section class={classes!("lesson", props.is_pinned.then_some("pinned"), is_folded.then_some("folded"))} aria-label="Lesson">
+            <header>
+                <p class="chapter-name">{ if lesson.header.chapter.is_empty() || props.name.starts_with(super::OWN_LESSON) { "A shared lesson" } else { &lesson.header.chapter } }</p>
+                <p class="small muted">{ position }</p>
+                <button class="button plain slim sheet-toggle" aria-expanded={(!*is_folded).to_string()} onclick={toggle}>
+                    { if *is_folded { "Show the text" } else { "Show the cluster" } }
+                </button>
+                <h2 tabindex="-1" ref={heading}>{ &lesson.header.title }</h2>
+                <p class="question muted">{ &lesson.header.question }</p>
+                <div class="steps" aria-hidden="true">
+                    { for (0..lesson.steps.len()).map(|step| html! { <i class={classes!((step < report.step).then_some("done"), (step == index).then_some("now"))}></i> }) }
+                </div>
+            </header>
+            <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
+                { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
+                if step.is_none() {
+                    <h3>{ "What happened" }</h3>
+                }
+                <div class="prose"><Markdown text={report.pages[index].text.clone()} /></div>
+                { step.map_or_else(|| in_production(lesson), |step| prediction_form(&ui, props, step)) }
+            </div>
+            if let Some(step) = step.filter(|_| !props.awaits_prediction) {
+                { tasks(&ui, props, step) }
+            }
+            <footer>{ buttons(&ui, props, course.as_deref()) }</footer>
+        </section>
+    }
+}
+
+/// A callback that changes the learner's notes.
+fn on_note<E>(ui: &Ui, notes: &Rc<Notes>, change: impl Fn(&mut Notes) + 'static) -> Callback<E> {
+    let (ui, notes) = (ui.clone(), notes.clone());
+    Callback::from(move |_| {
+        let mut notes = Notes::clone(&notes);
+        change(&mut notes);
+        ui.send(Msg::SetNotes(notes));
+    })
+}
+
+fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
+    let (Some(prediction), index) = (&step.prediction, props.index) else { return Html::default() };
+    let answer = |(number, text): (usize, &String)| {
+        let checked = props.notes.predictions.get(&index) == Some(&number);
+        let onchange = on_note(ui, &props.notes, move |notes| {
+            notes.predictions.insert(index, number);
+        });
+        html! { <label><input type="radio" name="prediction" {checked} {onchange} /><span>{ inline(text) }</span></label> }
+    };
+    let is_revealed = !props.awaits_prediction && props.progress.report.step > index;
+    html! {
+        <fieldset class="prediction" disabled={is_revealed}>
+            <legend><small>{ "Predict" }</small>{ " " }{ inline(&prediction.question) }</legend>
+            <>{ for prediction.answers.iter().enumerate().map(answer) }</>
+        </fieldset>
+    }
+}
+
+fn prediction_result(prediction: &Choice, chosen: Option<usize>) -> Html {
+    let is_correct = chosen == Some(prediction.correct);
+    html! {
+        <div class="prediction result">
+            <p class="small muted">{ inline(&prediction.question) }</p>
+            if let Some(answer) = chosen.filter(|_| !is_correct).and_then(|chosen| prediction.answers.get(chosen)) {
+                <p><small>{ "You predicted: " }</small>{ inline(answer) }</p>
+            }
+            <p><small>{ if is_correct { "As you predicted: " } else { "Result: " } }</small><b>{ inline(&prediction.answers[prediction.correct]) }</b></p>
+        </div>
+    }
+}
+
+fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
+    let report = &props.progress.report;
+    let done = if report.step > props.index { step.tasks.len() } else { report.task };
+    let hints = props.notes.hints.get(&props.index).copied().filter(|_| done < step.tasks.len()).unwrap_or(0);
+    html! {
+        <div class="tasks" tabindex="0" role="group" aria-label="Tasks">
+            <h3>{ "Tasks " }<small role="status">{ format!("{done} of {} done", step.tasks.len()) }{ if props.progress.is_solving { ", showing the solution" } else { "" } }</small></h3>
+            <ol>
+                { for step.tasks.iter().enumerate().map(|(number, task)| html! {
+                    <li class={classes!((number < done).then_some("met"), (number == done).then_some("current"))}>
+                        if number < done { { icon(CHECK) } } else { <i></i> }
+                        <span>
+                            { inline(&task.text) }
+                            if number < done {
+                                <span class="sr-only">{ " Done." }</span>
+                            } else if number == done {
+                                <small>
+                                    { inline(&report.status) }
+                                    { task.speed.map(|speed| format!(" The clock runs at {speed}\u{d7}.")) }
+                                </small>
+                            }
+                        </span>
+                    </li>
+                }) }
+            </ol>
+            if let Some(reason) = report.failure.as_ref().filter(|_| done < step.tasks.len()) {
+                <div class="verdict tone-warning" role="alert">
+                    <p><b>{ "This task can no longer be done. " }</b>{ inline(reason) }</p>
+                    <button class="button" onclick={ui.on_command(Command::ResetStep)}>{ "Rewind to the start of this step" }</button>
+                </div>
+            }
+            <div aria-live="polite">{ for step.hints.iter().take(hints).map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }</div>
+        </div>
+    }
+}
+
+fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
+    let (index, notes) = (props.index, &props.notes);
+    let turn_to = |page: usize| on_note(ui, notes, move |notes| notes.page = page);
+    let back = html! { <button class="button" disabled={index == 0} onclick={turn_to(index.saturating_sub(1))}>{ "Back" }</button> };
+    let Some(step) = props.lesson.steps.get(index) else {
+        return html! {
+            <>{ back }<button class="button plain" onclick={start_over(ui, props)}>{ "Start over" }</button>{ course.map(|course| next_link(course, &props.name)) }</>
+        };
+    };
+    let is_done = props.progress.report.step > index;
+    let has_hint = notes.hints.get(&index).copied().unwrap_or(0) < step.hints.len();
+    html! {
+        <>
+            { back }
+            if !is_done && !props.awaits_prediction {
+                <button class="button plain" disabled={!has_hint} onclick={on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1)}>{ "Hint" }</button>
+                <button class="button plain" title="Rewinds this step, and plays its solution" onclick={ui.on_command(Command::ShowSolution)}>{ "Show me" }</button>
+                <button class="button plain" title="Rewinds to the start of this step" onclick={ui.on_command(Command::ResetStep)}>{ "Reset" }</button>
+            }
+            <button key="next" class={classes!("button", "next", is_done.then_some("primary"))} disabled={!is_done || props.awaits_prediction} onclick={turn_to(index + 1)}>{ "Next" }</button>
+        </>
+    }
+}
+
+fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
+    let (ui, name, start) = (ui.clone(), props.name.clone(), props.start.clone());
+    Callback::from(move |_| {
+        let Start::Lesson { file, .. } = &start else { return };
+        saved::set_run(&name, None);
+        ui.send(Msg::SetNotes(Notes::default()));
+        ui.link.restart(Start::Lesson { file: file.clone(), saved: None });
+    })
+}
+
+/// The next lesson of the chapter, or else the chapter's review.
+fn next_link(course: &Course, name: &str) -> Html {
+    let found = course.chapters.iter().enumerate().find_map(|(number, chapter)| {
+        Some((number, chapter.lessons.get(chapter.lessons.iter().position(|entry| entry.name == name)? + 1)))
+    });
+    let (to, label) = match found {
+        _ if browser::is_embedded() => return Html::default(),
+        Some((_, Some(next))) => (Route::Lesson { name: next.name.clone() }, "Next lesson"),
+        Some((number, None)) => (Route::Review { chapter: number + 1 }, "Chapter review"),
+        None => (Route::Learn, "All lessons"),
+    };
+    html! { <Link<Route> {to} classes="button primary next">{ label }</Link<Route>> }
+}
+
+fn in_production(lesson: &LessonText) -> Html {
+    html! {
+        <section class="production">
+            <h3>{ "In production" }</h3>
+            <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
+            if !lesson.configs.is_empty() {
+                <table class="table">
+                    <thead><tr><th>{ "Config" }</th><th>{ "Default in Kafka 4.3" }</th></tr></thead>
+                    <tbody>{ for lesson.configs.iter().map(config_row) }</tbody>
+                </table>
+            }
+        </section>
+    }
+}
+
+fn config_row(config: &ConfigNote) -> Html {
+    let ConfigNote { owner, name, default } = config;
+    let url = format!("https://kafka.apache.org/43/configuration/{owner}-configs/#{owner}configs_{name}");
+    let default = match default.parse::<u64>() {
+        Ok(millis @ 1_000..) if name.ends_with(".ms") => shore_view::topics::format_period(millis),
+        Ok(millis) if name.ends_with(".ms") => format!("{millis} ms"),
+        Ok(bytes) if name.ends_with(".bytes") || name.ends_with(".size") => text::size(bytes),
+        _ if default.is_empty() => "none".to_owned(),
+        _ => default.replace(',', ", "),
+    };
+    html! {
+        <tr>
+            <td><a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }<small>{ owner }</small></td>
+            <td>{ default }</td>
+        </tr>
+    }
+}
+
+/// Switches between the lesson's controls and all of them.
+#[component]
+pub fn ControlsSwitch() -> Html {
+    let ui = use_ui();
+    let label = if ui.guide.is_limited { "Show all controls" } else { "Show fewer controls" };
+    html! { <button class="button plain slim" onclick={Callback::from(move |_| ui.send(Msg::ToggleControls))}>{ label }</button> }
+}

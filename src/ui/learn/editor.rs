@@ -1,0 +1,124 @@
+//! Lets a teacher write a lesson, check it, and share it as a link.
+
+use std::rc::Rc;
+
+use shore_view::message::{FromWorker, Start, StartError};
+use shore_view::state::{Msg, WorkerState};
+use web_sys::HtmlTextAreaElement;
+use yew::prelude::*;
+use yew_router::components::Link;
+
+use super::OWN_LESSON;
+use crate::ui::app::STORE;
+use crate::ui::browser;
+use crate::ui::dialogs::CopyField;
+use crate::ui::site::Route;
+use crate::ui::worker_link::WorkerLink;
+
+const DRAFT_KEY: &str = "kafka-shore draft";
+
+#[derive(PartialEq, Properties)]
+pub struct EditorProps {
+    pub example: AttrValue,
+}
+
+#[derive(Clone, PartialEq)]
+enum Check {
+    NotDone,
+    Running,
+    Passed,
+    Failed(Rc<str>),
+}
+
+#[component]
+pub fn Editor(props: &EditorProps) -> Html {
+    let text = use_state(|| Rc::<str>::from(browser::load(DRAFT_KEY).as_deref().unwrap_or(&props.example)));
+    let check = use_state_eq(|| Check::NotDone);
+    use_check((*text).clone(), &check);
+    let edit = {
+        let (text, check) = (text.setter(), check.setter());
+        move |new: &str| {
+            browser::store(DRAFT_KEY, Some(new));
+            text.set(new.into());
+            check.set(Check::NotDone);
+        }
+    };
+    let open_file = browser::on_file_chosen({
+        let edit = edit.clone();
+        move |bytes| edit(&String::from_utf8_lossy(&bytes))
+    });
+    let oninput =
+        Callback::from(move |event: InputEvent| edit(&event.target_unchecked_into::<HtmlTextAreaElement>().value()));
+    let save = {
+        let text = (*text).clone();
+        Callback::from(move |_| browser::download("lesson.md", text.as_bytes()))
+    };
+    let run_check = {
+        let check = check.setter();
+        Callback::from(move |_| check.set(Check::Running))
+    };
+    let wrong_line = match &*check {
+        Check::Failed(reason) => reason.strip_prefix("line ").and_then(|rest| rest.split(',').next()?.parse().ok()),
+        _ => None,
+    };
+    let lines = text.split('\n').count();
+    let route = Route::Lesson { name: format!("{OWN_LESSON}{}", browser::to_base64(text.as_bytes())) };
+    html! {
+        <div class="editor">
+            <header>
+                <div>
+                    <h2>{ "Write your own lesson" }</h2>
+                    <p class="muted">{ "Change the example, or paste a file. The link contains the whole lesson, so nothing is uploaded." }</p>
+                </div>
+            </header>
+            <div class="editor-tools">
+                <div class="group">
+                    <button class="button primary" onclick={run_check}>{ "Check" }</button>
+                    <label class="button">{ "Open a file" }<input class="sr-only" type="file" accept=".md,.txt" onchange={open_file} /></label>
+                    <button class="button" onclick={save}>{ "Save as a file" }</button>
+                    if *check == Check::Passed {
+                        <Link<Route> to={route.clone()} classes="button">{ "Open the lesson" }</Link<Route>>
+                    }
+                </div>
+                { match &*check {
+                    Check::NotDone => Html::default(),
+                    Check::Running => html! { <p class="muted" role="status">{ "Starting its cluster" }</p> },
+                    Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
+                    Check::Failed(reason) => html! { <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.clone() }</p> },
+                } }
+            </div>
+            <div class="numbered">
+                <ol aria-hidden="true">{ for (1..=lines).map(|line| html! { <li class={classes!((wrong_line == Some(line)).then_some("wrong"))}>{ line }</li> }) }</ol>
+                <textarea aria-label="Lesson file" wrap="off" spellcheck="false" rows={(lines + 1).to_string()} value={text.to_string()} {oninput} />
+            </div>
+            <details class="more-settings">
+                <summary>{ "What conditions and figures can measure" }</summary>
+                <ul class="prose">{ for shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> }) }</ul>
+            </details>
+        </div>
+    }
+}
+
+/// Starts the lesson in a worker of its own. That also finds the mistakes that only show when its start script runs.
+#[hook]
+fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
+    let (is_running, check) = (**check == Check::Running, check.setter());
+    use_effect_with(is_running.then_some(file), move |file| {
+        let link = file.clone().map(|file| {
+            let start = Start::Lesson { file, saved: None };
+            let link = WorkerLink::for_cluster(STORE, &start);
+            link.start(start, move |message| match message {
+                Msg::FromWorker(FromWorker::Opened) => check.set(Check::Passed),
+                Msg::FromWorker(FromWorker::StartFailed(StartError::Failed { reason })) => {
+                    check.set(Check::Failed(reason))
+                }
+                Msg::FromWorker(FromWorker::Crashed { .. }) | Msg::WorkerState(WorkerState::NotLoaded) => {
+                    check.set(Check::Failed("its cluster could not run. Try a smaller start.".into()));
+                }
+                _ => {}
+            });
+            link
+        });
+        move || link.iter().for_each(|link| link.leave())
+    });
+}

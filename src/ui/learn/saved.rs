@@ -1,0 +1,42 @@
+//! What local storage keeps about lessons: which are finished, and the state of each one that was begun.
+
+use std::rc::Rc;
+
+use shore_view::learner::Notes;
+use shore_view::message::{decode, encode};
+
+use crate::ui::browser::{self, from_base64, to_base64};
+
+const FINISHED: &str = "kafka-shore lessons";
+
+pub fn finished() -> Vec<String> {
+    browser::load(FINISHED).unwrap_or_default().split_whitespace().map(str::to_owned).collect()
+}
+
+pub fn add_finished(names: &[&str]) {
+    let mut all = finished();
+    all.extend(names.iter().map(|name| (*name).to_owned()));
+    all.sort();
+    all.dedup();
+    browser::store(FINISHED, Some(&all.join(" ")));
+}
+
+pub fn notes(lesson: &str) -> Notes {
+    browser::load(&format!("kafka-shore notes {lesson}"))
+        .and_then(|text| decode(&from_base64(&text)))
+        .unwrap_or_default()
+}
+
+pub fn set_notes(lesson: &str, notes: &Notes) {
+    let text = (*notes != Notes::default()).then(|| to_base64(&encode(notes)));
+    browser::store(&format!("kafka-shore notes {lesson}"), text.as_deref());
+}
+
+/// The recording from which a lesson continues.
+pub fn run(lesson: &str) -> Option<Rc<[u8]>> {
+    browser::load(&format!("kafka-shore run {lesson}")).map(|text| from_base64(&text).into())
+}
+
+pub fn set_run(lesson: &str, run: Option<&[u8]>) {
+    browser::store(&format!("kafka-shore run {lesson}"), run.map(to_base64).as_deref());
+}

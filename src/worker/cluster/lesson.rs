@@ -1,0 +1,133 @@
+//! Runs a lesson: controls the clock as its tasks are done, plays solutions, and saves the run for a reload.
+
+use std::rc::Rc;
+
+use shore_base::Duration;
+use shore_lesson::{Lesson, Play, Solver};
+use shore_sim::Speed;
+use shore_sim::recording::{Recording, VERSION};
+use shore_sim::timeline::Input;
+use shore_view::message::{FromWorker, LessonProgress};
+use shore_web::browser::entropy;
+
+use super::{Cluster, Inner};
+use crate::worker::start;
+
+#[derive(Default)]
+pub(super) struct LessonRun {
+    /// The step and the task that the clock was last set for, and whether that task had failed.
+    task: (usize, usize, bool),
+    task_speed: Option<u32>,
+    /// The lesson has paused the clock, not the learner.
+    pub is_pausing: bool,
+    solver: Option<Solver>,
+    pub has_unsaved_changes: bool,
+    sent: Option<Rc<LessonProgress>>,
+}
+
+/// The time to read a task before "Show me" does it.
+const SOLUTION_DELAY: Duration = Duration::from_secs(2);
+const INSTANT: Duration = Duration::from_micros(1);
+/// Programs can make a run too large for local storage. A reload then continues from an earlier point.
+const MAX_SAVED_BYTES: usize = 100_000;
+
+impl Cluster {
+    /// Runs the cluster of a lesson in memory. Ignores a saved run that is from another version of it.
+    pub async fn start_lesson(file: &str, saved: Option<&[u8]>) -> Result<Self, String> {
+        let lesson = Rc::new(Lesson::parse(file).map_err(|error| error.to_string())?);
+        let saved = saved.and_then(|bytes| Recording::decode(bytes).ok());
+        let saved = saved.filter(|saved| saved.version == VERSION && saved.setup.script == lesson.start);
+        let new_setup = || Play::setup(&lesson, entropy(), start::wall_time_now());
+        let setup = saved.as_ref().map_or_else(new_setup, |saved| saved.setup.clone());
+        let started = start::start_lesson(lesson.clone(), setup).map_err(|reason| format!("in its start, {reason}"))?;
+        let cluster = Self::new(start::open_in_memory("").await, started);
+        let mut inner = cluster.0.borrow_mut();
+        // A rewind to the start of the first step must land before the learner's first action.
+        let begin = inner.timeline.world().now() + INSTANT;
+        inner.timeline.advance(begin);
+        inner.messages.push(FromWorker::Lesson(Rc::new(lesson.text.clone())));
+        inner.lesson.is_pausing = inner.is_paused || saved.is_some();
+        inner.replay = saved;
+        inner.follow_lesson();
+        drop(inner);
+        Ok(cluster)
+    }
+}
+
+impl Inner {
+    /// Sets the clock for the current task, and takes the due actions of "Show me".
+    pub(super) fn follow_lesson(&mut self) {
+        let Some(progress) = &self.timeline.watcher().progress else { return };
+        let (report, run) = (progress.report(), &mut self.lesson);
+        let (old_step, _, had_failed) = run.task;
+        let task = (report.step, report.task, report.failure.is_some());
+        run.has_unsaved_changes |= std::mem::replace(&mut run.task, task) != task;
+        if report.step > old_step || (report.failure.is_some() && !had_failed) {
+            run.is_pausing = true;
+            run.solver = None;
+            self.is_paused = true;
+            self.until = None;
+            self.history_updated_micros = 0;
+        }
+        let speed = progress.task_text().and_then(|task| task.speed);
+        if std::mem::replace(&mut run.task_speed, speed) != speed {
+            self.speed = Speed(speed.unwrap_or(1) * 100);
+        }
+        let now = self.timeline.world().now();
+        let solver = run.solver.as_mut();
+        if let Some(action) = solver.and_then(|solver| solver.next_action(progress, now, SOLUTION_DELAY))
+            && let Err(reason) = self.timeline.input(Input::Act(action))
+        {
+            self.lesson.solver = None;
+            self.respond(0, Err(reason));
+        }
+    }
+
+    /// The learner has acted, so a clock that the lesson has paused must run again.
+    pub(super) fn resume_lesson(&mut self) {
+        self.lesson.has_unsaved_changes = true;
+        if std::mem::take(&mut self.lesson.is_pausing) {
+            self.is_paused = false;
+        }
+    }
+
+    /// Rewinds to the start of the current step, in a new branch.
+    pub(super) fn reset_step(&mut self, shows_solution: bool) -> Result<(), String> {
+        let begin = self.timeline.watcher().progress.as_ref().ok_or("this is not a lesson")?.step_started_at();
+        self.timeline.go_to(begin);
+        self.timeline.fork();
+        // The check that begins the step comes just after this time.
+        self.timeline.advance(begin + INSTANT);
+        self.follow_lesson();
+        let task = self.timeline.watcher().progress.as_ref().and_then(|progress| progress.task_text());
+        self.is_paused = !shows_solution && task.is_some_and(|task| !task.solution.is_empty());
+        self.lesson.is_pausing = self.is_paused;
+        self.lesson.solver = shows_solution.then(Solver::default);
+        self.lesson.has_unsaved_changes = true;
+        self.until = None;
+        self.screen.jump();
+        Ok(())
+    }
+
+    /// The learner has taken over the clock.
+    pub(super) fn release_clock(&mut self) {
+        self.lesson.is_pausing = false;
+        self.lesson.solver = None;
+    }
+
+    /// Sends the progress and the run to the page, if they have changed.
+    pub(super) fn send_progress(&mut self) {
+        let Some(progress) = self.timeline.watcher().progress.as_ref().filter(|_| self.replay.is_none()) else {
+            return;
+        };
+        let (report, run) = (progress.report().clone(), &mut self.lesson);
+        let progress = Rc::new(LessonProgress { report, is_pausing: run.is_pausing, is_solving: run.solver.is_some() });
+        if run.sent.replace(progress.clone()).as_ref() != Some(&progress) {
+            self.messages.push(FromWorker::Progress(progress));
+        }
+        if let Some(setup) = self.setup.as_ref().filter(|_| std::mem::take(&mut run.has_unsaved_changes)) {
+            let bytes = Recording::new(setup.clone(), &self.timeline).encode().ok();
+            self.messages.extend(bytes.filter(|bytes| bytes.len() <= MAX_SAVED_BYTES).map(FromWorker::LessonRun));
+        }
+    }
+}
