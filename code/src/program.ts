@@ -12,6 +12,8 @@ export class Program {
   readonly editor: Editor;
   readonly output: HTMLElement;
   hasFailed = false;
+  /** The newest entry of the output, for when another program is shown. */
+  readonly lastEntry = element('span', {});
   readonly #entries = element('div', {}, element('p', { className: 'note' }, 'Press Run, or Ctrl+Enter in the editor'));
   readonly #onState: () => void;
   #run: Run | undefined;
@@ -31,6 +33,7 @@ export class Program {
   run(): void {
     this.stop();
     this.#entries.replaceChildren();
+    this.lastEntry.textContent = 'no output yet';
     this.editor.clearError();
     this.hasFailed = false;
     const run: Run = new Run(this.editor.source, (entry) => this.#run === run && this.#add(entry));
@@ -48,6 +51,7 @@ export class Program {
     if (line) row.append(' ', element('button', { onclick: () => this.editor.goTo(line) }, `line ${line}`));
     this.#entries.append(row);
     if (this.#entries.childElementCount > MAX_ENTRIES) this.#entries.firstElementChild?.remove();
+    if (!isEnd(entry) || kind === 'failed') this.lastEntry.textContent = text;
     if (!isEnd(entry)) return;
     if (line) this.editor.markError(line);
     this.#run = undefined;

@@ -103,7 +103,10 @@ class Tab {
 
   #show(program: Program): void {
     this.#shown = program;
-    this.body.replaceChildren(program.editor.element, program.output);
+    const others = [...this.#programs.keys()].filter((other) => other !== program);
+    const lastEntries = others.map(({ name, lastEntry }) => element('p', {}, element('b', {}, name), ' ', lastEntry));
+    const outputs = element('div', { className: 'outputs' }, program.output, ...lastEntries);
+    this.body.replaceChildren(program.editor.element, outputs);
     this.#update();
   }
 

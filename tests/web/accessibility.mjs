@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
-  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, broker, clock, dialog, fill, focusedName,
+  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, clock, dialog, fill, focusedName,
   open, panel, partitions, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic, until, waitForDialogClose,
   waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
@@ -129,7 +129,6 @@ export const accessibility = {
     await fill(page, {}, 'Add');
     await waitForDialogClose(page);
     await batches(page, 'transfers-0').and(page.getByRole('button', { name: /, aborted$/ })).first().waitFor({ timeout: 60_000 });
-    await page.evaluate(axe.source);
     const views = [
       () => showTopic(page, 'orders'),
       () => showGroup(page, 'billing'),
@@ -158,32 +157,7 @@ export const accessibility = {
     ];
     for (const view of views) {
       await view();
-      assert.deepEqual(await page.evaluate(axeViolations), [], `${view}`);
-      for (const colorScheme of ['light', 'dark']) {
-        await page.emulateMedia({ colorScheme });
-        assert.deepEqual(await page.evaluate(lowContrastText), [], `${view} in ${colorScheme}`);
-      }
-    }
-  },
-
-  'every lesson has names for its controls, and enough contrast': async ({ browser, url, watch }) => {
-    const page = watch(await browser.newPage());
-    await page.goto(`${url}#/learn`);
-    const lessons = page.getByRole('listitem').getByRole('link');
-    await lessons.first().waitFor();
-    const lessonUrls = await lessons.evaluateAll((links) => links.map((link) => link.href));
-    assert.ok(lessonUrls.length > 30);
-    await page.evaluate(axe.source);
-    assert.deepEqual(await page.evaluate(axeViolations), [], 'the index');
-    assert.deepEqual(await page.evaluate(lowContrastText), [], 'the index');
-    for (const lessonUrl of lessonUrls) {
-      await page.goto(lessonUrl);
-      await broker(page, 1).waitFor();
-      assert.deepEqual(await page.evaluate(axeViolations), [], lessonUrl);
-      for (const colorScheme of ['light', 'dark']) {
-        await page.emulateMedia({ colorScheme });
-        assert.deepEqual(await page.evaluate(lowContrastText), [], `${lessonUrl} in ${colorScheme}`);
-      }
+      await assertAccessible(page, `${view}`);
     }
   },
 
@@ -214,6 +188,16 @@ export const accessibility = {
     }
   },
 };
+
+/** Checks the page with axe, and its contrast in both themes. */
+export async function assertAccessible(page, what) {
+  if (await page.evaluate(() => !globalThis.axe)) await page.evaluate(axe.source);
+  assert.deepEqual(await page.evaluate(axeViolations), [], what);
+  for (const colorScheme of ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme });
+    assert.deepEqual(await page.evaluate(lowContrastText), [], `${what} in ${colorScheme}`);
+  }
+}
 
 /** Runs in the page. Returns the violations that axe finds. */
 export async function axeViolations() {

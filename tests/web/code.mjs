@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, card, clock, focusedName, group, highWatermarks, open, panel, pause, resume, rows, showTab, topic,
-  until, waitForNewRecords,
+  addTopic, broker, card, clock, EMPTY_CLUSTER, focusedName, group, highWatermarks, lesson, open, panel, pause, resume,
+  rows, showTab, topic, until, waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -16,12 +16,11 @@ const output = (page) => tab(page).getByRole('log');
 const press = (page, name) => tab(page).getByRole('button', { name, exact: true }).click();
 const add = (page, sample) => tab(page).getByLabel('New program').selectOption({ label: sample });
 const waitForOutput = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
+const pressInLesson = (page, name) => lesson(page).getByRole('button', { name, exact: true }).click({ timeout: 60_000 });
+const predict = (page) => lesson(page).getByRole('radio').first().check();
 const entries = (page) => output(page).locator('p').allInnerTexts();
 const members = (page, name) => group(page, name).getByRole('button', { name: /^Consumer / });
 const acknowledged = async (page, name) => Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
-
-/** A cluster with one broker, the topic `orders` of one partition, and no clients. */
-const EMPTY_CLUSTER = '#/learn/first-record';
 
 const KAFKA = "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'mine', brokers: ['anywhere:1'] });";
 const COUNTER = `${KAFKA}
@@ -384,12 +383,12 @@ export const code = {
       await press(page, name);
       await press(page, 'Run');
     }
-    await panel(page).getByText('How many of the two print the record?').waitFor();
-    await group(page, 'my-app3').locator('header').getByText('stable').waitFor();
+    await pressInLesson(page, 'Next');
+    await predict(page);
     await press(page, 'producer.ts');
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
-    await panel(page).getByText('A group gives each partition to one member').waitFor();
+    await pressInLesson(page, 'Next');
     const withoutRecord = [];
     for (const name of consumers) {
       await press(page, name);
@@ -399,20 +398,23 @@ export const code = {
     await press(page, withoutRecord[0]);
     await runWithEdit(page, 'my-app3', 'my-app4');
     await waitForOutput(page, "{ partition: 0, offset: '0', value: 'hi there' }");
-    await panel(page).getByText('The same group id makes colleagues').waitFor();
+    await pressInLesson(page, 'Next');
+    await tab(page).locator('.outputs > p').getByText("value: 'hi there'").waitFor();
     await page.screenshot({ path: join(context.shots, 'code-lesson.png') });
-    await panel(page).getByRole('button', { name: 'Start over' }).click();
+    await pressInLesson(page, 'Start over');
     await waitForOutput(page, 'Stopped: the cluster was closed');
   },
 
   'the lesson two-clients-one-key is solved with its last hint': async (context) => {
     const page = await openCode(context, '#/learn/two-clients-one-key');
+    await predict(page);
     await press(page, 'Run');
     await waitForOutput(page, 'user1 goes to partition 0');
-    await panel(page).getByText(/user1 by new-shop: 0, must be 1/).waitFor();
-    for (let hint = 0; hint < 3; hint += 1) await panel(page).getByRole('button', { name: /hint/ }).click();
-    await runWithEdit(page, 'kafka.producer()', await panel(page).getByText(/^kafka\.producer/).innerText());
-    await panel(page).getByText('All writers of a topic must agree on the hash.').waitFor();
+    await pressInLesson(page, 'Next');
+    await lesson(page).getByText('last went to partition 0, and must go to 1').waitFor();
+    for (let hint = 0; hint < 2; hint += 1) await pressInLesson(page, 'Hint');
+    await runWithEdit(page, 'kafka.producer()', await lesson(page).getByText(/^kafka\.producer\(\{/).innerText());
+    await pressInLesson(page, 'Next');
   },
 
   'the lesson serverless-door is solved with its programs': async (context) => {
@@ -421,11 +423,13 @@ export const code = {
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
     assert.equal((await entries(page)).at(-2), 'partition 0, offset 4');
+    await pressInLesson(page, 'Next');
+    await predict(page);
     await press(page, 'reader.ts');
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
     assert.match(await output(page).innerText(), /^\[\].*Stately.*morning air/s);
-    await panel(page).getByText('Hide the brokers, and Kafka is still').waitFor();
+    await pressInLesson(page, 'Next');
 
     // The consumer has committed its offset, so it gets only a new record.
     await run(page, `

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addProducer, addTopic, broker, card, clock, dialog, download, fact, fill, open, panel, pause, rows, setSpeed,
-  showPartition, showTab, tape, topic, until, waitForDialogClose, waitForDialogError, waitForNewRecords,
-  waitUntilCaughtUp,
+  addProducer, addTopic, broker, card, clock, dialog, download, EMPTY_CLUSTER, fact, fill, lesson, open, panel, pause,
+  rows, setSpeed, sharedRoute, showPartition, showTab, tape, topic, until, waitForDialogClose, waitForDialogError,
+  waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const evidence = {
@@ -48,8 +48,8 @@ export const evidence = {
   },
 
   'a lost response duplicates a record without idempotence': async ({ browser, url, watch, shots }) => {
-    const page = watch(await open(browser, `${url}#/learn/first-record`));
-    await broker(page, 1).waitFor();
+    const page = watch(await open(browser, url + EMPTY_CLUSTER));
+    await topic(page, 'orders').waitFor();
     await addProducer(page, 'orders', { 'Records per second': '1', 'Different keys': '3' }, { Idempotence: 'off' });
     const producer = card(page, 'Producer orders-producer-1');
     await until(async () => (await figure(producer, 'acknowledged')) > 0);
@@ -67,8 +67,8 @@ export const evidence = {
   },
 
   'a compacted log has the same number of records everywhere': async ({ browser, url, watch, shots }) => {
-    const page = watch(await open(browser, `${url}#/learn/first-record`));
-    await broker(page, 1).waitFor();
+    const page = watch(await open(browser, url + EMPTY_CLUSTER));
+    await topic(page, 'orders').waitFor();
     await page.getByRole('button', { name: 'New topic' }).click();
     await dialog(page).getByLabel('Preset').selectOption('Fast compaction');
     await fill(page, { Name: 'latest', Partitions: '1' }, 'Create');
@@ -77,7 +77,7 @@ export const evidence = {
     const producer = card(page, 'Producer latest-producer-1');
     const overview = page.getByRole('group', { name: 'Overview of latest-0' });
     await setSpeed(page, 20);
-    await overview.getByText(/^compacted: [1-3] of/).waitFor({ state: 'attached' });
+    await overview.getByText(/^compacted: [1-9].* removed/).waitFor({ state: 'attached' });
     await stopProducer(page, producer);
     const count = await figure(topic(page, 'latest').locator('header').first(), 'records');
     assert.ok(count < (await highWatermark(page, 'latest')));
@@ -93,7 +93,7 @@ export const evidence = {
   },
 
   'a record is sent from the stage, and a malformed header is refused': async ({ browser, url, watch }) => {
-    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    const page = watch(await open(browser, url + EMPTY_CLUSTER));
     const form = page.getByRole('form', { name: 'Your record' });
     await form.getByLabel('Key').fill('alice');
     for (const value of ['created', 'paid']) {
@@ -166,7 +166,6 @@ export const evidence = {
   'big clusters fit without scrolling': async ({ browser, url, watch, shots }) => {
     const topics = Object.entries({ clicks: 24, orders: 3, payments: 1 });
     const script = [
-      'shore-script 1',
       ...topics.map(([name, partitions]) => `create-topic name=${name} partitions=${partitions} replication=3`),
       ...['clicks', 'clicks', 'orders', 'payments'].map((name) => `add-producer topic=${name} rate=1`),
       ...topics.flatMap(([name]) => Array(3).fill(`add-consumer group=${name}-readers topics=${name}`)),
@@ -177,7 +176,7 @@ export const evidence = {
     await waitUntilCaughtUp(page);
     assert.deepEqual(await overflow(), [0, 0]);
     await page.setViewportSize({ width: 1440, height: 900 });
-    await page.goto(`${url}#/shared/6/${Buffer.from(script.join('\n')).toString('base64url')}`);
+    await page.goto(url + sharedRoute(6, script));
     await page.getByText('6 of 6 running').waitFor();
     await page.getByText('stable', { exact: true }).nth(2).waitFor();
     await page.getByRole('figure').first().waitFor({ state: 'detached' });
@@ -193,7 +192,7 @@ export const evidence = {
     await until(async () => (await clock(page)) > '00:30');
     await setSpeed(page, 0.5);
     await page.getByRole('button', { name: 'Learn Kafka' }).click();
-    await panel(page).getByText('This is a topic called orders.').waitFor();
+    await lesson(page).getByText('Step 1 of').waitFor();
     await page.getByRole('link', { name: 'Sandbox' }).click();
     await page.getByRole('button', { name: 'Start broker 2' }).waitFor();
     const returned = await clock(page);

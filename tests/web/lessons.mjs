@@ -1,98 +1,202 @@
-// Lessons, by mouse and by keyboard.
+// The lesson column, and each lesson.
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { assertAccessible } from './accessibility.mjs';
 import {
-  dialog, download, fill, open, panel, tabTo, tape, until, waitForDialogClose, waitForNewRecords,
+  clock, dialog, download, fill, lesson, open, panel, tabTo, tape, until, waitForDialogClose, waitForNewRecords,
 } from './page.mjs';
 
+const DIRECTORY = new URL('../../lessons/', import.meta.url);
+const NAMES = readdirSync(DIRECTORY).filter((file) => file.endsWith('.md')).map((file) => file.slice(0, -3));
+
+const button = (page, name) => lesson(page).getByRole('button', { name, exact: true });
+const records = (page) => tape(page, 'orders-0').getByRole('button');
+
+async function sendValue(page, value) {
+  await page.getByRole('textbox', { name: 'Value' }).fill(value);
+  await page.getByRole('button', { name: 'Send', exact: true }).click();
+}
+
+/** The numbers of the callouts that can be seen on the page. */
+const visibleCallouts = (page) =>
+  page.evaluate(() =>
+    [...document.querySelectorAll('[data-callout]')]
+      .filter((element) => {
+        const { top, left, bottom, right } = element.getBoundingClientRect();
+        return bottom > 0 && right > 0 && top < innerHeight && left < innerWidth;
+      })
+      .flatMap((element) => element.dataset.callout.split(/\D+/).map(Number)),
+  );
+
+/** The control that a task highlights must work by keyboard. */
+async function assertHighlightTakesFocus(page) {
+  const highlight = page.locator('[data-highlight]');
+  const control = ':is(button, input, select, a, [tabindex="0"]):not(:disabled)';
+  await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor({ timeout: 5_000 });
+}
+
+/** Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page. */
+async function play(page, url, name, onPage) {
+  await page.goto(`${url}#/learn/${name}`);
+  const file = readFileSync(new URL(`${name}.md`, DIRECTORY), 'utf8');
+  const pages = file.split(/^## /m).filter((section) => /^(Step|What happened)/.test(section));
+  await lesson(page).getByRole('heading', { name: file.match(/^# (.*)/)[1], exact: true }).waitFor();
+  for (const [index, text] of pages.entries()) {
+    const isEnd = index === pages.length - 1;
+    await lesson(page).getByText(isEnd ? 'Lesson complete' : `Step ${index + 1} of`).waitFor();
+    const count = text.match(/^callout:/gm)?.length ?? 0;
+    const hasCallouts = async () => new Set(await visibleCallouts(page)).size === count;
+    const isComplete = await until(hasCallouts, 5_000).catch(() => false);
+    await onPage(isEnd ? 'end' : `${index + 1}`);
+    assert.ok(isComplete, `page ${index + 1} shows the callouts [${await visibleCallouts(page)}] of ${count}`);
+    if (isEnd) return;
+    if (/^predict:/m.test(text)) await lesson(page).getByRole('radio').first().check();
+    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1))) await assertHighlightTakesFocus(page);
+    if (/^ +do:/m.test(text)) await button(page, 'Show me').click();
+    await button(page, 'Next').click({ timeout: 180_000 });
+  }
+}
+
+const everyLesson = NAMES.map((name) => [
+  `every lesson can be played: ${name}`,
+  async ({ browser, url, watch, shots }) => {
+    const page = watch(await browser.newPage());
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await play(page, url, name, async (step) => {
+      await page.screenshot({ path: join(shots, `lesson-${name}-${step}.png`) });
+      if (step === '1' || step === 'end') await assertAccessible(page, `${name}, ${step}`);
+    });
+  },
+]);
+
 export const lessons = {
-  'a lesson leads from the index to its closing sentence': async ({ browser, url, watch }) => {
+  ...Object.fromEntries(everyLesson),
+
+  'a lesson leads from the index to its advice': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     await page.getByRole('link', { name: 'Learn', exact: true }).click();
-    await page.getByText('0 of ').waitFor();
+    await page.getByText(/^0 of \d+ lessons done/).waitFor();
     await page.getByRole('link', { name: 'Start', exact: true }).click();
-    const lesson = panel(page);
-    await lesson.getByText('This is a topic called orders.').waitFor();
-    const send = async (value = 'tea') => {
-      await page.getByRole('button', { name: 'Send a record' }).click();
-      await fill(page, { Value: value }, 'Send');
-      await waitForDialogClose(page);
-    };
-    await send();
-    await lesson.getByRole('radio', { name: 'two teas' }).check();
+    await sendValue(page, 'tea');
+    // The step does not advance by itself.
+    await lesson(page).getByText('1 of 1 done').waitFor();
+    await lesson(page).getByText('Step 1 of 2').waitFor();
+    await button(page, 'Next').click();
+    assert.equal(await lesson(page).getByRole('group', { name: 'Tasks' }).count(), 0, 'the prediction comes first');
+    await lesson(page).getByRole('radio', { name: 'Two records' }).check();
     // Reset undoes what was done in this step.
-    await send('coffee');
-    await tape(page, 'orders-0').getByRole('button').nth(1).waitFor();
-    await lesson.getByRole('button', { name: 'Reset', exact: true }).click();
-    await until(async () => (await tape(page, 'orders-0').getByRole('button').count()) === 1);
-    await lesson.getByRole('button', { name: 'Show a hint' }).click();
-    await lesson.getByRole('heading', { name: 'Hint 1 of 3' }).waitFor();
-    await send();
-    await lesson.getByText('A topic grows at its end, and a record keeps its number.').waitFor();
-    await lesson.getByText('two teas, as you guessed.').waitFor();
+    await sendValue(page, 'coffee');
+    await records(page).nth(1).waitFor();
+    await button(page, 'Reset').click();
+    await until(async () => (await records(page).count()) === 1);
+    await sendValue(page, 'tea');
+    await button(page, 'Next').click();
+    await lesson(page).getByText('As you predicted: Two records').waitFor();
+    await lesson(page).getByRole('row', { name: /message\.max\.bytes/ }).waitFor();
+    await until(async () => (await visibleCallouts(page)).join() === '1,2');
+    await button(page, 'Back').click();
+    await lesson(page).getByText('Step 2 of 2').waitFor();
+    await button(page, 'Next').click();
+    await button(page, 'Start over').click();
+    await lesson(page).getByText('Step 1 of 2').waitFor();
+    await until(async () => (await records(page).count()) === 0);
 
-    // The lesson can be restarted.
-    await lesson.getByRole('button', { name: 'Start over' }).click();
-    await lesson.getByText('Records in orders: 0, must be at least 1').waitFor();
-
-    // The browser has saved the progress, and the sandbox is unchanged.
+    // Progress can move to another browser, and the sandbox is unchanged.
     await page.getByRole('link', { name: 'Learn', exact: true }).click();
     await page.getByText(/^1 of \d+ lessons done/).waitFor();
-    assert.equal(await page.getByRole('link', { name: 'What becomes of a record you send? , done' }).count(), 1);
-    // Progress can move to another browser.
     const file = await download(page, page.getByRole('button', { name: 'Save to a file' }));
     await page.evaluate(() => localStorage.clear());
     await page.reload();
-    await page.getByText('0 of ').waitFor();
+    await page.getByText(/^0 of \d+ lessons done/).waitFor();
     await page.getByLabel('Load from a file').setInputFiles(file);
     await page.getByText(/^1 of \d+ lessons done/).waitFor();
-    await page.goBack();
-    await lesson.getByText('This is a topic called orders.').waitFor();
     await page.getByRole('link', { name: 'Sandbox' }).click();
     await waitForNewRecords(page);
   },
 
-  'a lesson is solved in the settings of a client': async ({ browser, url, watch }) => {
+  'a lesson keeps its step, prediction and hints through a panel and a reload': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/first-record`));
+    await sendValue(page, 'tea');
+    await button(page, 'Next').click();
+    await lesson(page).getByRole('radio', { name: 'Two records' }).check();
+    await button(page, 'Hint').click();
+    const assertUnchanged = async () => {
+      await lesson(page).getByText('Now a second customer').waitFor();
+      await lesson(page).locator('.hint').waitFor();
+      await lesson(page).getByText('Send tea again.').waitFor();
+      assert.ok(await lesson(page).getByRole('radio', { name: 'Two records', includeHidden: true }).isChecked());
+      await until(async () => (await records(page).count()) === 1);
+    };
+    await records(page).first().click();
+    await panel(page).getByText('tea').first().waitFor();
+    await assertUnchanged();
+    await page.reload();
+    await assertUnchanged();
+    await sendValue(page, 'tea');
+    await button(page, 'Next').click();
+    await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
+  },
+
+  'a lesson pauses at its evidence, and its figures are those of the stage': async ({ browser, url, watch }) => {
     const page = watch(await browser.newPage());
-    await page.goto(`${url}#/learn/half-a-transfer`);
-    await panel(page).getByText('Each transfer of bank is a transaction').waitFor();
-    await page.getByRole('button', { name: 'Consumer audit-1' }).click();
-    await page.getByRole('button', { name: 'Settings', exact: true }).click();
+    await play(page, url, 'acks', () => {});
+    await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+    const time = await clock(page);
+    const [, lost] = (await lesson(page).innerText()).match(/shop \(acks=1\) lost (\d+) record/);
+    assert.ok(lost > 0);
+    assert.match(await page.getByRole('article').filter({ hasText: 'acks=1' }).innerText(), new RegExp(`\\b${lost}\\b`));
+    assert.equal(await clock(page), time);
+  },
+
+  'a lesson offers to rewind when a task can no longer be done': async ({ browser, url, watch }) => {
+    const page = watch(await open(browser, `${url}#/learn/half-a-transfer`));
+    await lesson(page).getByRole('radio').first().check();
+    assert.equal(await page.getByRole('button', { name: 'New topic' }).count(), 0);
+    await page.getByRole('button', { name: 'Show all controls' }).click();
+    await page.getByRole('button', { name: 'New topic' }).waitFor();
+    await page.getByRole('button', { name: 'Add consumer' }).click();
+    await dialog(page).getByText('More settings').click();
     await dialog(page).getByLabel('Isolation level').selectOption('read_committed');
-    await fill(page, {}, 'Restart');
-    await waitForDialogClose(page);
-    await page.keyboard.press('Escape');
-    await panel(page).getByText('A transaction hides nothing from those who do not ask').waitFor();
+    await fill(page, {}, 'Add');
+    await lesson(page).getByText('This task can no longer be done.').waitFor({ timeout: 60_000 });
+    await button(page, 'Rewind to the start of this step').click();
+    await lesson(page).getByRole('alert').waitFor({ state: 'detached' });
+    // The dialog has the values that the task needs.
+    await page.getByRole('button', { name: 'Add consumer' }).click();
+    await fill(page, {}, 'Add');
+    await button(page, 'Next').click({ timeout: 60_000 });
   },
 
   'a lesson has topics of its own': async ({ browser, url, watch }) => {
-    const page = watch(await browser.newPage());
-    await page.goto(`${url}#/learn/reading-takes-nothing`);
-    await panel(page).getByText('Five orders are waiting.').waitFor();
+    const page = watch(await open(browser, `${url}#/learn/reading-takes-nothing`));
+    await page.getByRole('button', { name: 'Show all controls' }).click();
     await page.getByRole('link', { name: 'Topics', exact: true }).click();
     await page.getByRole('link', { name: 'orders', exact: true }).click();
-    await page.getByRole('button', { name: 'Record 4 of partition 0' }).waitFor();
+    await page.getByRole('button', { name: 'Record 2 of partition 0' }).waitFor();
     assert.match(page.url(), /#\/learn\/reading-takes-nothing\/topics\/orders$/);
-    await panel(page).getByText('Five orders are waiting.').waitFor();
+    await lesson(page).getByText('Step 1 of').waitFor();
     await page.getByRole('link', { name: 'Cluster', exact: true }).click();
-    await tape(page, 'orders-0').getByRole('button').first().waitFor();
+    await records(page).first().waitFor();
   },
 
   'a lesson can be done by keyboard alone': async ({ browser, url, watch }) => {
-    const page = watch(await browser.newPage());
-    await page.goto(`${url}#/learn/reading-takes-nothing`);
-    const { keyboard } = page;
-    await panel(page).getByText('Five orders are waiting.').waitFor();
-    for (const group of ['billing', 'email']) {
-      await tabTo(page, 'Add consumer');
-      await keyboard.press('Enter');
-      await tabTo(page, 'Group', dialog(page));
-      await keyboard.press('Control+A');
-      await keyboard.type(group);
-      await tabTo(page, 'Add', dialog(page));
-      await keyboard.press('Enter');
+    const page = watch(await open(browser, `${url}#/learn/reading-takes-nothing`));
+    const press = async (name, within, key = 'Enter') => {
+      await tabTo(page, name, within);
+      await page.keyboard.press(key);
+    };
+    for (const step of [1, 2]) {
+      await lesson(page).getByText(`Step ${step} of 2`).waitFor();
+      const [answer] = await lesson(page).getByRole('group', { name: /^Predict/ }).locator('label').allInnerTexts();
+      if (answer) await press(answer, lesson(page), 'Space');
+      await press('Add consumer');
+      await press('Add', dialog(page));
       await waitForDialogClose(page);
-      await panel(page).getByText(group === 'billing' ? 'The mailer wants' : "Reading moves a group's mark").waitFor();
+      await until(() => button(page, 'Next').isEnabled());
+      await press('Next', lesson(page));
     }
+    await lesson(page).getByRole('heading', { name: 'What happened' }).waitFor();
   },
 };

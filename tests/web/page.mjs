@@ -8,6 +8,13 @@ export async function open(browser, url) {
   return page;
 }
 
+/** The route of a cluster that starts with these actions. */
+export const sharedRoute = (brokers, actions) =>
+  `#/shared/${brokers}/${Buffer.from(['shore-script 1', ...actions].join('\n')).toString('base64url')}`;
+
+/** A cluster with one broker, the topic `orders` of one partition, and no clients. */
+export const EMPTY_CLUSTER = sharedRoute(1, ['create-topic name=orders partitions=1']);
+
 /** Waits until `check` returns something truthy, and returns that. */
 export async function until(check, timeout = 60_000) {
   const deadline = Date.now() + timeout;
@@ -23,6 +30,7 @@ export async function until(check, timeout = 60_000) {
 
 export const dialog = (page) => page.getByRole('dialog');
 export const panel = (page) => page.getByRole('complementary', { name: 'Details' });
+export const lesson = (page) => page.getByRole('region', { name: 'Lesson', exact: true });
 export const topic = (page, name) => page.getByRole('region', { name: `Topic ${name}`, exact: true });
 export const group = (page, name) => page.getByRole('region', { name: `Group ${name}`, exact: true });
 export const partitions = (page, name) => topic(page, name).getByRole('button', { name: /^Partition \d+$/ });

@@ -13,6 +13,7 @@ import { basics } from './basics.mjs';
 import { brokers } from './brokers.mjs';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import { code } from './code.mjs';
+import { course } from './course.mjs';
 import { evidence } from './evidence.mjs';
 import { browserFailures } from './failures.mjs';
 import { features } from './features.mjs';
@@ -28,7 +29,7 @@ import { topics } from './topics.mjs';
 const SLOW = [
   'a hostile program does not harm the page',
   'a million records scroll',
-  'every lesson has names for its controls, and enough contrast',
+  'every lesson can be played',
   'everything works by keyboard',
 ];
 
@@ -80,11 +81,11 @@ async function run(name, test) {
 }
 
 const all = Object.entries({
-  ...basics, ...brokers, ...evidence, ...features, ...panels, ...accessibility, ...lessons, ...share, ...time, ...topics,
-  ...browserFailures, ...npmPackage, ...code,
+  ...basics, ...brokers, ...evidence, ...features, ...panels, ...accessibility, ...lessons, ...course, ...share, ...time,
+  ...topics, ...browserFailures, ...npmPackage, ...code,
 });
 const isChosen = (name) =>
-  positionals.length > 0 ? positionals.some((part) => name.includes(part)) : values.all || !SLOW.includes(name);
+  positionals.length > 0 ? positionals.some((part) => name.includes(part)) : values.all || !SLOW.some((slow) => name.startsWith(slow));
 const chosen = all.filter(([name]) => isChosen(name));
 if (chosen.length === 0) throw new Error(`no test has "${positionals.join('" or "')}" in its name`);
 // Tests wait most of the time.

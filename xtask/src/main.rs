@@ -79,8 +79,8 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "lesson",
-        arguments: "NAME",
-        about: "Play the solution of a lesson, and print which goals hold when",
+        arguments: "[NAME]...",
+        about: "Play the solutions of lessons, and print their pages",
         run: native::lesson,
     },
     Command {

@@ -47,7 +47,7 @@ pub fn suites(arguments: &[String]) -> Outcome {
     script("tests/suites/run.mjs")?.args(arguments).go()
 }
 
-/// `cargo xtask lesson NAME`
+/// `cargo xtask lesson [NAME]...`
 pub fn lesson(arguments: &[String]) -> Outcome {
     program("examples/play")?.args(arguments).show()
 }

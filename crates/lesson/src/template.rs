@@ -41,21 +41,19 @@ impl Template {
     }
 
     pub fn fill(&self, cluster: &ClusterState) -> String {
-        let (mut filled, mut follows_one) = (String::new(), false);
+        let (mut filled, mut value) = (String::new(), String::new());
         for (text, query) in self.parts.iter().map(|(text, query)| (text, Some(query))).chain([(&self.end, None)]) {
-            let plural = PLURALS.iter().find(|plural| follows_one && text.starts_with(**plural));
-            match plural {
-                Some(plural) => filled.extend([&plural[..plural.len() - 1], &text[plural.len()..]]),
-                None => filled += text,
+            match (&*value, PLURALS.iter().find(|plural| text.starts_with(**plural))) {
+                ("0", Some(_)) => filled.extend(["no", text]),
+                ("1", Some(plural)) => filled.extend(["1", &plural[..plural.len() - 1], &text[plural.len()..]]),
+                _ => filled.extend([&*value, text]),
             }
-            let value = query.map(|query| query.evaluate(cluster).to_string()).unwrap_or_default();
-            follows_one = value == "1";
-            filled += &value;
+            value = query.map(|query| query.evaluate(cluster).to_string()).unwrap_or_default();
         }
         filled.trim().to_owned()
     }
 }
 
-/// After the figure 1, these words lose their last letter.
+/// After the figure 1, these words lose their last letter. In front of them, 0 becomes "no".
 const PLURALS: [&str; 8] =
     [" records", " partitions", " orders", " seconds", " segments", " replicas", " consumers", " e-mails"];

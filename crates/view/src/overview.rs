@@ -116,7 +116,7 @@ fn labels(partition: &Partition, tape: &RecordTape, commits: &[(String, i64)], a
     if let Some(cleaned) =
         partition.cleaning.map(|cleaning| cleaning.first_dirty - start).filter(|cleaned| *cleaned > 0)
     {
-        let text = format!("compacted: {} of {} remain", format_number(tape.kept_records), count(cleaned, "record"));
+        let text = format!("compacted: {} removed", count(cleaned - tape.kept_records, "record"));
         labels.push(label(text, start + cleaned / 3, LabelKind::Note, Tone::Normal));
     }
     labels

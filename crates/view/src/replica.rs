@@ -60,7 +60,7 @@ pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micro
         _ if replica.diverges_at.is_some() => (ReplicaStatus::Diverged, describe_lag("")),
         _ if partition.leader < 0 && behind == 0 => (ReplicaStatus::Leaderless, "cannot lead".into()),
         _ if partition.leader < 0 => (ReplicaStatus::Leaderless, format!("cannot lead, {}", describe_lag(""))),
-        _ if !replica.is_in_sync => (ReplicaStatus::OutOfSync, describe_lag("rejoins the ISR")),
+        _ if !replica.is_in_sync => (ReplicaStatus::OutOfSync, describe_lag("not in the ISR")),
         _ if replica.is_lagging && behind > 0 => (ReplicaStatus::Follower, format!("{}, in sync", describe_lag(""))),
         _ => (ReplicaStatus::Follower, "in sync".into()),
     }
@@ -152,7 +152,7 @@ mod tests {
             (1, replica(2, 1_242, true), running(2), ReplicaStatus::Follower, "in sync"),
             (1, replica(2, 1_240, true), running(2), ReplicaStatus::Follower, "2 behind, in sync"),
             (1, replica(2, 38, false), running(2), ReplicaStatus::OutOfSync, "1,204 behind"),
-            (1, replica(2, 1_242, false), running(2), ReplicaStatus::OutOfSync, "rejoins the ISR"),
+            (1, replica(2, 1_242, false), running(2), ReplicaStatus::OutOfSync, "not in the ISR"),
             (1, diverged(2, 1_244, 1_242), running(2), ReplicaStatus::Diverged, "2 to truncate"),
             (1, diverged(2, 1_230, 1_227), down(2), ReplicaStatus::Offline, "3 to truncate"),
             (1, replica(2, 1_239, true), down(2), ReplicaStatus::Offline, "3 behind"),

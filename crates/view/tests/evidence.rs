@@ -31,7 +31,7 @@ fn a_loss_has_a_chain_of_causes() {
         next = link.and_then(|(_, id)| events.iter().find(|event| event.id == *id));
     }
     let expected = [
-        "t-0: 6 acknowledged records of shop were lost, offsets 4 to 9",
+        "t-0: 6 acknowledged records of shop were lost, offsets 4 to 9, sent from 00:05.050 to 00:07.550",
         "t-0: Leader moved from broker 1 to broker 2, ISR is 2, 3",
         "Broker 1: Fenced by the controller",
         "Broker 1: Isolated from all other nodes",

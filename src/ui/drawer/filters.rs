@@ -29,6 +29,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
     };
     let freeze = || chip("Freeze", None, filter.is_frozen, Filter { is_frozen: !filter.is_frozen, ..filter.clone() });
     match props.tab {
+        Tab::Events | Tab::Requests if ui.guide.is_limited => Html::default(),
         Tab::Records => {
             // The normal state is quiet: a filter appears with its first record.
             let is_shown =
@@ -39,7 +40,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
             };
             html! {
                 <>
-                    { topic_choice(ui, props) }
+                    { (!ui.guide.is_limited).then(|| topic_choice(ui, props)) }
                     <div class="group choices">{ for FateFilter::ALL.into_iter().filter(is_shown).map(fate) }</div>
                     { search(ui, filter, "Key or value", "Find a key or value") }
                     { freeze() }

@@ -34,8 +34,8 @@ pub fn RequestList(props: &RequestListProps) -> Html {
                         <th class="col-client">{ "Client" }</th>
                         <th class="col-broker wide">{ "Broker" }</th>
                         <th class="wide">{ "Details" }</th>
-                        <th class="col-size number wide">{ "Sent" }</th>
-                        <th class="col-size number wide">{ "Received" }</th>
+                        <th class="col-size number">{ "Sent" }</th>
+                        <th class="col-size number">{ "Received" }</th>
                         <th class="col-latency number">{ "Latency" }</th>
                     </tr>
                 </thead>
@@ -83,8 +83,8 @@ fn RequestRow(props: &RowProps) -> Html {
                 }
                 { request.summary.clone() }
             </td>
-            <td class="number wide">{ text::size(u64::from(request.request_bytes)) }</td>
-            <td class="number wide">{ response_size }</td>
+            <td class="number size">{ text::size(u64::from(request.request_bytes)) }</td>
+            <td class="number size">{ response_size }</td>
             <td class={classes!("number", request.response.is_none().then_some("no-response"))}>{ request.latency_text() }</td>
         </tr>
     }

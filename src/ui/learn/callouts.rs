@@ -29,6 +29,8 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
             mark(HIGHLIGHT, highlighted.map(|element| (element, 1)).as_slice());
             let first = highlighted.or(numbered.first().map(|(element, _)| *element));
             if let Some(element) = first.filter(|element| revealed.as_ref() != Some(*element)) {
+                // The first one wins if they do not all fit.
+                numbered.iter().rev().for_each(|(other, _)| reveal(other));
                 reveal(element);
                 revealed = Some(element.clone());
             }
@@ -52,6 +54,10 @@ fn mark(attribute: &str, elements: &[(&HtmlElement, u32)]) {
             numbers => element.set_attribute(attribute, &numbers),
         };
     }
+}
+
+pub fn reveal_callout(number: u8) {
+    query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")).iter().for_each(reveal);
 }
 
 fn reveal(element: &HtmlElement) {

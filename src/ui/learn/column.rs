@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use gloo::utils::document_element;
 use shore_lesson::{Choice, ConfigNote, Course, LessonText, StepText};
 use shore_sim::{Action, ClockAction};
 use shore_view::learner::Notes;
@@ -223,13 +224,22 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
     html! {
         <>
             { back }
-            if !is_done && !props.awaits_prediction {
+            if props.awaits_prediction {
+                // The question may be below the visible part of the text.
+                <button class="button plain" onclick={Callback::from(|_| focus_prediction())}>{ "Make your prediction first" }</button>
+            } else if !is_done {
                 <button class="button plain" disabled={!has_hint} onclick={on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1)}>{ "Hint" }</button>
                 <button class="button plain" title="Rewinds this step, and plays its solution" onclick={ui.on_command(Command::ShowSolution)}>{ "Show me" }</button>
                 <button class="button plain" title="Rewinds to the start of this step" onclick={ui.on_command(Command::ResetStep)}>{ "Reset" }</button>
             }
             <button key="next" class={classes!("button", "next", is_done.then_some("primary"))} disabled={!is_done || props.awaits_prediction} onclick={turn_to(index + 1)}>{ "Next" }</button>
         </>
+    }
+}
+
+fn focus_prediction() {
+    for answer in browser::query_all(&document_element(), ".lesson .prediction input").iter().rev() {
+        let _ = answer.focus();
     }
 }
 
@@ -264,7 +274,7 @@ fn in_production(lesson: &LessonText) -> Html {
             <div class="prose"><Markdown text={lesson.advice.clone()} /></div>
             if !lesson.configs.is_empty() {
                 <table class="table">
-                    <thead><tr><th>{ "Config" }</th><th>{ "Default in Kafka 4.3" }</th></tr></thead>
+                    <thead><tr><th>{ "Config" }</th><th>{ "Default (4.3)" }</th></tr></thead>
                     <tbody>{ for lesson.configs.iter().map(config_row) }</tbody>
                 </table>
             }

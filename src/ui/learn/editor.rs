@@ -64,7 +64,7 @@ pub fn Editor(props: &EditorProps) -> Html {
     let lines = text.split('\n').count();
     let route = Route::Lesson { name: format!("{OWN_LESSON}{}", browser::to_base64(text.as_bytes())) };
     html! {
-        <div class="editor">
+        <div class="lesson-editor">
             <header>
                 <div>
                     <h2>{ "Write your own lesson" }</h2>

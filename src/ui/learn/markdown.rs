@@ -100,7 +100,7 @@ impl Renderer {
 
     fn term_button(&mut self, term: &str, words: &str) -> Html {
         self.linked.push(term.to_owned());
-        html! { <TermButton term={term.to_owned()} label={words.to_owned()} /> }
+        html! { <><TermButton term={term.to_owned()} label={words.to_owned()} /><span></span></> }
     }
 
     /// Links the first use of each term that is not basic, and draws the numbers of callouts.
@@ -110,6 +110,11 @@ impl Renderer {
         for (index, ch) in text.char_indices() {
             let is_word_start = !std::mem::replace(&mut is_in_word, ch.is_alphanumeric() || ch == '-');
             let (node, length) = match (&text.as_bytes()[index..], is_word_start && index >= next) {
+                _ if index < done => continue,
+                // A number must not begin a line.
+                ([b' ', b'[', digit @ b'1'..=b'3', b']', ..], _) => {
+                    (html! { <>{ "\u{a0}" }{ callout(digit - b'0') }</> }, 4)
+                }
                 ([b'[', digit @ b'1'..=b'3', b']', ..], _) => (callout(digit - b'0'), 3),
                 (_, true) => match course.term_at(&text[index..]) {
                     Some((term, length)) if !term.is_basic && !self.linked.contains(&term.name) => {
@@ -131,5 +136,6 @@ impl Renderer {
 }
 
 fn callout(number: u8) -> Html {
-    html! { <span class={format!("callout callout-{number}")} role="img" aria-label={format!("callout {number}")}>{ number }</span> }
+    let onclick = Callback::from(move |_| super::callouts::reveal_callout(number));
+    html! { <span class={format!("callout callout-{number}")} {onclick} role="img" aria-label={format!("callout {number}")}>{ number }</span> }
 }

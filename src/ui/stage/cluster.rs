@@ -214,7 +214,7 @@ fn controllers(ui: &Ui, screen: &Screen) -> Html {
         <p class="quorum">
             <button class="button plain slim" hidden={!ui.guide.shows(Control::Controllers)} data-anchor="control:controllers" onclick={ui.on_select(Selection::Quorum)}
                 title="Controllers keep the metadata and elect leaders">
-                { "Controllers" }<span {class}>{ format!("{up} of {} up", all.len()) }</span>
+                { "Controllers" }<span {class}>{ if up * 2 > all.len() { format!("{up} of {} up", all.len()) } else { "no quorum".to_owned() } }</span>
             </button>
         </p>
     }

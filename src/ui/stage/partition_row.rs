@@ -51,7 +51,10 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     let cells = (((props.width - PADDING) / CELL_WIDTH) as usize).max(1);
     let name = text::partition(&props.topic, partition.index);
     let committed = props.commits.first().map(|(_, offset)| *offset).filter(|_| ui.guide.shows(Control::Lookup));
-    let lookup = if let Some(Selection::Record { offset, .. }) = props.selection { Some(offset) } else { committed };
+    let lookup = match props.selection {
+        Some(Selection::Record { offset, .. }) if !ui.guide.is_limited || committed.is_some() => Some(offset),
+        _ => committed,
+    };
     // Centres the records that a lesson points at.
     let pinned = ui.guide.pinned_offsets(&name).or(committed.map(|offset| (offset, offset)));
     let pinned = pinned.map(|(first, last)| (first - (cells as i64 - 1 - (last - first)).max(0) / 2).max(0));

@@ -108,6 +108,9 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
                 <div class="tape" role="toolbar" aria-label={format!("Batches of {name}")} onkeydown={Callback::from(move_focus)}>
                     if partition.log_end == partition.log_start {
                         <span class="empty-log">{ if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) } }</span>
+                    } else if partition.batches.is_empty() {
+                        // Every replica has restarted since the last batch.
+                        <span class="empty-log">{ "on disk" }</span>
                     }
                     <Batches tape={tape.clone()} topic={props.topic.clone()} partition={partition.clone()} consumers={props.consumers.clone()}
                         selected={props.selected} with_offsets={props.detail == Detail::Full} is_busy={props.is_busy} />

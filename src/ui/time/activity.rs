@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_lesson::Control;
 use shore_view::history::{History, Mark};
 use shore_view::message::Command;
 use shore_view::text;
@@ -34,7 +35,7 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
                 style={format!("width:{:.2}%", percent(history.end_micros))}>
                 <path d={throughput(&history.throughput)} />
             </svg>
-            if let Some((parent, at_micros)) = history.parent_branch() {
+            if let Some((parent, at_micros)) = history.parent_branch().filter(|_| ui.guide.shows(Control::Time)) {
                 <div class="parent-branch" style={format!("left:{:.2}%;width:{:.2}%", percent(at_micros), percent(parent.end_micros) - percent(at_micros))}>
                     <span>{ format!("Run {}", parent.number) }</span>
                 </div>

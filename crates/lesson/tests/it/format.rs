@@ -49,7 +49,7 @@ fn each_page_has_the_figures_of_its_own_moment() {
     assert_eq!(lesson.text.programs, [("main.ts".to_owned(), "## this: is code\n".to_owned())]);
     let report = solve(start(&lesson, 1).expect("a valid start"), Duration::ZERO, drop).expect("a solution");
     let texts: Vec<&str> = report.pages.iter().map(|page| &*page.text).collect();
-    assert_eq!(texts, ["The topic has 0 records, and `{ json }` is text.", "It has 1 record [1]."]);
+    assert_eq!(texts, ["The topic has no records, and `{ json }` is text.", "It has 1 record [1]."]);
     assert_eq!(report.pages[1].callouts, [Some("record:orders-0/0".to_owned())]);
 }
 
@@ -75,7 +75,7 @@ fn a_mistake_has_a_line_and_a_column() {
         ("brokers: 1", "color: red", "line 2, column 1: \"color:\" cannot be here; this section takes question"),
         ("send-form", "form", "line 3, column 11: there is no control \"form\"; use one of add-producer"),
         ("create-topic name=orders", "create-topic", "line 6, column 1: create-topic needs name="),
-        ("create-topic", "@2h create-topic", "line 5, column 1: the start may take one hour at most"),
+        ("create-topic", "@7200s create-topic", "line 5, column 1: the start may take one hour at most"),
         ("has {records(orders)} records,", "has {sales(orders)},", "line 9, column 16: \"sales\" cannot be measured"),
         ("+ something", "- something", "line 11, column 10: list two or more answers"),
         ("task: Send `tea`.", "", "line 16, column 1: \"until:\" must follow a \"task:\""),

@@ -9,7 +9,7 @@ use crate::action::values::Value;
 pub enum Generator {
     /// Orders of a shop, as JSON; the key is the customer.
     Orders,
-    /// The names of goods, short enough for a box on the stage; the key is the name of a customer.
+    /// The names of goods, short enough for a box on the stage; the key is a customer, or an order if there are many.
     Goods,
     /// Street addresses. The customers take turns.
     Addresses,
@@ -51,7 +51,10 @@ impl Generator {
                 );
                 (key("customer"), Bytes::from(value))
             }
-            Self::Goods => (customer(key_number), GOODS[random.below(GOODS.len() as u64) as usize].into()),
+            Self::Goods => {
+                let key = if keys as usize > NAMES.len() { key("order") } else { customer(key_number) };
+                (key, GOODS[random.below(GOODS.len() as u64) as usize].into())
+            }
             Self::Addresses => {
                 let street = STREETS[random.below(STREETS.len() as u64) as usize];
                 (customer(number % u64::from(keys.max(1))), format!("{} {street}", number + 1).into())
