@@ -7,6 +7,9 @@
       cluster = worker;
       tab?.setCluster(worker);
     },
+    reset(lesson) {
+      tab?.reset(lesson);
+    },
     async show(container, lesson, programs) {
       const showMessage = (textContent) => container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
       showMessage('Loading the editor');

@@ -11,7 +11,11 @@ for (const key of ['user1', 'user2']) {
 }
 await producer.disconnect()
 
-// The old shop takes this number modulo the number of partitions.
+// A partitioner for kafkajs that chooses partitions like the old shop.
+function oldPartitioner() {
+  return ({ message, partitionMetadata }) => oldHash(String(message.key)) % partitionMetadata.length
+}
+
 function oldHash(key: string): number {
   const codes = key.split('').map((ch) => ch.charCodeAt(0))
   return codes.reduce((sum, code) => (sum * 31 + code) % 2 ** 31, 0) || 1

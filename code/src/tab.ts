@@ -32,6 +32,10 @@ export function show(container: Element, lesson: string, programs: InitialProgra
   container.replaceChildren(tab.tools, tab.body);
 }
 
+export function reset(lesson: string): void {
+  tabs.get(lesson)?.reset();
+}
+
 class Tab {
   readonly tools: HTMLElement;
   readonly body = element('div', { className: 'code-body' });
@@ -54,6 +58,13 @@ class Tab {
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of this.#load()) this.#add(name, source);
     this.#showFirst();
+  }
+
+  /** Replaces all programs with the initial ones. */
+  reset(): void {
+    for (const program of this.#programs.keys()) this.#remove(program);
+    this.#showFirst();
+    this.#save();
   }
 
   #menu(): HTMLElement {
@@ -88,12 +99,16 @@ class Tab {
     const program = this.#shown;
     const isEdited = !Object.values(SAMPLE_SOURCES).includes(program.editor.source);
     if (isEdited && !confirm(`Delete ${program.name} with your changes?`)) return;
+    this.#remove(program);
+    this.#save();
+    this.#showFirst();
+  }
+
+  #remove(program: Program): void {
     program.stop();
     program.editor.destroy();
     this.#programs.get(program)?.remove();
     this.#programs.delete(program);
-    this.#save();
-    this.#showFirst();
   }
 
   #showFirst(): void {

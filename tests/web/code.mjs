@@ -402,17 +402,39 @@ export const code = {
     await tab(page).locator('.outputs > p').getByText("value: 'hi there'").waitFor();
     await page.screenshot({ path: join(context.shots, 'code-lesson.png') });
     await pressInLesson(page, 'Start over');
-    await waitForOutput(page, 'Stopped: the cluster was closed');
+    await waitForOutput(page, 'Press Run');
+    await press(page, withoutRecord[0]);
+    assert.match(await editor(page).innerText(), /my-app3/, 'the programs are the original ones again');
   },
 
-  'the lesson two-clients-one-key is solved with its last hint': async (context) => {
+  'a lesson says that a reload has stopped its programs': async (context) => {
+    const page = context.watch(await open(context.browser, `${context.url}#/learn/first-program`));
+    const runAll = async (...names) => {
+      for (const name of names) {
+        await press(page, name);
+        await press(page, 'Run');
+      }
+    };
+    await broker(page, 1).waitFor();
+    await runAll('consumer.ts', 'consumer-2.ts');
+    await pressInLesson(page, 'Next');
+    await predict(page);
+    await page.reload();
+    await lesson(page).getByText('Both consumers must be running').waitFor();
+    await runAll('producer.ts');
+    await waitForOutput(page, 'Finished');
+    await runAll('consumer.ts', 'consumer-2.ts');
+    await pressInLesson(page, 'Next');
+  },
+
+  'the lesson two-clients-one-key is solved with its hint': async (context) => {
     const page = await openCode(context, '#/learn/two-clients-one-key');
     await predict(page);
     await press(page, 'Run');
     await waitForOutput(page, 'user1 goes to partition 0');
     await pressInLesson(page, 'Next');
     await lesson(page).getByText('last went to partition 0, and must go to 1').waitFor();
-    for (let hint = 0; hint < 2; hint += 1) await pressInLesson(page, 'Hint');
+    await pressInLesson(page, 'Hint');
     await runWithEdit(page, 'kafka.producer()', await lesson(page).getByText(/^kafka\.producer\(\{/).innerText());
     await pressInLesson(page, 'Next');
   },

@@ -106,6 +106,8 @@ pub struct LogView {
     /// The newest batches, oldest first.
     pub batches: Vec<BatchHeader>,
     pub producers: Vec<ProducerView>,
+    /// The offsets of the producer snapshots.
+    pub snapshots: Vec<i64>,
     /// Aborted transactions with records in these batches.
     pub aborted: Vec<AbortedTransaction>,
     /// `None` for a log that is not compacted.
@@ -263,6 +265,7 @@ fn log(broker: &Broker, partition: &Partition) -> LogView {
         size_bytes: log.size_bytes(),
         cached_bytes: log.cached_bytes(),
         segments: log.segments().collect(),
+        snapshots: log.snapshot_offsets().collect(),
         batches,
         aborted,
         cleaning: broker.cleaning_view(partition),

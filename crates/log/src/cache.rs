@@ -153,6 +153,11 @@ impl Cache {
         self.chunks.get(self.first_ending_after(position)).map(|chunk| chunk.position)
     }
 
+    /// Where the appended bytes at the end begin. Unlike loaded bytes, they begin with a batch.
+    pub fn appended_start(&self) -> Option<u64> {
+        self.chunks.iter().rev().take_while(|chunk| !chunk.is_loaded).last().map(|chunk| chunk.position)
+    }
+
     pub fn truncate(&mut self, len: u64) {
         let keep = self.chunks.partition_point(|chunk| chunk.position < len);
         self.chunks.truncate(keep);

@@ -191,6 +191,11 @@ impl Log {
         unstable.map_or(self.high_watermark, |offset| offset.clamp(self.start_offset, self.high_watermark))
     }
 
+    /// The offsets at which the state of the producers is saved.
+    pub fn snapshot_offsets(&self) -> impl Iterator<Item = i64> {
+        self.snapshots.iter().copied()
+    }
+
     pub fn producers(&self) -> &ProducerStates {
         &self.producers
     }

@@ -269,14 +269,18 @@ impl Log {
         let mut found = Vec::new();
         let mut from = from.max(self.start_offset);
         for segment in &self.segments[self.segment_at(from)..] {
-            let Ok(Some((mut position, _))) = segment.seek(&self.dir, from) else { continue };
+            let start = match segment.seek(&self.dir, from) {
+                Ok(found) => found.map(|(position, _)| position),
+                Err(_) => segment.cache.appended_start(),
+            };
+            let Some(mut position) = start else { continue };
             while position < segment.size && found.len() < max {
                 let Ok(batch) = segment.header(position) else { break };
                 if batch.base_offset >= to {
                     return found;
                 }
                 position += u64::from(batch.size);
-                found.push(batch);
+                found.extend((batch.last_offset >= from).then_some(batch));
             }
             from = segment.end_offset;
         }

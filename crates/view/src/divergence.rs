@@ -36,6 +36,7 @@ mod tests {
             segments: Vec::new(),
             batches: Vec::new(),
             producers: Vec::new(),
+            snapshots: Vec::new(),
             aborted: Vec::new(),
             cleaning: None,
             waiting_fetches: 0,

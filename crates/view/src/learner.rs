@@ -7,7 +7,7 @@ use shore_lesson::{Control, Drawer, Page, StepText, TaskText};
 use shore_sim::Action;
 
 use crate::sent::FateFilter;
-use crate::state::{App, Tab};
+use crate::state::{App, Selection, Tab};
 
 /// The learner's choices. They survive a reload, and do not rewind with the clock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +82,23 @@ impl App {
     pub fn callouts(&self) -> &[Option<String>] {
         let page = self.page().filter(|_| self.page_index() == Some(self.progress.report.step));
         page.map_or(&[], |page| &page.callouts)
+    }
+
+    /// The targets that the current task highlights. A button of a panel counts only in the panel of the target before it.
+    pub fn highlights(&self) -> Vec<String> {
+        let mut targets = self.current_task().map(|_| self.progress.report.highlights.clone()).unwrap_or_default();
+        let selected = match &self.selection {
+            Some(Selection::Node { id }) => format!("broker:{id}"),
+            Some(Selection::Topic { name }) => format!("topic:{name}"),
+            Some(Selection::Partition { topic, partition }) => format!("partition:{topic}-{partition}"),
+            Some(Selection::Producer { name } | Selection::Member { name, .. }) => format!("client:{name}"),
+            Some(Selection::Group { id }) => format!("group:{id}"),
+            _ => String::new(),
+        };
+        if targets.first() != Some(&selected) {
+            targets.truncate(1);
+        }
+        targets
     }
 
     /// The actions of the lesson's solution, from the current task on. Dialogs take their initial values from them.

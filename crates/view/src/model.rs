@@ -281,7 +281,7 @@ impl Producer {
 
     /// Whether more records wait for their result than a healthy producer has in flight.
     pub fn is_stalled(&self) -> bool {
-        self.counts.pending >= i64::from(self.rate_milli / 1_000).max(10)
+        self.counts.pending >= i64::from(self.rate_milli / 1_000).max(5)
     }
 
     /// With `acks=0`, nothing is ever acknowledged.

@@ -509,7 +509,8 @@ impl App {
                     self.dialog = None;
                     self.command = None;
                 }
-                if !text.is_empty() {
+                // In a lesson, the tasks report each success.
+                if !text.is_empty() && self.lesson.is_none() {
                     self.notify(text, false);
                 }
             }

@@ -31,7 +31,10 @@ pub fn run(bytes: &[u8]) {
         flush(&mut log, &mut store);
     }
     let (reopened, report) = open(&mut store, log.start_offset());
-    assert_eq!((reopened.start_offset(), reopened.end_offset()), (log.start_offset(), log.end_offset()));
+    // A log that lacks its first segments reports that once. Later, it may start at the first one that it has.
+    let first_segment = log.segments().next().map_or(0, |segment| segment.base_offset);
+    assert!([log.start_offset(), first_segment.max(log.start_offset())].contains(&reopened.start_offset()));
+    assert_eq!(reopened.end_offset(), log.end_offset());
     assert_eq!((report.truncated_bytes, report.truncated_segments), (0, 0));
 }
 

@@ -10,7 +10,7 @@ use shore_sim::{
 use shore_view::demo;
 use yew::prelude::*;
 
-use super::frame::{Form, Frame, Input, OnSubmit, more_settings};
+use super::frame::{Form, Frame, Input, OnSubmit, folded_settings, more_settings};
 use super::records::TopicField;
 use super::use_preset;
 
@@ -243,7 +243,8 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>
             </label>
             <TopicField topics={props.topics.clone()} selected={defaults.topics.first().map(|topic| Rc::from(&**topic))} />
-            { more_settings(html! {
+            // A lesson's setting must not be hidden.
+            { folded_settings(defaults.isolation == Isolation::ReadCommitted, html! {
                 <>
                     { consumer_fields(&defaults) }
                     <label class="field"><span>{ "Instance id" }</span>
@@ -295,6 +296,7 @@ fn consumer_fields(spec: &ConsumerSpec) -> Html {
                 </label>
                 { select_field("on-error", "After an error", &error_policies, policy) }
             </div>
+            <p class="small muted">{ "The dead letter topic of a topic such as orders is orders-dead. A new group starts at the oldest record (auto.offset.reset=earliest)." }</p>
             { select_field("assignors", "Assignors", &ASSIGNORS.map(|name| (name, name)), &assignors) }
             <p class="small muted">{ "All members of a group need one assignor in common." }</p>
         </>
@@ -309,7 +311,7 @@ fn pace(records_per_second: u64) -> String {
 const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
     ("retry", OnError::Retry, "try again"),
     ("skip", OnError::Skip, "skip the record"),
-    ("dead-letter", OnError::DeadLetter, "send it to TOPIC-dead"),
+    ("dead-letter", OnError::DeadLetter, "copy it to the dead letter topic"),
 ];
 
 /// Reads the settings from the form, and takes the remaining ones from `old`.

@@ -173,7 +173,11 @@ pub fn Input(props: &InputProps) -> Html {
 
 /// Folds the fields that most visitors do not need.
 pub fn more_settings(fields: Html) -> Html {
-    html! { <details class="more-settings"><summary>{ "More settings" }</summary><div>{ fields }</div></details> }
+    folded_settings(false, fields)
+}
+
+pub fn folded_settings(open: bool, fields: Html) -> Html {
+    html! { <details class="more-settings" {open}><summary>{ "More settings" }</summary><div>{ fields }</div></details> }
 }
 
 #[derive(PartialEq, Properties)]

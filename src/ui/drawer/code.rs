@@ -13,6 +13,10 @@ extern "C" {
     #[wasm_bindgen(js_namespace = codeTab)]
     fn show(container: Option<Element>, lesson: &str, programs: Array);
 
+    /// Gives a lesson its original programs again.
+    #[wasm_bindgen(js_namespace = codeTab, js_name = reset)]
+    pub fn reset_programs(lesson: &str);
+
     /// Sets the worker whose cluster the programs connect to. Programs connected to the previous worker stop.
     #[wasm_bindgen(js_namespace = codeTab, js_name = setCluster)]
     pub fn set_cluster(worker: Option<&Worker>);

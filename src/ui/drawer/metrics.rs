@@ -16,6 +16,8 @@ use crate::ui::context::{use_query, use_ui};
 const STYLES: usize = 4;
 const TICKS: u64 = 4;
 
+const LESSON_LEAD_MICROS: u64 = 30_000_000;
+
 #[derive(PartialEq, Properties)]
 pub struct MetricsProps {
     pub charts: Option<Rc<Charts>>,
@@ -33,7 +35,9 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
     use_query(Query::Metrics { topic: props.topic.clone() }, props.refresh);
     let (overlay, hovered) = (use_node_ref(), use_state_eq(|| None::<u64>));
     let history = &props.history;
-    let (begin, end) = (history.begin_micros, history.end_micros);
+    // A lesson cannot be rewound into its start script, but the charts show what has happened there.
+    let lead = if guide.is_lesson { LESSON_LEAD_MICROS } else { 0 };
+    let (begin, end) = (history.begin_micros.saturating_sub(lead), history.end_micros);
     let length = history.bar_end(end) - begin;
     let percent = move |micros: u64| (micros as f64 - begin as f64) * 100.0 / length as f64;
     let time_at = {
@@ -52,9 +56,10 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
         let hovered = hovered.setter();
         Callback::from(move |_| hovered.set(None))
     };
+    let earliest = history.begin_micros;
     let onclick = Callback::from(move |event: MouseEvent| {
         if let Some(micros) = time_at(&event) {
-            ui.command(Command::GoTo { micros });
+            ui.command(Command::GoTo { micros: micros.max(earliest) });
         }
     });
     let charts = props.charts.clone().unwrap_or_default();

@@ -18,6 +18,7 @@ use super::markdown::{Markdown, inline};
 use super::saved;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
+use crate::ui::drawer::code;
 use crate::ui::icons::icon;
 use crate::ui::site::Route;
 
@@ -35,8 +36,7 @@ pub struct ColumnProps {
 pub fn LessonColumn(props: &ColumnProps) -> Html {
     let (ui, app) = (use_ui(), &props.app);
     let task = app.current_task();
-    let highlights = task.map(|_| app.progress.report.highlights.clone()).unwrap_or_default();
-    use_callouts(app.callouts().to_vec(), highlights);
+    use_callouts(app.callouts().to_vec(), app.highlights());
     use_effect_with((props.name.clone(), app.notes.clone()), |(name, notes)| saved::set_notes(name, notes));
     // A task that only waits has no action that would resume the clock.
     let must_resume = app.progress.is_pausing
@@ -75,6 +75,8 @@ fn Column(props: &Props) -> Html {
     let (ui, course) = (use_ui(), use_course(true).and_then(Result::ok));
     let (lesson, index, report) = (&props.lesson, props.index, &props.progress.report);
     let (step, heading) = (lesson.steps.get(index), use_node_ref());
+    let furthest = use_mut_ref(|| index);
+    furthest.replace_with(|furthest| index.max(*furthest).min(report.step));
     // On a phone, the column is a sheet that can be folded to its current task.
     let is_folded = use_state_eq(|| false);
     use_effect_with(index, {
@@ -119,6 +121,9 @@ fn Column(props: &Props) -> Html {
             </header>
             <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
+                if index < *furthest.borrow() {
+                    <p class="hint muted">{ "The cluster has moved on since this step. Its figures are from back then." }</p>
+                }
                 if step.is_none() {
                     <h3>{ "What happened" }</h3>
                 }
@@ -248,6 +253,7 @@ fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
     Callback::from(move |_| {
         let Start::Lesson { file, .. } = &start else { return };
         saved::set_run(&name, None);
+        code::reset_programs(&name);
         ui.send(Msg::SetNotes(Notes::default()));
         ui.link.restart(Start::Lesson { file: file.clone(), saved: None });
     })
@@ -285,17 +291,16 @@ fn in_production(lesson: &LessonText) -> Html {
 fn config_row(config: &ConfigNote) -> Html {
     let ConfigNote { owner, name, default } = config;
     let url = format!("https://kafka.apache.org/43/configuration/{owner}-configs/#{owner}configs_{name}");
-    let default = match default.parse::<u64>() {
-        Ok(millis @ 1_000..) if name.ends_with(".ms") => shore_view::topics::format_period(millis),
-        Ok(millis) if name.ends_with(".ms") => format!("{millis} ms"),
-        Ok(bytes) if name.ends_with(".bytes") || name.ends_with(".size") => text::size(bytes),
-        _ if default.is_empty() => "none".to_owned(),
-        _ => default.replace(',', ", "),
+    let readable = match default.parse::<u64>() {
+        Ok(millis @ 1_000..) if name.ends_with(".ms") => Some(shore_view::topics::format_period(millis)),
+        Ok(bytes @ 100_000..) if name.ends_with(".bytes") => Some(format!("about {}", text::size(bytes))),
+        _ => None,
     };
+    let default = if default.is_empty() { "none".to_owned() } else { default.replace(',', ", ") };
     html! {
         <tr>
             <td><a href={url} target="_blank" rel="noopener"><code>{ name }</code></a>{ " " }<small>{ owner }</small></td>
-            <td>{ default }</td>
+            <td>{ default }{ " " }<small>{ readable }</small></td>
         </tr>
     }
 }

@@ -26,11 +26,11 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     }
     html! {
         <Sheet title={group.id.to_string()} subtitle="Consumer group">
+            { committed_offsets(app, group) }
+            { members(group) }
             { state_diagram::state_diagram(&shore_view::state_diagram::GROUP, &group.state, &events) }
             { facts(&rows) }
-            { members(group) }
             { rebalance::comparison(&app.screen, group) }
-            { committed_offsets(app, group) }
             { events::list(&events) }
         </Sheet>
     }

@@ -37,6 +37,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
         let act = |action: NodeAction| ui.on_command(Action::Node(NodeId(node.id), action));
         let state = match node.state {
             NodeState::Running if node.is_active => "leads",
+            NodeState::Running if active.is_none() => "waits",
             NodeState::Running => "follows",
             NodeState::Starting => "starting",
             NodeState::Stopping => "stopping",

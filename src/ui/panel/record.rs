@@ -15,15 +15,18 @@ use crate::ui::context::{use_query, use_ui};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let (details, format) = (app.details.as_deref(), app.format);
+    let history = |is_hidden: bool| {
+        (!is_hidden).then(|| history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }))
+    };
     html! {
         <Sheet title={format!("Record at offset {}", text::format_number(offset))} subtitle={text::partition(topic, partition)}>
             { match details {
                 Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
                     <>
+                        // Beside a lesson, the panel is low, and the stage already shows the key and the value.
+                        { history(record.is_marker() || app.lesson.is_none()) }
                         <RecordView topic={topic.clone()} record={record.clone()} {format} />
-                        if !record.is_marker() {
-                            { history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }) }
-                        }
+                        { history(record.is_marker() || app.lesson.is_some()) }
                     </>
                 },
                 other => html! {

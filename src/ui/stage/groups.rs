@@ -112,12 +112,17 @@ fn MemberCard(props: &MemberProps) -> Html {
             if let Some(processing) = &member.processing {
                 <p class="small muted"><code>{ processing.from.clone() }</code>{ " \u{2192} " }<code>{ processing.to.clone() }</code></p>
                 <p class="figures">
-                    <span><b>{ text::format_number(processing.transactions.committed as i64) }</b>{ " committed" }</span>
-                    <span><b>{ text::format_number(processing.transactions.aborted as i64) }</b>{ " aborted" }</span>
+                    <span>{ text::count(processing.transactions.committed as i64, "transaction") }{ " committed" }</span>
+                    if processing.transactions.aborted > 0 {
+                        <span><b>{ text::format_number(processing.transactions.aborted as i64) }</b>{ " aborted" }</span>
+                    }
                     if processing.is_open {
-                        <span class="open-transaction">{ format!("{} open", text::format_number(processing.transactions.records as i64)) }</span>
+                        <span class="open-transaction">{ format!("{} in an open one", text::count(processing.transactions.records as i64, "record")) }</span>
                     }
                 </p>
+            }
+            if member.settings.contains("isolation=read_committed") {
+                <p class="small muted target"><code>{ "read_committed" }</code></p>
             }
             if let Some(error) = &member.last_error {
                 <p class="small error">{ error.clone() }</p>

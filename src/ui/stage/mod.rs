@@ -64,7 +64,8 @@ pub fn Stage(props: &StageProps) -> Html {
         && producers.is_empty()
         && (screen.transactions.is_empty() || ui.guide.is_limited)
         && form_topics.is_empty();
-    let has_no_consumers = props.running && screen.groups.is_empty();
+    let expects_consumers = ui.guide.is_limited && ui.guide.shows(Control::AddConsumer);
+    let has_no_consumers = props.running && screen.groups.is_empty() && !expects_consumers;
     let class = classes!(
         "stage",
         has_rows.then_some("with-rows"),

@@ -197,7 +197,12 @@ fn label(offset: i64, content: &RecordText, is_marker: bool, note: &str) -> Stri
 fn positions(consumers: &[ConsumerPosition], tape: &RecordTape) -> Html {
     let on_tape = consumers.iter().filter_map(|consumer| Some((consumer, tape.index_of(consumer.offset)?)));
     let position = |(number, (consumer, index)): (usize, (&ConsumerPosition, usize))| {
-        let label = format!("{} reads offset {} next", consumer.name, text::format_number(consumer.offset));
+        let names: Vec<&str> = consumers.iter().filter(|it| it.offset == consumer.offset).map(|it| &*it.name).collect();
+        let offset = text::format_number(consumer.offset);
+        let label = match names[..] {
+            [first, second] => format!("{first} and {second} read offset {offset} next"),
+            _ => format!("{} reads offset {offset} next", consumer.name),
+        };
         html! {
             <p class={classes!((index < 3).then_some("leading"))} style={format!("--at:{index}")} title={label.clone()}>
                 <i class={classes!("mark", member_color(consumer.index))}></i>

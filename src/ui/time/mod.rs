@@ -57,6 +57,11 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     };
     let is_basic = !ui.guide.shows(Control::Time);
     let actual_speed = use_actual_speed(props.clock);
+    // Once the visitor has chosen an option, a `<select>` ignores the attribute `selected`.
+    let speed_menu = use_node_ref();
+    use_effect_with((percent, speed_menu.clone()), |(percent, menu)| {
+        menu.cast::<HtmlSelectElement>().inspect(|menu| menu.set_value(&percent.to_string()));
+    });
     let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
     let show_branch = on_select(Command::ShowBranch);
     let (label, path, action) = if paused {
@@ -99,7 +104,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                         }) }
                     </select>
                 }
-                <select aria-label="Speed" onchange={set_speed} title="Speed of the cluster">
+                <select aria-label="Speed" ref={speed_menu} onchange={set_speed} title="Speed of the cluster">
                     { for SPEEDS.iter().map(|&(value, label)| html! {
                         <option value={value.to_string()} selected={value == percent}>{ label }</option>
                     }) }

@@ -118,6 +118,12 @@ impl Leadership {
         self.awaits_metadata = true;
     }
 
+    /// A failed write has removed the records from `log_end` on. They can be from before this epoch, and no follower
+    /// could then reach its start.
+    pub fn roll_back(&mut self, log_end: i64) {
+        self.epoch_start = self.epoch_start.min(log_end);
+    }
+
     pub fn partition_epoch(&self) -> i32 {
         self.partition_epoch
     }
@@ -302,6 +308,10 @@ mod tests {
                 let conditions = IsrContext { now, max_lag, image: &self.image };
                 match step.split(['=', '@']).next().expect("a step") {
                     "end" => self.end = number(),
+                    "rollback" => {
+                        self.end = number();
+                        self.leadership.roll_back(self.end);
+                    }
                     "wait" => self.now += number() as u64,
                     "shrink" => {
                         self.leadership.maybe_shrink_isr(self.end, &conditions);
@@ -356,6 +366,13 @@ mod tests {
         ] {
             assert_eq!(fixture.run(steps), expected, "after {steps}");
         }
+    }
+
+    #[test]
+    fn a_follower_rejoins_after_a_new_leader_has_failed_to_store_its_last_fetch() {
+        let mut fixture = Fixture::start(&[1]);
+        assert_eq!(fixture.run("2@8"), "5 isr=1");
+        assert_eq!(fixture.run("rollback=8 2@8"), "5 isr=1,2?");
     }
 
     #[test]

@@ -286,6 +286,9 @@ impl Partition {
     /// Truncates the log to its durable end, because a store call failed. Returns the waiters for the removed records.
     pub fn roll_back(&mut self) -> Vec<Waiter> {
         self.log.store_failed();
+        if let Some(leadership) = &mut self.leadership {
+            leadership.roll_back(self.log.end_offset());
+        }
         self.appended_bytes = self.durable_bytes;
         self.take_waiters()
     }

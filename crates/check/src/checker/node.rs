@@ -106,9 +106,9 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
         }
     };
     let is_valid = if is_exact { log.last_stable_offset == expected } else { log.last_stable_offset <= expected };
-    // A producer snapshot, which a new segment gets, does not say that a marker was not committed yet. A log that was
-    // opened from it treats the transaction as stable, as in Apache Kafka. Its outcome cannot change any more.
-    let mut snapshots = log.segments.iter().map(|segment| segment.base_offset).filter(|at| *at > log.high_watermark);
+    // A producer snapshot does not say that a marker was not committed yet. A log that was opened from it treats the
+    // transaction as stable, as in Apache Kafka. Its outcome cannot change any more.
+    let mut snapshots = log.snapshots.iter().copied().filter(|at| *at > log.high_watermark);
     let is_valid = is_valid || snapshots.any(|at| stable_offset_of_batches(log, at) == Some(log.last_stable_offset));
     (!is_valid).then(|| {
         let details = format!(

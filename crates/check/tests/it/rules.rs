@@ -320,6 +320,7 @@ fn leader(leader_epoch: i32, epochs: &[(i32, i64)], batch: (i64, i32)) -> NodeVi
         segments: Vec::new(),
         batches: vec![batch],
         producers: Vec::new(),
+        snapshots: Vec::new(),
         aborted: Vec::new(),
         cleaning: None,
         waiting_fetches: 0,

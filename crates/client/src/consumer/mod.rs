@@ -248,6 +248,9 @@ impl Consumer {
         self.needs_pump = true;
         // Commit the processed records before handing out new ones.
         self.pump();
+        if self.is_committing_to_join() {
+            return None;
+        }
         let taken = self.take_records(self.config.max_poll_records as usize);
         if taken.is_empty() {
             return None;
@@ -257,7 +260,12 @@ impl Consumer {
     }
 
     pub fn has_records(&self) -> bool {
-        self.partitions.values().any(PartitionState::has_records)
+        !self.is_committing_to_join() && self.partitions.values().any(PartitionState::has_records)
+    }
+
+    /// Records that are handed out now would need another commit. On a slow network, the member would never join.
+    fn is_committing_to_join(&self) -> bool {
+        self.commits.in_flight && matches!(self.membership, Membership::Unjoined { .. })
     }
 
     /// Whether the owner is processing records.

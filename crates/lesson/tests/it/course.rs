@@ -88,6 +88,9 @@ fn configs_exist_and_have_the_stated_defaults() {
             if actual != Some(&note.default) {
                 return Err(format!("the default of {} is {actual:?}", note.name));
             }
+            if !prose(entry).contains(&note.name) {
+                return Err(format!("the text does not explain {}", note.name));
+            }
         }
         check_config_names(&prose(entry))
     });

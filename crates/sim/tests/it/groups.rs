@@ -1,0 +1,30 @@
+//! Consumer groups of simulated clients.
+
+use std::time::Duration;
+
+use shore_base::NodeId;
+use shore_broker::{CONTROLLERS, Durability};
+use shore_sim::testing::cluster_config;
+use shore_sim::{Disk, DiskModel, World};
+
+#[test]
+fn a_member_on_a_slow_network_joins_again_while_records_keep_arriving() {
+    let mut world = World::new(7);
+    for config in cluster_config(7, Durability::Written, 1, &CONTROLLERS[..1]) {
+        world.boot(config, Disk::Model(DiskModel::default()));
+    }
+    for action in [
+        "create-topic name=t partitions=2 replication=1",
+        "add-producer name=p topic=t rate=20",
+        "add-consumer name=slow group=g topics=t assignors=range auto-commit=1s",
+        "set-latency of=slow latency=500ms",
+        "add-consumer name=new group=g topics=t assignors=range auto-commit=1s",
+    ] {
+        world.advance(world.now() + Duration::from_secs(10));
+        world.act(action.parse().unwrap()).unwrap();
+    }
+    world.advance(world.now() + Duration::from_secs(20));
+    let groups = world.node(NodeId(1)).unwrap().view().groups;
+    let states: Vec<_> = groups.iter().map(|group| (format!("{:?}", group.state), group.members.len())).collect();
+    assert_eq!(states, [("Stable".to_owned(), 2)]);
+}
