@@ -51,7 +51,7 @@ export class Program {
     if (line) row.append(' ', element('button', { onclick: () => this.editor.goTo(line) }, `line ${line}`));
     this.#entries.append(row);
     if (this.#entries.childElementCount > MAX_ENTRIES) this.#entries.firstElementChild?.remove();
-    if (!isEnd(entry) || kind === 'failed') this.lastEntry.textContent = text;
+    if (kind === 'failed' || !(isEnd(entry) || kind === 'note')) this.lastEntry.textContent = text;
     if (!isEnd(entry)) return;
     if (line) this.editor.markError(line);
     this.#run = undefined;

@@ -79,7 +79,7 @@ export const course = {
     assert.deepEqual(wasm, []);
     for (const frame of [embeddedLesson, embeddedRun]) await frame.getByRole('button').click();
     await tape(embeddedRun, 'orders-0').getByRole('button', { name: /tea/ }).waitFor();
-    await lesson(embeddedLesson).getByText('0 of 1 done').waitFor();
+    await lesson(embeddedLesson).getByText('Step 1 of 2').waitFor();
     await embeddedLesson.getByRole('textbox', { name: 'Value' }).fill('tea');
     await page.keyboard.press('Enter');
     await lesson(embeddedLesson).getByRole('button', { name: 'Next' }).click();

@@ -295,7 +295,7 @@ export const features = {
     // It is a group member and a transactional producer.
     await assigned(page, 'invoicing').nth(2).waitFor();
     await group(page, 'invoicing').getByText('invoices').waitFor();
-    await group(page, 'invoicing').getByText(/\d open/).waitFor();
+    await group(page, 'invoicing').getByText(/in an open one/).waitFor();
     await waitForAllTransactionStates(page, 'invoices-0');
     const member = group(page, 'invoicing').getByRole('button', { name: /^Consumer / });
     await member.click();

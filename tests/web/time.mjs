@@ -53,7 +53,7 @@ export const time = {
     await waitForDialogError(page, 'there is no topic "odrers-0"; the cluster has orders');
     await fill(page, { Condition: 'end(orders-0) >= 300' }, 'Run');
     await waitForDialogClose(page);
-    await page.getByRole('status').getByText('Paused').waitFor({ timeout: 60_000 });
+    await page.getByText('Paused, because end(orders-0) >= 300').waitFor({ timeout: 60_000 });
     const [end] = await highWatermarks(page);
     assert.ok(end >= 300 && end < 310, `orders-0 ends at ${end}`);
   },

@@ -64,8 +64,10 @@ impl Cluster {
     pub fn add_program(&self, port: MessagePort) {
         let mut inner = self.0.borrow_mut();
         inner.resume_lesson();
+        // A replayed run has the programs of an earlier page.
+        let replayed = inner.timeline.world().programs().map(|id| id.0).max().unwrap_or(0);
         let programs = &mut inner.programs;
-        programs.last_id += 1;
+        programs.last_id = programs.last_id.max(replayed) + 1;
         let (id, cluster) = (ProgramId(programs.last_id), self.clone());
         let on_message =
             Closure::<dyn Fn(MessageEvent)>::new(move |event: MessageEvent| cluster.receive(id, event.data()));
