@@ -5,7 +5,7 @@ const producer = kafka.producer()
 await producer.connect()
 
 for (const key of ['user1', 'user2']) {
-  const messages = [{ key, value: 'paid' }]
+  const messages = [{ key, value: 'new-shop' }]
   const [sent] = await producer.send({ topic: 'payment-done', messages })
   console.log(`${key} goes to partition ${sent.partition}`)
 }

@@ -5,7 +5,8 @@ const kafka = new Kafka({ url: 'https://shore', username: 'me', password: '' })
 const consumer = kafka.consumer()
 
 // Run the Upstash writer first. It creates the topic and sends five lines.
-for (let read = 0; read < 5; ) {
+const counts: number[] = []
+for (let read = 0; read < 5 && counts.length < 10; read += counts.at(-1)!) {
   const records = await consumer.consume({
     consumerGroupId: 'group_1',
     instanceId: 'instance_1',
@@ -13,8 +14,9 @@ for (let read = 0; read < 5; ) {
     autoOffsetReset: 'earliest',
   })
   console.log(records.map((record) => record.value))
-  read += records.length
+  counts.push(records.length)
 }
+console.log(`Records from each call: ${counts.join(', ')}`)
 
 // Corrected: a well-known tutorial explains the first [] with eventual
 // consistency. The records are there. The consumer is joining its group.

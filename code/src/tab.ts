@@ -27,7 +27,7 @@ const tabs = new Map<string, Tab>();
 
 /** Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. */
 export function show(container: Element, lesson: string, programs: InitialProgram[]): void {
-  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), programs.length > 0 ? programs : FIRST_PROGRAMS);
+  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), programs.length > 0 ? programs : FIRST_PROGRAMS, programs.length > 0);
   tabs.set(lesson, tab);
   container.replaceChildren(tab.tools, tab.body);
 }
@@ -50,11 +50,13 @@ class Tab {
   readonly #run = element('button', { className: 'button slim primary', onclick: () => this.#shown.run() }, icon('M7 4l13 8-13 8z'), 'Run');
   readonly #stop = element('button', { className: 'button slim', onclick: () => this.#shown.stop() }, icon('M6 6h12v12H6z'), 'Stop');
 
-  constructor(storageKey: string, initial: InitialProgram[]) {
+  constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean) {
     this.#storageKey = storageKey;
     this.#initial = initial;
     const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
-    const actions = element('div', { className: 'program-actions' }, this.#menu(), remove, this.#stop, this.#run);
+    const onclick = () => confirm('Replace your changes with the original programs?') && this.reset();
+    const files = isLesson ? [element('button', { className: 'button slim plain', onclick }, 'Restore')] : [this.#menu(), remove];
+    const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of this.#load()) this.#add(name, source);
     this.#showFirst();

@@ -80,7 +80,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
             <div class="name-and-numbers">
                 <label class="field"><span>{ "Name" }</span>
                     <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments" value={(*name).clone()} oninput={set_name}
-                        maxlength="249" pattern=r"\s*[A-Za-z0-9._\-]+\s*" title="Letters, digits, dots, underscores and hyphens" />
+                        pattern=r"\s*[A-Za-z0-9._\-]{1,249}\s*" title="Up to 249 letters, digits, dots, underscores and hyphens" />
                 </label>
                 <label class="field"><span>{ "Partitions" }</span>
                     <Input kind="number" name="partitions" value={partitions.to_string()} />

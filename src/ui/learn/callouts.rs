@@ -60,7 +60,7 @@ pub fn reveal_callout(number: u8) {
     query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")).iter().for_each(reveal);
 }
 
-fn reveal(element: &HtmlElement) {
+pub fn reveal(element: &HtmlElement) {
     let options = ScrollIntoViewOptions::new();
     options.set_block(ScrollLogicalPosition::Nearest);
     element.scroll_into_view_with_scroll_into_view_options(&options);

@@ -12,7 +12,7 @@ use shore_view::text;
 use yew::prelude::*;
 use yew_router::components::Link;
 
-use super::callouts::use_callouts;
+use super::callouts::{reveal, use_callouts};
 use super::course::use_course;
 use super::markdown::{Markdown, inline};
 use super::saved;
@@ -92,6 +92,10 @@ fn Column(props: &Props) -> Html {
                 saved::add_finished(&[&name]);
             }
         }
+    });
+    // The tasks appear after the prediction, and must not cover it.
+    use_effect_with(props.awaits_prediction, |_| {
+        browser::query_all(&document_element(), ".lesson .prediction:focus-within").iter().for_each(reveal);
     });
     let toggle = {
         let is_folded = is_folded.clone();
@@ -237,7 +241,7 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
                 <button class="button plain" title="Rewinds this step, and plays its solution" onclick={ui.on_command(Command::ShowSolution)}>{ "Show me" }</button>
                 <button class="button plain" title="Rewinds to the start of this step" onclick={ui.on_command(Command::ResetStep)}>{ "Reset" }</button>
             }
-            <button key="next" class={classes!("button", "next", is_done.then_some("primary"))} disabled={!is_done || props.awaits_prediction} onclick={turn_to(index + 1)}>{ "Next" }</button>
+            <button key="next" class={classes!("button", "next", (is_done && !props.awaits_prediction).then_some("primary"))} disabled={!is_done || props.awaits_prediction} onclick={turn_to(index + 1)}>{ "Next" }</button>
         </>
     }
 }

@@ -74,7 +74,9 @@ pub fn GroupCard(props: &GroupProps) -> Html {
 const CHEVRON: &str = "M9 6l6 6-6 6";
 
 fn total_lag(members: &[Rc<Member>]) -> Html {
-    let lag: i64 = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag).sum();
+    let lags = members.iter().flat_map(|member| &member.assignment).filter_map(|assigned| assigned.lag);
+    // During a rebalance, no member has a position.
+    let Some(lag) = lags.reduce(|sum, lag| sum + lag) else { return Html::default() };
     html! { <span class={classes!("total-lag", (lag > 0).then_some("behind"))}>{ format!("lag {}", text::format_number(lag)) }</span> }
 }
 

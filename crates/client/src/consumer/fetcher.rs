@@ -1,5 +1,6 @@
 //! Fetches records, with one request at a time to each broker, and keeps them until the owner takes them.
 
+use core::ops::Bound::{Excluded, Included, Unbounded};
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
@@ -210,16 +211,23 @@ impl Consumer {
     pub(super) fn take_records(&mut self, max: usize) -> Vec<Records> {
         let mut taken = Vec::new();
         let mut remaining = max;
-        for (tp, partition_state) in &mut self.partitions {
-            if remaining == 0 {
-                break;
+        // The partitions take turns. Otherwise the first ones would starve the others while the owner is slow.
+        let rounds = match self.last_drained.clone() {
+            Some(last) => [Some((Excluded(last.clone()), Unbounded)), Some((Unbounded, Included(last)))],
+            None => [Some((Unbounded, Unbounded)), None],
+        };
+        for range in rounds.into_iter().flatten() {
+            for (tp, partition_state) in self.partitions.range_mut(range).filter(|(_, state)| state.has_records()) {
+                if remaining == 0 {
+                    return taken;
+                }
+                let records = partition_state.take(remaining);
+                remaining -= records.len();
+                taken.push(Records { tp: tp.clone(), records });
+                if !partition_state.has_records() {
+                    self.last_drained = Some(tp.clone());
+                }
             }
-            if !partition_state.has_records() {
-                continue;
-            }
-            let records = partition_state.take(remaining);
-            remaining -= records.len();
-            taken.push(Records { tp: tp.clone(), records });
         }
         taken
     }

@@ -154,6 +154,8 @@ pub struct Consumer {
     sessions: Sessions,
     events: VecDeque<ConsumerEvent>,
     now: Instant,
+    /// The last partition whose fetched records were all handed out.
+    last_drained: Option<TopicPartition>,
     /// The owner is waiting for records.
     in_poll: bool,
     last_poll: Instant,
@@ -204,6 +206,7 @@ impl Consumer {
             sessions: Sessions::default(),
             events: VecDeque::new(),
             now: Instant::ZERO,
+            last_drained: None,
             in_poll: false,
             last_poll: Instant::ZERO,
             close_by: None,

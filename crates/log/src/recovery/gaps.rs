@@ -1,6 +1,8 @@
 //! Finds records that are missing from a log: between its segments, before the first one, and after the last one. Also
 //! finds wrong offsets and leader epochs.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use shore_wire::batch::BATCH_HEADER;
 
@@ -63,7 +65,7 @@ impl Recovery {
 
     /// Follows the headers in the loaded bytes. Returns the search if it needs more.
     pub(super) fn follow_tail(&mut self, mut tail: Tail, bytes: &Bytes) -> Option<Tail> {
-        let segment = &self.log.segments[tail.segment];
+        let segment = Arc::make_mut(&mut self.log.segments[tail.segment]);
         let start = tail.position;
         while tail.position < segment.size {
             let rest = bytes.get((tail.position - start) as usize..).unwrap_or_default();
@@ -81,6 +83,11 @@ impl Recovery {
             let Some(header) = header.filter(|header| tail.position + u64::from(header.size) <= segment.size) else {
                 break;
             };
+            // The time index has no checksum, and retention would delete the segment early if it were too old.
+            if header.max_timestamp > segment.max_timestamp {
+                segment.max_timestamp = header.max_timestamp;
+                segment.max_timestamp_offset = header.last_offset;
+            }
             tail.position += u64::from(header.size);
             tail.end_offset = header.last_offset.saturating_add(1).max(segment.base_offset);
         }
@@ -118,9 +125,10 @@ impl Recovery {
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
         let first_epoch = self.log.epochs.entries().first().filter(|_| self.is_start_checkpointed);
-        // A directory that was deleted under a running broker comes back with only the segments written since.
-        let was_deleted =
-            self.is_start_checkpointed && self.log.topic_id.is_none() && self.checkpointed_epochs.is_none();
+        // Without the epochs, nothing says that retention has deleted the earlier records. A directory that was deleted
+        // under a running broker also comes back like this, with only the segments written since.
+        let may_have_epochs = self.log.topic_id.is_none() || self.log.active().end_offset > first;
+        let was_deleted = self.is_start_checkpointed && may_have_epochs && self.checkpointed_epochs.is_none();
         let first_written = if was_deleted { 0 } else { first_epoch.map_or(first, |&(_, start)| start.min(first)) };
         let start = first_written.max(self.start_offset);
         if start < first {

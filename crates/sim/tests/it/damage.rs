@@ -55,6 +55,34 @@ fn a_damaged_replica_is_fetched_again() {
     }
 }
 
+#[test]
+fn retention_does_not_trust_a_time_index_that_is_older_than_its_batches() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    restart_with_damage(&mut cluster, &[1], |files, segments| {
+        let index = FileName::new(segments[0].as_str().replace(".log", ".timeindex"));
+        // This bit of the last timestamp stands for 35 years.
+        flip(files, &index, |bytes| bytes.len() - 10)
+    });
+    cluster.advance(60);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(15);
+    assert_eq!(cluster.consumed().len(), 300);
+}
+
+#[test]
+fn a_replica_without_its_first_segment_and_its_epochs_is_fetched_again() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    change_files(&mut cluster, |_, segments| delete(&segments[0]));
+    change_files(&mut cluster, |_, _| delete(&"n1/d0/t-0/leader-epoch-checkpoint".into()));
+    cluster.act("start-node node=1");
+    cluster.advance(30);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(15);
+    assert_eq!((cluster.consumed().len(), cluster.state(2, "t")), (300, "1:1,2,3".to_owned()));
+}
+
 /// No replica is known to be complete after this crash, and a missing end looks like a power loss.
 #[test]
 fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {

@@ -9,22 +9,46 @@ use shore_sim::{Disk, DiskModel, World};
 
 #[test]
 fn a_member_on_a_slow_network_joins_again_while_records_keep_arriving() {
-    let mut world = World::new(7);
-    for config in cluster_config(7, Durability::Written, 1, &CONTROLLERS[..1]) {
-        world.boot(config, Disk::Model(DiskModel::default()));
-    }
-    for action in [
-        "create-topic name=t partitions=2 replication=1",
-        "add-producer name=p topic=t rate=20",
-        "add-consumer name=slow group=g topics=t assignors=range auto-commit=1s",
-        "set-latency of=slow latency=500ms",
-        "add-consumer name=new group=g topics=t assignors=range auto-commit=1s",
-    ] {
-        world.advance(world.now() + Duration::from_secs(10));
-        world.act(action.parse().unwrap()).unwrap();
-    }
-    world.advance(world.now() + Duration::from_secs(20));
+    let world = run(
+        1,
+        &[
+            "create-topic name=t partitions=2 replication=1",
+            "add-producer name=p topic=t rate=20",
+            "add-consumer name=slow group=g topics=t assignors=range auto-commit=1s",
+            "set-latency of=slow latency=500ms",
+            "add-consumer name=new group=g topics=t assignors=range auto-commit=1s",
+        ],
+    );
     let groups = world.node(NodeId(1)).unwrap().view().groups;
     let states: Vec<_> = groups.iter().map(|group| (format!("{:?}", group.state), group.members.len())).collect();
     assert_eq!(states, [("Stable".to_owned(), 2)]);
+}
+
+#[test]
+fn a_slow_consumer_reads_all_its_partitions() {
+    let world = run(
+        6,
+        &[
+            "create-topic name=t partitions=6 replication=1",
+            "add-consumer name=slow group=g topics=t pace=10 auto-commit=1s",
+            "add-producer name=p topic=t rate=60 keys=1000",
+        ],
+    );
+    let groups = (1..=6).flat_map(|id| world.node(NodeId(id)).unwrap().view().groups);
+    let offsets: Vec<i64> = groups.flat_map(|group| group.offsets).map(|committed| committed.offset).collect();
+    assert!(offsets.len() == 6 && offsets.iter().all(|offset| *offset >= 10), "{offsets:?}");
+}
+
+/// Takes an action every ten seconds, and then runs for another minute.
+fn run(brokers: i32, actions: &[&str]) -> World {
+    let mut world = World::new(7);
+    for config in cluster_config(7, Durability::Written, brokers, &CONTROLLERS[..1]) {
+        world.boot(config, Disk::Model(DiskModel::default()));
+    }
+    for action in actions {
+        world.advance(world.now() + Duration::from_secs(10));
+        world.act(action.parse().unwrap()).unwrap();
+    }
+    world.advance(world.now() + Duration::from_secs(60));
+    world
 }
