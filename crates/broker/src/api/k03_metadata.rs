@@ -30,7 +30,9 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         return Ok(broker.create_and_wait(ctx, &body, missing));
     }
     let mut response = MetadataResponse::default();
-    for (id, registration) in broker.image.live_brokers() {
+    // librdkafka forgets the brokers that are not listed. After an empty list, it never connects again.
+    let own = broker.image.brokers.get(&broker.id()).filter(|_| broker.image.live_brokers().next().is_none());
+    for (id, registration) in broker.image.live_brokers().chain(own.map(|own| (broker.id(), own))) {
         let Some(end_point) = registration.end_points.first() else { continue };
         let mut node = MetadataResponseBroker::default();
         node.node_id = id;

@@ -302,3 +302,18 @@ fn records_are_deleted_once_all_live_replicas_have_deleted_them() {
         assert_eq!((partition.low_watermark, partition.error_code), expected, "before {before}");
     }
 }
+
+/// librdkafka forgets the brokers that a response does not list. Without any, it never connects again.
+#[test]
+fn metadata_lists_the_responding_broker_if_all_are_fenced() {
+    let mut server = Server::start();
+    let controller = server.connect_to(Role::Controller);
+    let mut request = BrokerHeartbeatRequest::default();
+    request.broker_id = 1;
+    request.broker_epoch = server.node.view().brokers[0].epoch;
+    request.want_fence = true;
+    assert!(server.call_on(controller, 1, &request).is_fenced);
+    assert!(server.node.view().brokers[0].is_fenced);
+    let listed: Vec<i32> = server.metadata(12, None).brokers.iter().map(|broker| broker.node_id).collect();
+    assert_eq!(listed, [1]);
+}
