@@ -33,9 +33,8 @@ pub fn leader(screen: &Screen) -> Option<i32> {
 pub fn Welcome(props: &WelcomeProps) -> Html {
     let (ui, navigator) = (use_ui(), use_navigator().expect("the site has a router"));
     let was_seen = use_state(|| browser::is_embedded() || browser::load(SEEN_KEY).is_some());
-    if *was_seen || props.is_hidden {
-        return Html::default();
-    }
+    // Without a leader, there is nothing to break yet.
+    let Some(leader) = props.leader.filter(|_| !*was_seen && !props.is_hidden) else { return Html::default() };
     let close_and = |then: Box<dyn Fn()>| {
         let was_seen = was_seen.setter();
         Callback::from(move |_: MouseEvent| {
@@ -46,9 +45,9 @@ pub fn Welcome(props: &WelcomeProps) -> Html {
     };
     let learn = close_and(Box::new(move || navigator.push(&Route::Lesson { name: FIRST_LESSON.to_owned() })));
     let kill = {
-        let (ui, leader) = (ui.clone(), props.leader);
+        let ui = ui.clone();
         close_and(Box::new(move || {
-            leader.into_iter().for_each(|id| ui.command(Action::Node(NodeId(id), NodeAction::Kill)));
+            ui.command(Action::Node(NodeId(leader), NodeAction::Kill));
             ui.send(Msg::ShowTab(Tab::Events));
         }))
     };

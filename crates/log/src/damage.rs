@@ -27,7 +27,8 @@ impl Log {
 
     /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
     pub fn trusted_end(&self) -> i64 {
-        self.damage.untrusted_from.map_or(self.durable_end, |from| from.min(self.durable_end))
+        let missing_end = self.damage.gaps.iter().filter(|gap| gap.end >= self.durable_end).map(|gap| gap.start);
+        missing_end.chain(self.damage.untrusted_from).fold(self.durable_end, i64::min)
     }
 
     /// Records that the offsets or the leader epochs from `offset` on may be wrong. Returns whether this is new.

@@ -235,7 +235,7 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
             { back }
             if props.awaits_prediction {
                 // The question may be below the visible part of the text.
-                <button class="button plain" onclick={Callback::from(|_| focus_prediction())}>{ "Make your prediction first" }</button>
+                <button class="button plain" onclick={Callback::from(|_| focus_prediction())}>{ "Predict first" }</button>
             } else if !is_done {
                 <button class="button plain" disabled={!has_hint} onclick={on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1)}>{ "Hint" }</button>
                 <button class="button plain" title="Rewinds this step, and plays its solution" onclick={ui.on_command(Command::ShowSolution)}>{ "Show me" }</button>

@@ -181,6 +181,7 @@ impl Broker {
         for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
             let Some(id) = id.filter(|_| result.error == ErrorCode::CorruptMessage) else { continue };
             self.report_damage(id, requested.fetch_offset);
+            self.record_blocked_fetch(id, parked.replica.0, requested.fetch_offset);
             // Consumers retry after this error, and another replica may lead by then.
             if self.replicas.get(id).is_some_and(|partition| partition.is_replicated) {
                 result.error = ErrorCode::KafkaStorageError;
@@ -529,7 +530,12 @@ fn read_partition(
         return refuse(ErrorCode::UnknownServerError);
     }
     let limit = limit.max(0) as u32;
-    match log.read(requested.fetch_offset, end, limit as usize, is_first) {
+    let mut from = requested.fetch_offset;
+    if is_follower && partition.leadership().is_some_and(|leadership| leadership.has_lost_batch(from)) {
+        let last = log.batches(from, from + 1, 1).first().map_or(from, |batch| batch.last_offset);
+        from = last.saturating_add(1).min(log.end_offset()).max(from);
+    }
+    match log.read(from, end, limit as usize, is_first) {
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);

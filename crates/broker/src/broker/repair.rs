@@ -50,6 +50,16 @@ impl Broker {
         }
     }
 
+    /// Once all followers need a damaged batch, no replica has it. They then get the records after it, because they
+    /// could otherwise never join the ISR.
+    pub(crate) fn record_blocked_fetch(&mut self, id: PartitionId, replica: i32, offset: i64) {
+        let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
+        if partition.leadership_mut().is_some_and(|leadership| leadership.record_blocked_fetch(replica, offset)) {
+            let directory = partition.log.directory().clone();
+            self.log_line(format!("{directory}: no replica has an intact batch at offset {offset}, so it is skipped"));
+        }
+    }
+
     /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
     pub(super) fn check_epochs(&mut self, id: PartitionId) {
         let Some(record) = self.image.partition(id.topic, id.partition) else { return };

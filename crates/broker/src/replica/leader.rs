@@ -26,6 +26,8 @@ pub(crate) struct Leadership {
     awaits_metadata: bool,
     /// All replicas but the leader.
     followers: BTreeMap<i32, Follower>,
+    /// The offsets of damaged batches that no follower has either.
+    lost_batches: Vec<i64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -40,6 +42,8 @@ struct Follower {
     fetched_at: Instant,
     leader_end: i64,
     caught_up_at: Option<Instant>,
+    /// The offset of the last fetch that has failed because the leader's batch is damaged.
+    blocked_at: Option<i64>,
 }
 
 /// The time, config and metadata that decide which followers are in sync.
@@ -70,6 +74,7 @@ impl Leadership {
             pending: None,
             awaits_metadata: false,
             followers: before.map(|before| before.followers).unwrap_or_default(),
+            lost_batches: Vec::new(),
         };
         leadership.set_followers(record, now);
         for (id, follower) in &mut leadership.followers {
@@ -118,8 +123,8 @@ impl Leadership {
         self.awaits_metadata = true;
     }
 
-    /// A failed write has removed the records from `log_end` on. They can be from before this epoch, and no follower
-    /// could then reach its start.
+    /// The records from `log_end` on are gone, for example after a failed write. They can be from before this epoch,
+    /// and no follower could then reach its start.
     pub fn roll_back(&mut self, log_end: i64) {
         self.epoch_start = self.epoch_start.min(log_end);
     }
@@ -173,10 +178,29 @@ impl Leadership {
             follower.caught_up_at = follower.caught_up_at.max(Some(follower.fetched_at));
         }
         follower.broker_epoch = broker_epoch;
+        follower.blocked_at = None;
         follower.end_offset = offset;
         follower.fetched_at = now;
         follower.leader_end = leader_end.max(follower.leader_end);
         true
+    }
+
+    /// Records that a follower needs the damaged batch at `offset`. Returns whether all do now, so that it is lost.
+    pub fn record_blocked_fetch(&mut self, replica: i32, offset: i64) -> bool {
+        let Some(follower) = self.followers.get_mut(&replica) else { return false };
+        follower.blocked_at = Some(offset);
+        let is_lost = self.followers.values().all(|follower| follower.blocked_at == Some(offset));
+        let is_new = is_lost && !self.has_lost_batch(offset);
+        self.lost_batches.extend(is_new.then_some(offset));
+        is_new
+    }
+
+    pub fn are_all_followers_at(&self, offset: i64) -> bool {
+        self.followers.values().all(|follower| follower.end_offset == offset)
+    }
+
+    pub fn has_lost_batch(&self, offset: i64) -> bool {
+        self.lost_batches.contains(&offset)
     }
 
     /// Records that a follower has fetched at `offset`, the end of the log, until `at` while the partition was idle.

@@ -108,6 +108,39 @@ fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {
     }
 }
 
+/// The followers need the damaged records to join the ISR, and the leader needs a follower in the ISR to repair them.
+#[test]
+fn followers_catch_up_with_a_log_whose_unreplicated_end_is_damaged() {
+    let cases: [(&str, usize, Damage); 2] = [
+        ("a changed record that only the leader has", 302, |files, segments| {
+            let first_new = |bytes: &[u8]| {
+                let old = batches(bytes).map(Result::unwrap).take_while(|batch| batch.base_offset() < 300);
+                old.map(|batch| batch.size()).sum::<usize>() + 70
+            };
+            flip(files, &segments[2], first_new)
+        }),
+        ("an empty segment with a high offset", 303, |_, _| StoreOp::Replace {
+            file: "n1/d0/t-0/00000000000000900000.log".into(),
+            bytes: Default::default(),
+        }),
+    ];
+    for (name, intact, damage) in cases {
+        let mut cluster = cluster_with_records(&[1, 2, 3]);
+        ["cut-link from=1 to=2", "cut-link from=1 to=3"].iter().for_each(|action| cluster.act(action));
+        cluster.act("add-producer name=late topic=t rate=5 limit=3 acks=1");
+        cluster.advance(2);
+        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+        change_files(&mut cluster, damage);
+        ["heal-link from=1 to=2", "heal-link from=1 to=3"].iter().for_each(|action| cluster.act(action));
+        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("start-node node={node}")));
+        cluster.advance(40);
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(15);
+        assert_eq!(cluster.state(2, "t"), "1:1,2,3", "{name}: {}", cluster.log.join("\n"));
+        assert_eq!(cluster.consumed().len(), intact, "{name}");
+    }
+}
+
 /// No checksum covers offsets and leader epochs, and the election compares them.
 #[test]
 fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
