@@ -32,7 +32,10 @@ async function build({ isDev }) {
 /** Writes the WebAssembly, the JavaScript that loads it and its types into src/wasm, where the TypeScript imports them. */
 function buildCore(isDev) {
   const [profile, folder] = isDev ? ['dev', 'debug'] : ['wasm', 'wasm'];
-  run('cargo', ['build', '--locked', '--package', 'shore-js', '--target', 'wasm32-unknown-unknown', '--profile', profile], root);
+  // A dev build shares its compiled crates with the page. A release does not wait for the page's libraries.
+  const features = isDev ? ['--features', 'page'] : [];
+  const selection = ['--package', 'shore-js', ...features, '--target', 'wasm32-unknown-unknown', '--profile', profile];
+  run('cargo', ['build', '--locked', ...selection], root);
   const built = join(target, 'wasm32-unknown-unknown', folder, 'shore_js.wasm');
   // Bundlers would try to resolve the default module path.
   const options = ['--target', 'web', '--remove-name-section', '--omit-default-module-path'];
