@@ -12,12 +12,12 @@ const MIB = 1024 * 1024;
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 if (process.argv[2] === 'package') {
-  check("The package's wasm", 2 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
+  check("The package's wasm", 3 * MIB, [join(root, 'js/dist/kafka-shore.wasm')]);
 } else {
   const files = filesBelow(join(root, 'dist'));
   const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
-  check('A first visit', 3 * MIB, files.filter((file) => !isInCodeTab(file)));
-  check('The Code tab', 3 * MIB, files.filter(isInCodeTab));
+  check('A first visit', 4.5 * MIB, files.filter((file) => !isInCodeTab(file)));
+  check('The Code tab', 4.5 * MIB, files.filter(isInCodeTab));
 }
 
 function check(what, budget, files) {

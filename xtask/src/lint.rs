@@ -3,7 +3,7 @@
 
 use crate::crates::{Package, duplicates, packages};
 use crate::runner::{Outcome, Run, target_directory};
-use crate::setup;
+use crate::{page, setup};
 
 /// The allowed licences.
 const LICENCES: &[&str] = &[
@@ -46,6 +46,7 @@ pub fn run(_: &[String]) -> Outcome {
 pub fn check_sources() -> Outcome {
     Run::line("cargo fmt --all --check").go().map_err(|why| format!("{why}; run `cargo fmt --all`"))?;
     dependencies()?;
+    page::check_single_compilation()?;
     clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.

@@ -1,9 +1,11 @@
 //! `cargo xtask serve` and `cargo xtask build`: install what Trunk needs, and run it. Trunk.toml and index.html describe
 //! the build.
 
+use std::fs;
 use std::net::TcpListener;
 
-use crate::runner::{Outcome, Profile, Run};
+use crate::crates::wasm_features;
+use crate::runner::{Outcome, Profile, Run, root};
 use crate::setup;
 
 const DEFAULT_PORT: &str = "8080";
@@ -20,7 +22,13 @@ pub fn serve(arguments: &[String]) -> Outcome {
     TcpListener::bind(("127.0.0.1", port)).map_err(|error| {
         format!("cannot listen on port {port}: {error}; choose another, as in `cargo xtask serve 8081`")
     })?;
-    build(Profile::Dev)?;
+    install_trunk()?;
+    // A wasm-bindgen that was installed earlier needs no test build.
+    if !setup::has_wasm_bindgen()?
+        && let Err(why) = run_trunk_build(Profile::Dev)
+    {
+        install_wasm_bindgen_after(why)?;
+    }
     // Hides Trunk's lines about hooks and tools.
     let serve =
         trunk("serve").args(["--port", &port.to_string()]).env("RUST_LOG", "warn,trunk::build=info,trunk::serve=info");
@@ -43,22 +51,92 @@ pub fn pictures(_: &[String]) -> Outcome {
 
 /// Builds the page into its [`output_directory`].
 pub fn build(profile: Profile) -> Outcome {
+    install_trunk()?;
+    run_trunk_build(profile).or_else(|why| {
+        install_wasm_bindgen_after(why)?;
+        run_trunk_build(profile)
+    })
+}
+
+fn install_trunk() -> Outcome {
     setup::node()?;
     setup::wasm_target()?;
-    setup::trunk()?;
-    let build = |what| {
-        let release = (profile == Profile::Release).then_some("--release");
-        trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step(what)
+    setup::trunk()
+}
+
+/// Trunk's output is captured, so Cargo runs first, where it can show its progress.
+fn run_trunk_build(profile: Profile) -> Outcome {
+    compile(profile)?;
+    let release = (profile == Profile::Release).then_some("--release");
+    trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step("Bundling the page with Trunk")
+}
+
+/// Compiles the wasm modules as Trunk does.
+fn compile(profile: Profile) -> Outcome {
+    let (name, usual_time) = match profile {
+        Profile::Dev => ("dev", "4 minutes"),
+        Profile::Release => ("wasm", "7 minutes"),
     };
-    match build("Building the page with Trunk (4 minutes the first time, 7 for a release)") {
-        // Only Trunk knows whether it can download wasm-bindgen or has it in its cache.
-        Err(why) if why.contains("running wasm-bindgen") && why.contains("download") => {
-            eprintln!("Trunk cannot download wasm-bindgen");
-            setup::wasm_bindgen()?;
-            build("Finishing the page (20 seconds)")
-        }
-        outcome => outcome,
+    eprintln!("Compiling the page ({usual_time} the first time)");
+    for WasmModule { selection, binary } in wasm_modules()? {
+        let command = format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} {selection}");
+        Run::line(&command).args(binary.map(|binary| format!("--bin={binary}"))).show()?;
     }
+    Ok(())
+}
+
+/// Installs wasm-bindgen if its lack is why Trunk has failed. Only Trunk knows whether it can download wasm-bindgen or
+/// has it in its cache.
+fn install_wasm_bindgen_after(trunk_error: String) -> Outcome {
+    if !(trunk_error.contains("running wasm-bindgen") && trunk_error.contains("download")) {
+        return Err(trunk_error);
+    }
+    eprintln!("Trunk cannot download wasm-bindgen");
+    setup::wasm_bindgen()
+}
+
+/// Fails if two wasm modules of the page select different features of a crate. Cargo would compile that crate twice,
+/// and with it all crates that depend on it.
+pub fn check_single_compilation() -> Outcome {
+    let modules = wasm_modules()?;
+    let builds = modules.iter().map(|module| wasm_features(&module.selection)).collect::<Outcome<Vec<_>>>()?;
+    let mut differences = Vec::new();
+    for (index, build) in builds.iter().enumerate() {
+        for (package, features) in build {
+            let earlier = builds[..index].iter().filter_map(|earlier| earlier.get(package));
+            let mut different = earlier.filter(|other| !other.is_superset(features) && !other.is_subset(features));
+            differences.extend(different.next().map(|other| format!("{package}: {other:?} and {features:?}")));
+        }
+    }
+    if differences.is_empty() {
+        println!("lint: the page's build compiles each crate once");
+        return Ok(());
+    }
+    Err(format!(
+        "the page's build compiles these crates twice; enable the same features in crates/js/Cargo.toml:\n  {}",
+        differences.join("\n  ")
+    ))
+}
+
+/// A wasm module that index.html lets Trunk build.
+struct WasmModule {
+    /// Cargo's options for the package and its features.
+    selection: String,
+    /// `None` for a library.
+    binary: Option<String>,
+}
+
+fn wasm_modules() -> Outcome<Vec<WasmModule>> {
+    let html = fs::read_to_string(root().join("index.html")).map_err(|error| format!("index.html: {error}"))?;
+    let module = |link: &str| {
+        let attribute = |name: &str| link.split_once(&format!(" {name}=\""))?.1.split('"').next();
+        let mut selection = format!("--manifest-path {}/Cargo.toml", attribute("href").unwrap_or("."));
+        if let Some(features) = attribute("data-cargo-features") {
+            selection += &format!(" --features {features}");
+        }
+        WasmModule { selection, binary: attribute("data-bin").map(str::to_owned) }
+    };
+    Ok(html.split('<').filter(|tag| tag.contains(r#"rel="rust""#)).map(module).collect())
 }
 
 /// The folder of a finished build. A dev build stays out of `dist/`, which a running `trunk serve` may rewrite.

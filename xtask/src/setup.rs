@@ -90,19 +90,26 @@ fn is_recent_trunk(printed_version: &str) -> bool {
 
 /// Installs `wasm-bindgen` and its test runner, unless PATH has them in the version of the crate `wasm-bindgen`.
 pub fn wasm_bindgen() -> Outcome {
+    if has_wasm_bindgen()? {
+        return Ok(());
+    }
+    let package = format!("wasm-bindgen-cli@{}", locked_version("wasm-bindgen")?);
+    if binstall(&package) {
+        return Ok(());
+    }
+    let hot_crates = ["walrus", "wasmparser", "wasm-bindgen-cli-support"];
+    let optimize = hot_crates.map(|name| format!("--config=profile.release.package.{name}.opt-level=1"));
+    // The default feature is a TLS library in C, which only remote WebDriver servers need.
+    compile(&package, &[&optimize[..], &["--no-default-features".to_owned()]].concat(), "2 minutes")
+}
+
+pub fn has_wasm_bindgen() -> Outcome<bool> {
     let version = locked_version("wasm-bindgen")?;
     let has_version = |program| {
         let printed = Run::new(program).args(["--version"]).output();
         printed.is_ok_and(|text| text.split_whitespace().any(|word| word == version))
     };
-    if has_version("wasm-bindgen") && has_version("wasm-bindgen-test-runner") {
-        return Ok(());
-    }
-    let package = format!("wasm-bindgen-cli@{version}");
-    if binstall(&package) {
-        return Ok(());
-    }
-    compile(&package, &["walrus", "wasmparser", "wasm-bindgen-cli-support"], "2 minutes")
+    Ok(has_version("wasm-bindgen") && has_version("wasm-bindgen-test-runner"))
 }
 
 /// Returns whether cargo-binstall is present and has downloaded the package.
@@ -120,20 +127,18 @@ fn install_from_conda_forge(package: &str) -> bool {
     })
 }
 
-/// Compiles a tool. Optimizing more than its `hot_crates` would double the time.
-fn compile(package: &str, hot_crates: &[&str], usual_time: &str) -> Outcome {
+/// Compiles a tool without optimization, which would double the time. `options` are for `cargo install`.
+fn compile(package: &str, options: &[String], usual_time: &str) -> Outcome {
     eprintln!("Compiling {package} ({usual_time}, once)");
     let install = |locked: Option<&str>| {
-        Run::line(
-            "cargo install --quiet --force --config profile.release.opt-level=0 --config profile.release.lto='off'",
-        )
-        .args(hot_crates.iter().map(|name| format!("--config=profile.release.package.{name}.opt-level=1")))
-        .args(["--config=profile.release.codegen-units=16", "--root", TOOLS, package])
-        .args(locked)
-        .output()
+        Run::line("cargo install --force --config profile.release.opt-level=0 --config profile.release.lto='off'")
+            .args(options)
+            .args(["--config=profile.release.codegen-units=16", "--root", TOOLS, package])
+            .args(locked)
+            .show()
     };
     // Some registries lack a version that the package's own lock file names.
-    install(Some("--locked")).or_else(|_| install(None)).map(drop)
+    install(Some("--locked")).or_else(|_| install(None))
 }
 
 /// Installs the npm packages of a directory if its lock file has changed.
