@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use shore_base::{NodeId, Uuid};
 use shore_broker::node_directory;
 use shore_log::storage::FileName;
+use shore_sim::layout::{StoredNode, quorum_state_file};
 
 use crate::serve::Failure;
 
@@ -91,6 +92,15 @@ impl Directory {
         }
         nodes.sort();
         Ok(nodes)
+    }
+
+    /// Like [`Directory::nodes`], with the voters that each node has stored.
+    pub fn stored_nodes(&self) -> Result<Vec<StoredNode>, Failure> {
+        let read = |id: NodeId| {
+            let quorum_state = fs::read_to_string(self.path.join(quorum_state_file(id).as_str())).unwrap_or_default();
+            StoredNode { id, quorum_state }
+        };
+        Ok(self.nodes()?.into_iter().map(read).collect())
     }
 
     /// The brokers of the last start. A broker whose folder is lost still belongs to the cluster.

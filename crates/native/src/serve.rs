@@ -258,9 +258,18 @@ fn join_addresses(addresses: &[NodeAddress]) -> String {
 /// Returns the controllers of a cluster. An existing cluster keeps its controllers. If it began with a single broker,
 /// that broker is the controller.
 fn controllers(directory: Option<&Directory>, brokers: &[(NodeId, u16)]) -> Result<Vec<NodeId>, Failure> {
-    let stored = directory.map(Directory::nodes).transpose()?.unwrap_or_default();
+    let stored = directory.map(Directory::stored_nodes).transpose()?.unwrap_or_default();
     let brokers: Vec<NodeId> = brokers.iter().map(|(id, _)| *id).collect();
-    Ok(choose_controllers(&brokers, &stored))
+    let path = directory.map_or_else(String::new, |directory| directory.path().display().to_string());
+    let controllers = choose_controllers(&brokers, &stored).map_err(|problem| {
+        Failure::Directory(format!("{path}: {problem}; restore them, or use --join if they are in another process"))
+    })?;
+    for id in &controllers {
+        if !stored.is_empty() && !stored.iter().any(|node| node.id == *id) {
+            log_line(format_args!("{path}/n{id} is missing, so controller {id} starts with an empty disk"));
+        }
+    }
+    Ok(controllers)
 }
 
 /// Opens the ports of nodes. Also returns their advertised addresses.

@@ -2,6 +2,7 @@
 
 use shore_base::{NodeId, Uuid};
 use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_configs, node_directory};
+use shore_log::storage::FileName;
 
 pub const FIRST_BROKER: NodeId = NodeId(1);
 /// The default port of the first broker.
@@ -19,13 +20,13 @@ pub struct Layout {
 impl Layout {
     /// The layout of a new cluster.
     pub fn new(brokers: i32) -> Self {
-        Self::restore(brokers, &[])
+        Self::restore(brokers, &[]).expect("a new cluster has lost no files")
     }
 
     /// The layout of a cluster whose store has the files of the `stored` nodes.
-    pub fn restore(brokers: i32, stored: &[NodeId]) -> Self {
+    pub fn restore(brokers: i32, stored: &[StoredNode]) -> Result<Self, String> {
         let ids: Vec<NodeId> = (1..=brokers).map(NodeId).collect();
-        Self { brokers, controllers: choose_controllers(&ids, stored) }
+        Ok(Self { brokers, controllers: choose_controllers(&ids, stored)? })
     }
 
     /// All nodes that may have files in a store: the brokers and every possible dedicated controller.
@@ -53,17 +54,52 @@ pub fn fixed_node_configs(base: NodeConfig, brokers: &[NodeAddress], controllers
     }
 }
 
+/// What a store has of one node.
+#[derive(Clone, Debug)]
+pub struct StoredNode {
+    pub id: NodeId,
+    /// The contents of [`quorum_state_file`], which lists the voters. Empty if the file is missing.
+    pub quorum_state: String,
+}
+
+pub fn quorum_state_file(node: NodeId) -> FileName {
+    node_directory(node).join("__cluster_metadata-0/quorum-state")
+}
+
 /// Chooses the controllers. In a new cluster, a single broker is its own controller, and several brokers get dedicated
-/// ones. An existing cluster keeps its controllers: `stored` lists the nodes that have files, in ascending order.
-pub fn choose_controllers(brokers: &[NodeId], stored: &[NodeId]) -> Vec<NodeId> {
-    let dedicated: Vec<NodeId> = stored.iter().copied().filter(|id| CONTROLLERS.contains(id)).collect();
-    match stored.first() {
-        None if brokers.len() == 1 => brokers.to_vec(),
-        None => CONTROLLERS.to_vec(),
-        // The cluster began with a single broker.
-        Some(&first) if dedicated.is_empty() => vec![first],
-        Some(_) => dedicated,
+/// ones. An existing cluster keeps the voters that its nodes have stored, also those whose files are lost.
+pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<Vec<NodeId>, String> {
+    let has_files = |id: &NodeId| stored.iter().any(|node| node.id == *id);
+    let Some(voters) = stored_voters(stored) else {
+        // No quorum has formed yet, or all metadata logs are lost.
+        return Ok(match stored.first() {
+            None if brokers.len() == 1 => brokers.to_vec(),
+            Some(first) if !CONTROLLERS.iter().any(has_files) => vec![first.id],
+            _ => CONTROLLERS.to_vec(),
+        });
+    };
+    let missing: Vec<String> = voters.iter().filter(|id| !has_files(id)).map(|id| format!("n{id}")).collect();
+    // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.
+    if missing.len() * 2 >= voters.len() {
+        return Err(format!(
+            "the cluster has {} controllers, and needs the files of a majority, but these folders are missing: {}",
+            voters.len(),
+            missing.join(", ")
+        ));
     }
+    Ok(voters)
+}
+
+/// The list of voters that most nodes have. No checksum covers it.
+fn stored_voters(stored: &[StoredNode]) -> Option<Vec<NodeId>> {
+    let parse = |node: &StoredNode| -> Option<Vec<NodeId>> {
+        let entries = node.quorum_state.split(r#""voterId":"#).skip(1);
+        let voters = entries.map(|entry| entry.split('}').next()?.parse().ok().map(NodeId));
+        let has_elected = !node.quorum_state.contains(r#""leaderEpoch":0,"#);
+        voters.collect::<Option<Vec<_>>>().filter(|voters| has_elected && !voters.is_empty())
+    };
+    let lists: Vec<Vec<NodeId>> = stored.iter().filter_map(parse).collect();
+    lists.iter().max_by_key(|list| lists.iter().filter(|other| other == list).count()).cloned()
 }
 
 /// The default config of the first broker, in a cluster with this many brokers. Hosts override individual fields.
@@ -105,7 +141,26 @@ mod tests {
 
     #[test]
     fn an_existing_cluster_keeps_its_controllers() {
-        assert_eq!(Layout::restore(3, &[NodeId(1), NodeId(2)]).controllers, [FIRST_BROKER]);
-        assert_eq!(Layout::restore(3, &[NodeId(1), NodeId(2), CONTROLLERS[0]]).controllers, CONTROLLERS[..1]);
+        type Ids = &'static [i32];
+        // The nodes with files, the voters in their `quorum-state`, and the controllers or a part of the error.
+        let cases: [(Ids, Ids, Result<Ids, &str>); 7] = [
+            (&[1, 2, 3], &[2], Ok(&[2])),
+            (&[1, 2, 3, 101, 103], &[101, 102, 103], Ok(&[101, 102, 103])),
+            (&[1, 2, 101], &[101], Ok(&[101])),
+            (&[1, 2], &[], Ok(&[1])),
+            (&[1, 2, 102], &[], Ok(&[101, 102, 103])),
+            (&[1, 2, 3, 102], &[101, 102, 103], Err("missing: n101, n103")),
+            (&[1, 3], &[2], Err("missing: n2")),
+        ];
+        for (nodes, voters, expected) in cases {
+            let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
+            let quorum_state = format!(r#"{{"leaderEpoch":4,"currentVoters":[{}]}}"#, voters.join(","));
+            let stored = |&id: &i32| StoredNode { id: NodeId(id), quorum_state: quorum_state.clone() };
+            match (Layout::restore(3, &nodes.iter().map(stored).collect::<Vec<_>>()), expected) {
+                (Ok(layout), Ok(ids)) => assert!(layout.controllers.iter().map(|id| &id.0).eq(ids), "{nodes:?}"),
+                (Err(error), Err(part)) => assert!(error.contains(part), "{error}"),
+                (found, _) => panic!("{nodes:?}: {found:?}"),
+            }
+        }
     }
 }

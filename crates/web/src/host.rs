@@ -13,7 +13,7 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_log::storage::{StoreCall, StoreReply};
-use shore_sim::layout::{Layout, base_config};
+use shore_sim::layout::{Layout, StoredNode, base_config, quorum_state_file};
 use shore_sim::pace::Pace;
 use shore_sim::recording::Setup;
 use shore_sim::{Action, Disk, SealedCluster, Ticket, World, WorldOutput};
@@ -44,14 +44,13 @@ pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layo
     if brokers < stored {
         return Err(format!("the store has {stored} brokers, so at least as many must start, not {brokers}"));
     }
-    let mut nodes: Vec<NodeId> = (1..=stored).map(NodeId).collect();
-    for controller in CONTROLLERS {
-        if stored == 0 || !store.has_node(controller).await? {
-            break;
+    let mut nodes = Vec::new();
+    for id in (1..=stored).map(NodeId).chain(CONTROLLERS) {
+        if stored > 0 && store.has_node(id).await? {
+            nodes.push(StoredNode { id, quorum_state: store.read_text(quorum_state_file(id)).await });
         }
-        nodes.push(controller);
     }
-    Ok(Layout::restore(brokers, &nodes))
+    Layout::restore(brokers, &nodes).map_err(|problem| format!("{problem}; restore them, or start with an empty store"))
 }
 
 /// A node with the defaults of `shore serve`, in a cluster with this many brokers.

@@ -87,6 +87,36 @@ fn a_single_broker_can_grow_into_a_cluster() {
 }
 
 #[test]
+fn a_cluster_that_grew_from_broker_2_keeps_it_as_its_controller() {
+    let directory = TempDir::new();
+    let single = Broker::start(&["--data", directory.as_str(), "--config", "node.id=2", "--topic", "orders"]);
+    assert_eq!(single.connect().produce("orders", 0, b"alone"), 0);
+    single.stop();
+    for _ in 0..2 {
+        let cluster = Broker::start(&["--data", directory.as_str(), "--brokers", "3"]);
+        let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
+        assert_eq!(client.read_all("orders", 0), [(0, b"alone".to_vec())]);
+        assert_eq!(cluster.stop().0, Some(0));
+    }
+}
+
+#[test]
+fn a_controller_whose_folder_is_lost_stays_a_voter() {
+    let directory = TempDir::new();
+    let args = ["--data", directory.as_str(), "--brokers", "3"];
+    let delete_folder = |node: i32| std::fs::remove_dir_all(directory.path().join(format!("n{node}"))).unwrap();
+    Broker::start(&args).stop();
+    delete_folder(101);
+    let (_, log) = Broker::start(&args).stop();
+    assert!(log.contains("n101 is missing, so controller 101 starts with an empty disk"), "{log}");
+    delete_folder(101);
+    delete_folder(103);
+    let (code, log) = start_and_fail(&args);
+    assert_eq!(code, Some(4));
+    assert!(log.contains("needs the files of a majority, but these folders are missing: n101, n103"), "{log}");
+}
+
+#[test]
 fn a_broker_of_another_process_joins() {
     let controller = Broker::start(&["--controller-port", "0"]);
     let address = controller.ready_line.trim().split_once(" controllers=").unwrap().1;

@@ -150,6 +150,15 @@ impl Store {
         }
     }
 
+    /// The contents of a small text file. Empty if the file cannot be read.
+    pub async fn read_text(&self, file: FileName) -> String {
+        let call = StoreCall::Load { token: Token(0), reads: vec![ReadRange { file, position: 0, len: 64 << 10 }] };
+        match self.execute(vec![call]).await.pop() {
+            Some(StoreReply::Loaded { result: Ok(loaded), .. }) => String::from_utf8_lossy(&loaded.concat()).into(),
+            _ => String::new(),
+        }
+    }
+
     /// Deletes the files of a node.
     pub async fn delete_node(&self, node: NodeId) -> Result<(), StoreError> {
         self.delete_directory(node_directory(node)).await
