@@ -21,7 +21,7 @@ mod shared_map;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-use shore_base::{ConnId, Duration, Instant, NodeId};
+use shore_base::{ConnId, Duration, Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
 
 use self::groups::{Consumption, GroupLedger};
@@ -42,6 +42,8 @@ use crate::world::World;
 pub struct Ledger {
     records: Records,
     topics: BTreeMap<Rc<str>, TopicLedger>,
+    /// The ids of the topics that were deleted last. A broker that is behind can still become a leader of one.
+    deleted_topics: VecDeque<Uuid>,
     groups: BTreeMap<Rc<str>, GroupLedger>,
     clients: BTreeMap<ActorId, Client>,
     /// The connections on which producers have sent records.

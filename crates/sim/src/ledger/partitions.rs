@@ -13,7 +13,7 @@ use shore_wire::batch::{BatchView, ControlKind};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
 use super::shared_map::SharedMap;
-use super::{Fate, Ledger, OffsetSet, PartitionName, RecordEntry, RecordId, Step};
+use super::{Fate, Ledger, OffsetSet, PartitionName, Preview, RecordEntry, RecordId, Step};
 use crate::world::World;
 
 #[derive(Clone)]
@@ -35,6 +35,9 @@ pub struct PartitionLedger {
     appends: SharedMap<Append>,
     /// The appends that the leader lacks, with their offsets. A later leader may have them.
     orphans: Rc<Vec<(i64, Append)>>,
+    /// The newest appends that a leader has removed after a failed write. A crash can leave them in its files, and those
+    /// of earlier leaders can be on other replicas.
+    rolled_back: Rc<Vec<(i64, Append)>>,
     /// The offsets of the open transaction of each producer id.
     transactions: BTreeMap<i64, OffsetSet>,
 }
@@ -65,6 +68,8 @@ pub struct Loss {
     pub offsets: Option<(i64, i64)>,
 }
 
+const MAX_DELETED_TOPICS: usize = 100;
+const MAX_ROLLED_BACK: usize = 10_000;
 const MAX_LOSSES: usize = 200;
 /// After this time without another lost record, the next one begins a new loss.
 const MAX_LOSS_PAUSE: Duration = Duration::from_secs(5);
@@ -101,7 +106,11 @@ impl Ledger {
 
     pub(super) fn enter_leader(&mut self, world: &World, now: Instant, node: NodeId, name: PartitionName, epoch: i32) {
         let Some((topic_id, log)) = replica(world, node, name).filter(|_| !is_internal_topic(name.0)) else { return };
-        if let Some(old) = self.partition(name.0, name.1).map(|old| old.topic_id).filter(|old| *old != topic_id) {
+        if self.deleted_topics.contains(&topic_id) {
+            return;
+        }
+        let known_id = self.topics.get(name.0).and_then(|topic| Some(topic.partitions.values().next()?.topic_id));
+        if let Some(old) = known_id.filter(|old| *old != topic_id) {
             self.enter_deleted_topic(now, name.0, old);
         }
         let partitions = &mut self.topics.entry(name.0.into()).or_default().partitions;
@@ -120,6 +129,7 @@ impl Ledger {
         let may_have_gaps = is_new || partition.gaps.count() > 0 || log.config().cleanup_policy.compact;
         self.remove_missing_records(now, name, log);
         self.restore_orphans(now, name, log);
+        self.restore_rolled_back(world, now, name, log);
         self.enter_log_start(now, name, log.start_offset());
         if may_have_gaps {
             self.find_gaps(world, now, name);
@@ -152,12 +162,61 @@ impl Ledger {
         let Some(partition) = self.partition_mut(name) else { return };
         let is_restored = |(offset, append): &mut (i64, Append)| has(log, *offset, append);
         let restored: Vec<_> = Rc::make_mut(&mut partition.orphans).extract_if(.., is_restored).collect();
-        restored.iter().for_each(|(offset, append)| partition.appends.insert(*offset, *append));
-        let leader = partition.leader;
         for (offset, append) in restored {
-            self.records.update(append.record, |entry| {
-                entry.add_copy();
-                entry.add_step(now, Step::Restored { leader, offset });
+            self.replace_append(now, name, offset, append, log.end_offset());
+        }
+    }
+
+    /// A leader uses the offsets of rolled back records again in the same epoch, so only the content tells which record
+    /// a new leader has there.
+    fn restore_rolled_back(&mut self, world: &World, now: Instant, name: PartitionName, log: &Log) {
+        let Some(partition) = self.partition(name.0, name.1) else { return };
+        let candidates = partition.rolled_back.iter().filter(|(offset, append)| has(log, *offset, append));
+        let mut by_offset: BTreeMap<i64, Vec<Append>> = BTreeMap::new();
+        for (offset, append) in candidates {
+            by_offset.entry(*offset).or_default().push(*append);
+        }
+        let (Some(&first), Some(&last)) = (by_offset.keys().next(), by_offset.keys().next_back()) else { return };
+        let mut restored = Vec::new();
+        world.read_batches(partition.leader, log, first..last + 1, |batch| {
+            let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
+            for record in records.iter().flat_map(|records| records.iter().flatten()) {
+                let Some(candidates) = by_offset.get(&record.offset) else { continue };
+                let content = Some((record.key.map(Preview::new), record.value.map(Preview::new)));
+                let may_be_it = |append: &Append| {
+                    let details = self.records.get(append.record).and_then(|entry| entry.details.as_ref());
+                    details.is_none_or(|details| details.content == content)
+                };
+                if !partition.appends.get(record.offset).is_some_and(may_be_it) {
+                    restored.extend(candidates.iter().copied().rfind(may_be_it).map(|append| (record.offset, append)));
+                }
+            }
+            ControlFlow::Continue(())
+        });
+        for (offset, append) in restored {
+            self.replace_append(now, name, offset, append, log.end_offset());
+        }
+    }
+
+    fn replace_append(&mut self, now: Instant, name: PartitionName, offset: i64, append: Append, leader_end: i64) {
+        let Some(partition) = self.partition_mut(name) else { return };
+        let leader = partition.leader;
+        let replaced = partition.appends.remove(offset);
+        partition.appends.insert(offset, append);
+        // If a later leader lacks the record, it must come back from one list only.
+        let is_restored =
+            |(other_offset, other): &(i64, Append)| *other_offset == offset && other.record == append.record;
+        if partition.rolled_back.iter().any(is_restored) {
+            Rc::make_mut(&mut partition.rolled_back).retain(|entry| !is_restored(entry));
+        }
+        self.records.update(append.record, |entry| {
+            entry.add_copy();
+            entry.add_step(now, Step::Restored { leader, offset });
+        });
+        if let Some(replaced) = replaced {
+            self.update_and_track_loss(now, replaced.record, |entry| {
+                entry.remove_copy();
+                entry.add_step(now, Step::Missing { leader, offset, leader_end });
             });
         }
     }
@@ -175,7 +234,12 @@ impl Ledger {
         let Some(topic) = self.topics.get_mut(name.0) else { return };
         let Some(partition) = topic.partitions.get_mut(&name.1) else { return };
         // A leader that crashed in the same step may have stored the batch. The next election shows whether it has.
-        let log = replica(world, broker, name).map(|(_, log)| log);
+        let replica = replica(world, broker, name);
+        // A broker that is cut off still appends to a topic that has been deleted and created again.
+        if replica.is_some_and(|(topic_id, _)| topic_id != partition.topic_id) {
+            return;
+        }
+        let log = replica.map(|(_, log)| log);
         let known_epoch = (partition.leader == broker).then_some(partition.leader_epoch);
         let Some(leader_epoch) = log.map_or(known_epoch, |log| log.epoch_at(base_offset)) else { return };
         self.metrics.traffic_at(now, name.0).written += ids.len() as u64;
@@ -281,11 +345,13 @@ impl Ledger {
             let is_kept = |(offset, append): &(i64, Append)| append.broker != broker || *offset < from;
             // The orphans are shared with the clones of the world, so they are copied only if they change.
             if !partition.orphans.iter().all(is_kept) {
-                Rc::make_mut(&mut partition.orphans).retain(is_kept);
+                let removed: Vec<_> = Rc::make_mut(&mut partition.orphans).extract_if(.., |at| !is_kept(at)).collect();
+                partition.add_rolled_back(&removed);
             }
             return;
         }
         let removed = partition.appends.remove_range(from..i64::MAX);
+        partition.add_rolled_back(&removed);
         partition.gaps.remove(from..i64::MAX);
         partition.transactions.values_mut().for_each(|open| open.remove(from..i64::MAX));
         for (_, append) in removed {
@@ -310,6 +376,10 @@ impl Ledger {
     pub(super) fn find_gaps(&mut self, world: &World, now: Instant, name: PartitionName) {
         let Some(partition) = self.partition_mut(name) else { return };
         let Some((leader, log)) = partition.leader_log(world, name.1) else { return };
+        // Another replica may have the records that a damaged log lacks.
+        if log.damaged_from().is_some() {
+            return;
+        }
         let (mut gaps, mut next) = (OffsetSet::default(), log.start_offset());
         let mut add_records = |offsets: Range<i64>| {
             gaps.insert(next..offsets.start);
@@ -341,6 +411,8 @@ impl Ledger {
             self.enter_log_start(now, (name, index), i64::MAX);
         }
         self.topics.remove(name);
+        self.deleted_topics.push_front(id);
+        self.deleted_topics.truncate(MAX_DELETED_TOPICS);
     }
 
     fn enter_removal(&mut self, now: Instant, removed: Vec<(i64, Append)>, step: &Step) {
@@ -435,7 +507,16 @@ impl PartitionLedger {
             gaps: OffsetSet::default(),
             appends: SharedMap::default(),
             orphans: Rc::default(),
+            rolled_back: Rc::default(),
             transactions: BTreeMap::new(),
+        }
+    }
+
+    fn add_rolled_back(&mut self, appends: &[(i64, Append)]) {
+        if !appends.is_empty() {
+            let rolled_back = Rc::make_mut(&mut self.rolled_back);
+            rolled_back.extend(appends);
+            rolled_back.drain(..rolled_back.len().saturating_sub(MAX_ROLLED_BACK));
         }
     }
 }
