@@ -9,6 +9,7 @@ mod damage;
 mod epochs;
 mod header;
 mod index;
+mod kept;
 mod log;
 pub mod memory;
 mod producers;
@@ -30,6 +31,7 @@ pub use clean::{CleanError, CleanStep, CleanableRange, Cleaned, Cleaning, MapLim
 pub use config::{CleanupPolicy, Compression, LogConfig};
 pub use epochs::{EpochCache, UNDEFINED_EPOCH};
 pub use header::BatchHeader;
+pub use kept::{KeptSearch, SetAside};
 pub use log::{EPOCHS_FILE, Log};
 pub use producers::{BatchMetadata, EndMarker, ProducerEntry, ProducerError, ProducerStates};
 pub use read::{Lookup, Read, ReadError, SeekPath, SegmentInfo, TimestampOffset};

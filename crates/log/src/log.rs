@@ -9,6 +9,7 @@ use shore_base::{Uuid, WallTime};
 use crate::config::LogConfig;
 use crate::damage::Damage;
 use crate::epochs::EpochCache;
+use crate::kept::KeptFiles;
 use crate::producers::{ProducerStates, ProducerUndo};
 use crate::segment::{FileKind, Segment, SegmentMark};
 use crate::storage::{FileName, ReadRange, StoreOp};
@@ -34,6 +35,7 @@ pub struct Log {
     pub(crate) epochs: EpochCache,
     pub(crate) producers: ProducerStates,
     pub(crate) damage: Damage,
+    pub(crate) kept: KeptFiles,
     /// Ops that the caller has not taken yet.
     pub(crate) ops: Vec<StoreOp>,
     /// Ops that the caller has taken and not yet reported as stored.
@@ -123,6 +125,7 @@ impl Log {
             epochs: EpochCache::default(),
             producers: ProducerStates::default(),
             damage: Damage::default(),
+            kept: KeptFiles::default(),
             ops: Vec::new(),
             in_flight_ops: Vec::new(),
             undo: VecDeque::new(),

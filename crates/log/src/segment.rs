@@ -324,14 +324,17 @@ impl Segment {
             return Ok((slices, next_offset));
         }
         let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };
+        // The size of the valid batches and their end offset, with the last one of them and without it.
         let (mut valid, mut next) = (0, self.base_offset);
+        let mut before_last = (valid, next);
         let is_valid = |batch: &BatchView<'_>| batch.crc_matches() && batch.leader_epoch() <= max_epoch;
         for batch in batches(&bytes).map_while(Result::ok).take_while(is_valid) {
             // The checksum does not cover the base offset. If two offsets are out of order, either can be the wrong one.
             if batch.base_offset() < next || batch.last_offset() >= self.end_offset {
-                valid = 0;
+                (valid, next) = before_last;
                 break;
             }
+            before_last = (valid, next);
             valid += batch.size();
             next = batch.next_offset();
         }

@@ -110,8 +110,8 @@ impl Broker {
         let UnverifiedOffsets { ctx, request, response, guard } = parked;
         let (now, wall) = (self.now, self.wall);
         let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard };
-        self.call_group_coordinator(ctx, |groups, caller, _| {
-            groups.commit_offsets_in_transaction(now, wall, caller, &request, producer, response);
+        self.call_group_coordinator(ctx, |groups, caller, image| {
+            groups.commit_offsets_in_transaction(now, wall, caller, (&request, producer), image, response);
         });
         Served::Parked
     }

@@ -77,7 +77,7 @@ impl Broker {
         match coordinator {
             Coordinator::Groups => {
                 self.groups.set_partitions(partitions);
-                self.groups.begin_load(id.partition);
+                self.groups.begin_load(self.now, self.wall, id.partition);
             }
             Coordinator::Transactions => {
                 self.transactions.set_partitions(partitions);
@@ -142,10 +142,10 @@ impl Broker {
                     self.log_line(format!("cannot load {}-{partition}: {error:?}", coordinator.topic()));
                     if matches!(error, ReadError::Corrupt { .. }) {
                         self.report_damage(load.id, load.next_offset);
-                    }
-                    // Clients retry until the next leader has loaded the complete state.
-                    if self.has_unreported_damage(load.id) {
-                        return;
+                        // Clients retry until the next leader has loaded the complete state.
+                        if self.replicas.get(load.id).is_some_and(|partition| partition.is_replicated) {
+                            return;
+                        }
                     }
                     break;
                 }
@@ -154,6 +154,7 @@ impl Broker {
         match coordinator {
             Coordinator::Groups => {
                 self.groups.finish_load(self.now, self.wall, partition);
+                self.groups.delete_orphaned_offsets(partition, &*self.image);
                 self.drain_groups();
             }
             Coordinator::Transactions => {

@@ -60,6 +60,24 @@ impl Broker {
         self.lifecycle.epoch()
     }
 
+    /// What the broker waits for before it can serve clients, given that it reaches the active controller.
+    pub fn describe_start(&self) -> String {
+        match self.lifecycle {
+            Lifecycle::Registering if self.duplicate_since.is_some() => {
+                format!("the end of the session of another process with the broker id {}", self.id())
+            }
+            Lifecycle::Starting | Lifecycle::Registering => {
+                "the controller to store its registration; a majority of the controllers must run".to_owned()
+            }
+            Lifecycle::CatchingUp { epoch } if !self.has_caught_up => {
+                format!("the metadata log up to offset {epoch}, and has it up to offset {}", self.image_end - 1)
+            }
+            _ if self.is_store_failing => "its store to work again".to_owned(),
+            _ if !self.opening.is_empty() => format!("the recovery of {} partitions", self.opening.len()),
+            _ => "the controller to unfence it".to_owned(),
+        }
+    }
+
     pub fn register(&mut self) {
         self.lifecycle = Lifecycle::Registering;
         let mut request = BrokerRegistrationRequest::default();

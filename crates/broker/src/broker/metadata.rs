@@ -248,7 +248,7 @@ impl Broker {
         let name = topic.name.clone();
         let is_truncation = recovery.is_truncation();
         let (log, report) = recovery.finish();
-        if report.truncated_bytes > 0 && !is_truncation {
+        if report.kept_damaged_bytes || (report.truncated_bytes > 0 && !is_truncation) {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
             let kept = report.kept_damaged_bytes.then_some("; the files that end with .damaged have these bytes");
             self.log_line(format!(
@@ -263,7 +263,7 @@ impl Broker {
             ));
         }
         if let Some(found) = log.topic_id().filter(|found| *found != id.topic) {
-            self.remove_foreign_log(&name, &log, found);
+            self.remove_foreign_log(id, &name, &log, found);
             if !self.open(id, &name, log.config().clone()) {
                 return;
             }
@@ -272,7 +272,11 @@ impl Broker {
             let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
             let batch = report.damaged_batch.map(|offset| format!("the batch at offset {offset} has a wrong checksum"));
             let problems: Vec<String> = gaps.chain(batch).chain(report.untrusted_from.map(untrusted_batches)).collect();
+            let is_unidentified = log.topic_id().is_none() && log.size_bytes() > 0;
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
+            if is_unidentified {
+                self.distrust_unidentified_log(id);
+            }
             problems.iter().for_each(|problem| self.log_damage(id, problem));
             self.check_epochs(id);
         }
@@ -284,11 +288,11 @@ impl Broker {
 
     /// Removes a log that has the id of another topic. Unless that topic is known to be deleted, `partition.metadata` may
     /// just be damaged, so the segments move to a directory that Apache Kafka would call stray.
-    fn remove_foreign_log(&mut self, topic: &str, log: &Log, found: Uuid) {
+    fn remove_foreign_log(&mut self, id: PartitionId, topic: &str, log: &Log, found: Uuid) {
         let directory = log.directory().clone();
-        if self.deleted_topics.contains(topic) {
-            self.replicas.record_high_watermark(directory.base_name(), None);
-        } else if log.size_bytes() > 0 {
+        let is_deleted = self.deleted_topics.contains_key(&found);
+        self.forget_foreign_offsets(id, &directory, is_deleted);
+        if !is_deleted && log.size_bytes() > 0 {
             let stray = FileName::new(format!("{directory}.{found}-stray"));
             for segment in log.segments() {
                 let name = format!("{:020}.log", segment.base_offset);
@@ -303,16 +307,30 @@ impl Broker {
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
     }
 
+    /// The checkpoints have names instead of topic ids, so their offsets may be those of the other topic.
+    fn forget_foreign_offsets(&mut self, id: PartitionId, directory: &FileName, is_deleted: bool) {
+        let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
+        self.replicas.forget_checkpoints(directory.base_name());
+        self.reset_cleaning(id, directory);
+        if !is_deleted && self.is_relied_on(id) {
+            // If only `partition.metadata` was damaged, this offset shows that the replica has lost records.
+            self.replicas.record_high_watermark(directory.base_name(), Some(high_watermark));
+        }
+    }
+
     fn remove_topic(&mut self, id: Uuid, name: &Arc<str>, partitions: i32) {
         if !self.has_caught_up
             && (0..partitions).any(|number| self.unopened.contains_key(&directory_name(name, number)))
         {
-            self.deleted_topics.insert(name.clone());
+            self.deleted_topics.insert(id, name.clone());
         }
         for partition in 0..partitions {
             self.delete_partition(PartitionId { topic: id, partition }, name);
         }
         self.remove_topic_from_coordinators(name, id);
+        if self.is_running() {
+            self.recent_deletions.add(name.clone(), self.now);
+        }
         let topic = name.clone();
         self.emit(|| Event::TopicDeleted { topic, id });
     }
@@ -329,8 +347,9 @@ impl Broker {
         }
         let directory = self.directory_of(topic, id.partition);
         let partition = self.replicas.remove(id);
-        self.replicas.record_high_watermark(directory.base_name(), None);
+        self.replicas.forget_checkpoints(directory.base_name());
         self.reset_cleaning(id, &directory);
+        self.salvages.remove(&id);
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         if let Some(mut partition) = partition.map(Arc::unwrap_or_clone) {
             for request in partition.fetches.iter().copied().chain(self.follower_fetches_of(id)) {
@@ -376,7 +395,7 @@ impl Broker {
 
     /// Deletes the directories of partitions that were deleted or moved away while the broker was down.
     pub(super) fn delete_stray_directories(&mut self) {
-        let deleted_topics = std::mem::take(&mut self.deleted_topics);
+        let deleted_topics: BTreeSet<Arc<str>> = std::mem::take(&mut self.deleted_topics).into_values().collect();
         for (name, files) in std::mem::take(&mut self.unopened) {
             let (topic, number) = name.rsplit_once('-').unwrap_or_default();
             // Apache Kafka leaves a directory `TOPIC-NUMBER.ID-delete` if it stops during a deletion.
@@ -384,7 +403,7 @@ impl Broker {
                 self.log_line(format!("ignoring the directory {name}: it is not a partition"));
             } else if number == "delete" || deleted_topics.contains(topic) || self.image.topic_id(topic).is_some() {
                 self.log_line(format!("deleting the directory {name}: its partition was deleted or moved"));
-                self.replicas.record_high_watermark(&name, None);
+                self.replicas.forget_checkpoints(&name);
                 let directory = self.node.directory.join(&name);
                 self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
             } else {

@@ -3,7 +3,7 @@
 //! - `lifecycle`, `metadata`: registration, heartbeats, and the partitions and configs that the metadata log describes
 //! - `outgoing`: requests to the controller and to brokers
 //! - `replication`, `in_sync`: the two sides of a partition with several replicas, follower and leader
-//! - `repair`: replicas that are damaged, or on a new disk
+//! - `repair`, `salvage`: replicas that are damaged, or on a new disk
 //! - `serving`: the store replies that parked requests wait for
 //! - `coordinators`, `groups`, `transactions`, `verification`: what the two coordinators need from the broker
 //! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
@@ -20,6 +20,7 @@ mod outgoing;
 mod repair;
 mod replication;
 mod retention;
+mod salvage;
 mod serving;
 mod topic_creation;
 mod transactions;
@@ -83,14 +84,15 @@ pub(crate) struct Broker {
     /// old image could make it delete the files of a newer topic with the same name, or lead in an old epoch.
     has_caught_up: bool,
     repairs: repair::Repairs,
+    salvages: BTreeMap<PartitionId, salvage::Salvage>,
     /// The files of partition directories that existed at the start, until their partitions are opened.
     unopened: BTreeMap<String, Vec<FileEntry>>,
     /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
-    deleted_topics: BTreeSet<Arc<str>>,
+    deleted_topics: BTreeMap<Uuid, Arc<str>>,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
-    /// Partitions whose logs will be truncated to these offsets, once the store has listed their files.
-    reopening: BTreeMap<PartitionId, std::ops::Range<i64>>,
+    /// Partitions whose logs will be truncated, once the store has listed their files.
+    reopening: BTreeMap<PartitionId, replication::Reopening>,
     /// The replica fetchers, by leader id.
     fetchers: BTreeMap<i32, replication::Fetcher>,
     /// Whether the last write to the store has failed.
@@ -123,6 +125,7 @@ pub(crate) struct Broker {
     pub is_requesting_producer_ids: bool,
     /// Topics that the broker is creating for clients, until the metadata log has them.
     creating: BTreeSet<String>,
+    recent_deletions: topic_creation::RecentDeletions,
     /// The partition that retention checked last. `None` between rounds.
     last_maintained: Option<PartitionId>,
     /// Bytes stored since the last check of the memory limits.
@@ -189,6 +192,8 @@ pub(crate) enum Timer {
     Recovery,
     /// Take the next steps for damaged replicas.
     Repair,
+    /// Continue a search in kept files after a failed load.
+    Salvage(PartitionId),
     /// Continue fetches from leaders.
     Replication,
     /// Look for followers that have fallen behind.
@@ -210,6 +215,11 @@ pub(crate) enum LoadFor {
     Recovery(Vec<(PartitionId, usize)>),
     /// The files of a log that is being truncated. The store lists them.
     Reopening(PartitionId),
+    /// A search in the kept files of a partition.
+    Salvage {
+        id: PartitionId,
+        range: ReadRange,
+    },
     /// A parked request that needs ranges of these partitions.
     Request {
         request: RequestId,
@@ -244,7 +254,7 @@ pub(crate) enum BrokerOutput {
         purpose: LoadFor,
         reads: Vec<ReadRange>,
     },
-    /// List the files of a partition.
+    /// List the files of a partition, once the earlier [`BrokerOutput::Store`] ops on them have succeeded.
     List {
         id: PartitionId,
         directory: FileName,
@@ -300,8 +310,10 @@ impl Broker {
             replicas: Replicas::new(node.directory.clone(), start_offsets, high_watermarks),
             has_caught_up: false,
             repairs: repair::Repairs::default(),
+            salvages: BTreeMap::new(),
             unopened: partition_files,
-            deleted_topics: BTreeSet::new(),
+            deleted_topics: BTreeMap::new(),
+            recent_deletions: topic_creation::RecentDeletions::default(),
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),
             fetchers: BTreeMap::new(),
@@ -456,7 +468,7 @@ impl Broker {
             Timer::Deletion(_) => "deletion of old segments",
             Timer::Cleaner => "log cleaner",
             Timer::Recovery => "retry of opening partitions",
-            Timer::Repair => "repair of damaged replicas",
+            Timer::Repair | Timer::Salvage(_) => "repair of damaged replicas",
             Timer::Replication => "fetch from a leader",
             Timer::InSyncReplicas => "check of followers",
             Timer::AlterPartition => "retry of a change of in-sync replicas",
@@ -480,6 +492,7 @@ impl Broker {
                     self.recover();
                 }
                 Timer::Repair => self.repair_replicas(),
+                Timer::Salvage(id) => self.continue_salvage(id),
                 Timer::Replication => self.continue_fetches(),
                 Timer::InSyncReplicas => self.shrink_isrs(),
                 Timer::AlterPartition => self.send_alter_partition(),

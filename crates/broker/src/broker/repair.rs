@@ -1,12 +1,14 @@
 //! Replicas whose logs are damaged, or whose disks were replaced.
 //!
-//! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes three steps:
+//! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes four steps:
 //! 1. It assigns itself to the directory [`LOST_DIRECTORY`]. The controller removes it from the ISR and from the
 //!    eligible leader replicas, and elects another leader if necessary.
-//! 2. Once the metadata log shows that, it truncates its log.
+//! 2. Once the metadata log shows that, it sets its segments aside as kept files, from the first damaged one on. The
+//!    leader may be damaged too, and then `salvage` takes the batches from these files.
 //! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
+//! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
 //!
-//! A replica on a new disk only takes the last step. If no other replica is in sync, a damaged one stays as it is.
+//! A replica on a new disk only takes the third step. If no other replica is in sync, a damaged one stays as it is.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +16,7 @@ use shore_base::{Duration, Uuid};
 use shore_wire::messages::AssignReplicasToDirsRequest;
 use shore_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
 
-use super::{Broker, Purpose, Timer};
+use super::{Broker, BrokerOutput, Purpose, Timer};
 use crate::api::to_wire;
 use crate::channels::{Destination, Lane};
 use crate::image::{LOST_DIRECTORY, assigned_directory};
@@ -31,7 +33,8 @@ pub(super) struct Repairs {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     Assign(Uuid),
-    Truncate { to: i64 },
+    SetAside,
+    Finish,
 }
 
 const ASSIGNMENT_VERSION: i16 = 0;
@@ -58,6 +61,25 @@ impl Broker {
             let directory = partition.log.directory().clone();
             self.log_line(format!("{directory}: no replica has an intact batch at offset {offset}, so it is skipped"));
         }
+    }
+
+    /// Reports a log that has records, but has lost the id of its topic. It may belong to a deleted topic with the same
+    /// name, so a replica that nobody relies on fetches it again.
+    pub(super) fn distrust_unidentified_log(&mut self, id: PartitionId) {
+        let has_leader = self.image.partition(id.topic, id.partition).is_some_and(|record| record.leader >= 0);
+        if !has_leader || self.is_relied_on(id) {
+            return;
+        }
+        let Some(log) = self.replicas.get_mut_in_memory(id).map(|partition| &mut partition.log) else { return };
+        log.mark_untrusted(log.start_offset());
+        self.log_damage(id, "partition.metadata is missing, so the records may belong to a deleted topic");
+    }
+
+    /// Whether the controller assumes that this replica has all committed records.
+    pub(super) fn is_relied_on(&self, id: PartitionId) -> bool {
+        let Some(record) = self.image.partition(id.topic, id.partition) else { return false };
+        let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
+        record.isr.contains(&self.id()) || eligible.contains(&self.id())
     }
 
     /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
@@ -102,18 +124,20 @@ impl Broker {
         let (log, record) = (&self.replicas.get(id)?.log, self.image.partition(id.topic, id.partition)?);
         let assigned = assigned_directory(record, self.id())?;
         let assign = |directory| (assigned != directory).then_some(Step::Assign(directory));
-        let Some(damaged_from) = log.damaged_from() else {
+        let is_in_sync = record.isr.contains(&self.id());
+        if log.damaged_from().is_none() {
             // Until the election, the id of the old disk tells the controller that the other replicas are better.
             let awaits_election = record.leader < 0 && record.replicas.len() > 1 && assigned != LOST_DIRECTORY;
-            return assign(self.directory_id).filter(|_| !awaits_election);
-        };
+            let finish = (is_in_sync && log.has_repair_files()).then_some(Step::Finish);
+            return assign(self.directory_id).filter(|_| !awaits_election).or(finish);
+        }
         let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
         let candidates = if record.isr.is_empty() { eligible } else { &record.isr };
         if candidates.iter().all(|&replica| replica == self.id()) {
             return assign(self.directory_id);
         }
-        let can_truncate = record.leader >= 0 && !record.isr.contains(&self.id());
-        assign(LOST_DIRECTORY).or(can_truncate.then_some(Step::Truncate { to: damaged_from }))
+        let can_fetch_again = record.leader >= 0 && !is_in_sync;
+        assign(LOST_DIRECTORY).or(can_fetch_again.then_some(Step::SetAside))
     }
 
     /// Takes the next step for each replica that has one.
@@ -135,10 +159,8 @@ impl Broker {
                         add_assignment(&mut request, directory, id);
                     }
                 }
-                Some(Step::Truncate { to }) => {
-                    let start = self.replicas.get(id).map_or(0, |partition| partition.log.start_offset());
-                    self.reopen(id, start..to.max(start));
-                }
+                Some(Step::SetAside) => self.set_aside(id),
+                Some(Step::Finish) => self.finish_repair(id),
                 None => {}
             }
         }
@@ -147,6 +169,37 @@ impl Broker {
             let to = (Destination::Controller, Lane::InSyncReplicas);
             self.send(to, ASSIGNMENT_VERSION, &request, Purpose::DirectoryAssignment);
         }
+    }
+
+    fn set_aside(&mut self, id: PartitionId) {
+        let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
+        let Some(set_aside) = log.plan_set_aside() else { return };
+        // If nothing is left, the leader says where the log starts. The local start offset may be wrong too.
+        let start = log.start_offset();
+        let offsets = if start < set_aside.from { start..set_aside.from } else { 0..0 };
+        self.salvages.remove(&id);
+        self.reopen(id, offsets, Some(set_aside));
+    }
+
+    fn finish_repair(&mut self, id: PartitionId) {
+        let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
+        self.outputs.extend(partition.log.delete_replaced_files().into_iter().map(BrokerOutput::Store));
+        if partition.log.has_repair_files() {
+            self.keep_repair_files(id, "the leader lacks records that this replica had before its repair");
+        } else {
+            let directory = partition.log.directory().clone();
+            self.log_line(format!("{directory} is repaired"));
+        }
+    }
+
+    /// Keeps the segments that were set aside for good, because they may have records that no log has.
+    pub(super) fn keep_repair_files(&mut self, id: PartitionId, reason: &str) {
+        let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
+        let directory = partition.log.directory().clone();
+        self.outputs.extend(partition.log.keep_repair_files().into_iter().map(BrokerOutput::Store));
+        self.log_line(format!(
+            "{directory}: {reason}; the old segments stay in files that end with .damaged until you delete them"
+        ));
     }
 
     /// The response does not matter: only the metadata log says whether an assignment has taken effect.

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use shore_base::{Duration, Instant};
-use shore_log::Recovery;
 use shore_log::storage::FileEntry;
+use shore_log::{Expected, Recovery, SetAside};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
-use shore_wire::messages::fetch_response::PartitionData;
+use shore_wire::messages::fetch_response::{EpochEndOffset, PartitionData};
 use shore_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use shore_wire::messages::{FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse};
 
@@ -99,6 +99,14 @@ impl Position {
     }
 }
 
+/// A log that is closed, and will be opened again without the records outside `offsets`.
+#[derive(Clone, Debug)]
+pub(super) struct Reopening {
+    offsets: Range<i64>,
+    /// The segments of a damaged log that must become kept files first.
+    set_aside: Option<SetAside>,
+}
+
 const FETCH_VERSION: i16 = 17;
 const LIST_OFFSETS_VERSION: i16 = 10;
 const LATEST: i64 = -1;
@@ -124,6 +132,13 @@ impl Broker {
         for fetcher in self.fetchers.values_mut() {
             fetcher.changed.extend(fetcher.partitions.remove(&id).map(|_| id));
         }
+    }
+
+    /// Fetches a paused partition again at once.
+    pub(super) fn resume_following(&mut self, id: PartitionId) {
+        let Some(leader) = self.replicas.get(id).map(|partition| partition.leader_id) else { return };
+        self.delay_fetch(leader, id, Duration::ZERO);
+        self.fetch_from(leader);
     }
 
     /// Whether a fetch is in flight whose offset is from before a truncation.
@@ -165,7 +180,9 @@ impl Broker {
             return;
         }
         let (now, config) = (self.now, self.replication);
-        let is_paused = |id: PartitionId, from: Instant| from > now || self.replicas.get(id).is_none();
+        let is_salvaging = |id: PartitionId| self.salvages.get(&id).is_some_and(|salvage| salvage.is_running);
+        let is_paused =
+            |id: PartitionId, from: Instant| from > now || self.replicas.get(id).is_none() || is_salvaging(id);
         let followed = fetcher.changed.iter().filter_map(|id| fetcher.partitions.get_key_value(id));
         let paused: BTreeSet<PartitionId> =
             followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect();
@@ -273,18 +290,22 @@ impl Broker {
     /// Appends the fetched records, or handles a diverging epoch or an error.
     fn handle_fetched_partition(&mut self, leader: i32, id: PartitionId, fetched: PartitionData) {
         use ErrorCode::{
-            FencedLeaderEpoch, NotLeaderOrFollower, OffsetOutOfRange, UnknownLeaderEpoch, UnknownTopicId,
-            UnknownTopicOrPartition,
+            FencedLeaderEpoch, KafkaStorageError, NotLeaderOrFollower, OffsetOutOfRange, UnknownLeaderEpoch,
+            UnknownTopicId, UnknownTopicOrPartition,
         };
         match ErrorCode::from_code(fetched.error_code) {
             Some(ErrorCode::None) if fetched.diverging_epoch.end_offset >= 0 => {
-                self.truncate_to_leader(leader, id, fetched.diverging_epoch.epoch, fetched.diverging_epoch.end_offset);
+                self.truncate_to_leader(leader, id, &fetched);
             }
             Some(ErrorCode::None) => self.append_fetched(leader, id, &fetched),
             Some(OffsetOutOfRange) => self.request_leader_offset(leader, id, LATEST),
             Some(
                 FencedLeaderEpoch | NotLeaderOrFollower | UnknownLeaderEpoch | UnknownTopicId | UnknownTopicOrPartition,
             ) => self.delay_fetch(leader, id, METADATA_BACKOFF),
+            Some(KafkaStorageError) => {
+                self.delay_fetch(leader, id, self.replication.backoff);
+                self.salvage_next_batch(id);
+            }
             _ => self.delay_fetch(leader, id, self.replication.backoff),
         }
     }
@@ -301,6 +322,9 @@ impl Broker {
 
     fn append_fetched(&mut self, leader: i32, id: PartitionId, fetched: &PartitionData) {
         let (wall, records) = (self.wall, fetched.records.as_deref().unwrap_or_default());
+        let Some(records) = self.check_for_skipped_batches(id, records) else {
+            return self.delay_fetch(leader, id, self.replication.backoff);
+        };
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let from = partition.log.high_watermark();
         let appended = if records.is_empty() {
@@ -328,9 +352,9 @@ impl Broker {
         }
     }
 
-    /// Truncates the log to the point where it diverges from the leader's. In the leader's log, `epoch` ends at offset
-    /// `end`.
-    fn truncate_to_leader(&mut self, leader: i32, id: PartitionId, epoch: i32, end: i64) {
+    /// Truncates the log to the point where it diverges from the leader's.
+    fn truncate_to_leader(&mut self, leader: i32, id: PartitionId, fetched: &PartitionData) {
+        let EpochEndOffset { epoch, end_offset: end, .. } = fetched.diverging_epoch;
         let Some(partition) = self.replicas.get_mut(id) else { return };
         let log = &mut partition.log;
         let common_end = match log.end_offset_for_epoch(epoch) {
@@ -346,10 +370,21 @@ impl Broker {
                 // The same fetch would get the same response at once.
                 self.delay_fetch(leader, id, self.replication.backoff);
             }
+        } else if common_end <= fetched.log_start_offset && log.high_watermark() < common_end {
+            // The leader has deleted the epochs with its records, so the logs may diverge even earlier. Such records
+            // would stay in the producer state, and a retry of them would be acknowledged as a duplicate.
+            self.reopen(id, common_end..common_end, None);
         } else {
-            let offsets = log.start_offset().min(common_end)..common_end;
-            self.reopen(id, offsets);
+            self.truncate(id, common_end);
         }
+    }
+
+    /// Removes the records from `end` on. If that is before the start of the log, the leader may have records that this
+    /// replica has deleted, so the log starts again from the beginning.
+    fn truncate(&mut self, id: PartitionId, end: i64) {
+        let Some(start) = self.replicas.get(id).map(|partition| partition.log.start_offset()) else { return };
+        let offsets = if start <= end { start..end } else { 0..0 };
+        self.reopen(id, offsets, None);
     }
 
     /// Requests the leader's log start or end offset, because the fetch offset is out of range.
@@ -383,11 +418,11 @@ impl Broker {
         let Some(found) = found.filter(|found| found.error_code == 0) else { return };
         let is_current = |partition: &&Partition| (partition.leader_id, partition.leader_epoch) == (leader, epoch);
         let Some(partition) = self.replicas.get(id).filter(is_current) else { return };
-        let (start, end) = (partition.log.start_offset(), partition.log.end_offset());
+        let end = partition.log.end_offset();
         match timestamp {
-            LATEST if found.offset < end => self.reopen(id, start.min(found.offset)..found.offset),
+            LATEST if found.offset < end => self.truncate(id, found.offset),
             LATEST => return self.request_leader_offset(leader, id, EARLIEST),
-            _ if found.offset > end => self.reopen(id, found.offset..i64::MAX),
+            _ if found.offset > end => self.reopen(id, found.offset..i64::MAX, None),
             // The offsets are in range, so the leader does not know the log's epoch. The fetch keeps its backoff.
             _ => return self.check_epochs(id),
         }
@@ -396,11 +431,16 @@ impl Broker {
     }
 
     /// Closes a log, and opens it again without the records outside `offsets`.
-    pub(super) fn reopen(&mut self, id: PartitionId, offsets: Range<i64>) {
+    pub(super) fn reopen(&mut self, id: PartitionId, offsets: Range<i64>, set_aside: Option<SetAside>) {
         let Some(partition) = self.replicas.remove(id) else { return };
         let directory = partition.log.directory().clone();
         self.log_line(match offsets.end {
             i64::MAX => format!("{directory}: starting again at offset {}, like the leader's log", offsets.start),
+            end if set_aside.is_some() => format!(
+                "{directory}: truncating {} to {end}; the segments stay in files that end with .repair until their \
+                 records are fetched again",
+                partition.log.end_offset()
+            ),
             end => format!("{directory}: truncating {} to {}", partition.log.end_offset(), end.max(offsets.start)),
         });
         self.replicas
@@ -413,7 +453,7 @@ impl Broker {
             epochs: partition.log.epochs().to_vec(),
         });
         self.reset_cleaning(id, &directory);
-        self.reopening.insert(id, offsets);
+        self.reopening.insert(id, Reopening { offsets, set_aside });
         self.outputs.push_back(BrokerOutput::List { id, directory });
     }
 
@@ -421,16 +461,24 @@ impl Broker {
     pub fn handle_listing(&mut self, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
         let Some(topic) = self.image.topics.get(&id.topic) else { return };
         let name = topic.name.clone();
-        let Some(offsets) = self.reopening.get(&id).cloned() else { return };
-        match files {
-            Ok(files) => {
-                self.reopening.remove(&id);
-                let (directory, config) = (self.directory_of(&name, id.partition), self.log_config(&name));
-                self.opening.insert(id, Recovery::truncate(directory, config, offsets, &files, self.wall));
-                self.recover();
-            }
-            Err(error) => self.handle_recovery_failure(&error),
+        let directory = self.directory_of(&name, id.partition);
+        let Some(reopening) = self.reopening.get_mut(&id) else { return };
+        let files = match files {
+            Ok(files) => files,
+            Err(error) => return self.handle_recovery_failure(&error),
+        };
+        if let Some(set_aside) = reopening.set_aside.take() {
+            self.outputs.extend(set_aside.ops(&directory, &files).into_iter().map(BrokerOutput::Store));
+            self.outputs.push_back(BrokerOutput::List { id, directory });
+            return;
         }
+        let offsets = reopening.offsets.clone();
+        self.reopening.remove(&id);
+        // If the scan finds damage before the high watermark, the replica must not pass as complete.
+        let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
+        let recovery = Recovery::truncate(directory, self.log_config(&name), offsets, &files, self.wall);
+        self.opening.insert(id, recovery.expecting(Expected { high_watermark, ..Expected::default() }));
+        self.recover();
     }
 
     /// Lists the files of truncated logs again, after the store has failed.

@@ -90,6 +90,8 @@ impl Broker {
     pub fn roll_back(&mut self, extents: &[PartitionId]) {
         self.replicas.mark_start_offsets_unsaved();
         for &id in extents {
+            // The write may have had salvaged batches, so the same offsets may be searched again.
+            self.salvages.remove(&id);
             let Some(partition) = self.replicas.get_mut(id) else { continue };
             for waiter in partition.roll_back() {
                 self.fail_append(waiter, ErrorCode::KafkaStorageError);
@@ -122,6 +124,7 @@ impl Broker {
             (LoadFor::Cleaner { call }, result) => self.handle_cleaner_load(call, result),
             // The store lists files for this purpose, and loads nothing.
             (LoadFor::Reopening(_), _) => {}
+            (LoadFor::Salvage { id, range }, result) => self.handle_salvage_load(id, &range, result),
             (LoadFor::Recovery(counts), Ok(bytes)) => self.handle_recovery_load(counts, bytes),
             (LoadFor::Recovery(_), Err(error)) => self.handle_recovery_failure(&error),
             (LoadFor::Coordinator { load, ranges }, Ok(bytes)) => self.handle_coordinator_load(load, ranges, &bytes),

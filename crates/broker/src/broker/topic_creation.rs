@@ -3,6 +3,10 @@
 //!
 //! Apache Kafka responds to these requests at once with UNKNOWN_TOPIC_OR_PARTITION or COORDINATOR_NOT_AVAILABLE, and
 //! clients back off and retry. Here the request waits until the topics exist, then runs again from the start.
+//! It does not wait for a topic that was just deleted, because its client probably checks that the topic is gone.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
@@ -18,6 +22,25 @@ use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 const CREATE_TOPICS_VERSION: i16 = 7;
 /// After this time, the request gets the response that Apache Kafka sends at once.
 const MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// How long a deletion counts as recent.
+const RECENT_DELETION: Duration = Duration::from_secs(5);
+
+/// The names of recently deleted topics with the time of their deletion, oldest first.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RecentDeletions(VecDeque<(Arc<str>, Instant)>);
+
+impl RecentDeletions {
+    pub fn add(&mut self, topic: Arc<str>, now: Instant) {
+        while self.0.pop_front_if(|(_, at)| *at + RECENT_DELETION <= now).is_some() {}
+        self.0.push_back((topic, now));
+    }
+
+    fn contains_any(&self, topics: &[String], now: Instant) -> bool {
+        let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
+        self.0.iter().any(|(topic, at)| now < *at + RECENT_DELETION && topics.contains(&**topic))
+    }
+}
 
 /// A request that waits until these topics exist.
 #[derive(Clone, Debug)]
@@ -35,6 +58,9 @@ impl Broker {
         let (id, deadline) = (ctx.id, self.now + MAX_WAIT);
         self.create_topics(names.clone());
         let body = Bytes::copy_from_slice(body);
+        if self.recent_deletions.contains_any(&names, self.now) {
+            return api::retry_parked(self, RequestContext { has_waited: true, ..ctx }, body);
+        }
         self.parked.insert(id, Parked::Topics(AwaitedTopics { ctx, body, names, deadline }));
         self.set_timer(deadline, Timer::Request(id));
         Served::Parked

@@ -56,7 +56,8 @@ impl GroupCoordinator {
 
     /// Starts to load a partition that this broker now leads. Until [`Self::finish_load`], requests for its groups get
     /// COORDINATOR_LOAD_IN_PROGRESS.
-    pub fn begin_load(&mut self, partition: i32) {
+    pub fn begin_load(&mut self, now: Instant, wall: WallTime, partition: i32) {
+        self.set_time(now, wall);
         self.shards.insert(partition, Arc::new(Shard::new(partition)));
     }
 

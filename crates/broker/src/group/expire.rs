@@ -11,6 +11,7 @@ use super::coordinator::GroupCoordinator;
 use super::delete::{group_tombstone, offset_tombstone};
 use super::effects::Effects;
 use super::event::GroupEvent;
+use super::input::Topics;
 use super::offset_store::{OffsetKey, StoredOffset};
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state::StateName;
@@ -34,13 +35,26 @@ impl GroupCoordinator {
     pub fn delete_topic_offsets(&mut self, now: Instant, wall: WallTime, name: &str, id: Uuid) {
         self.set_time(now, wall);
         for shard in self.shards.values_mut() {
-            let keys: BTreeSet<OffsetKey> =
-                shard.offsets.of_topic(name, id).chain(shard.pending.of_topic(name, id)).collect();
-            let tombstone = |key: &OffsetKey| offset_tombstone(&key.group, &key.topic, key.partition);
-            let tombstones: Vec<GroupRecord> = keys.iter().map(tombstone).collect();
-            propose_tombstones(shard, &mut self.fx, &tombstones);
+            let keys = shard.offsets.of_topic(name, id).chain(shard.pending.of_topic(name, id)).collect();
+            delete_offsets(shard, &mut self.fx, &keys);
         }
     }
+
+    /// Deletes the offsets of a loaded partition whose topics were deleted while the partition had no coordinator.
+    pub fn delete_orphaned_offsets(&mut self, partition: i32, topics: &dyn Topics) {
+        let Some(shard) = self.shards.get_mut(&partition) else { return };
+        let is_orphaned = |key: &OffsetKey, stored: &StoredOffset| !stored.belongs_to(topics.topic_id(&key.topic));
+        let orphaned = shard.offsets.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key);
+        let pending = shard.pending.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key.clone());
+        let keys = orphaned.chain(pending).collect();
+        delete_offsets(shard, &mut self.fx, &keys);
+    }
+}
+
+fn delete_offsets(shard: &mut Arc<Shard>, fx: &mut Effects, keys: &BTreeSet<OffsetKey>) {
+    let tombstone = |key: &OffsetKey| offset_tombstone(&key.group, &key.topic, key.partition);
+    let tombstones: Vec<GroupRecord> = keys.iter().map(tombstone).collect();
+    propose_tombstones(shard, fx, &tombstones);
 }
 
 impl Shard {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Instant, WallTime};
+use shore_base::{Instant, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use shore_wire::messages::offset_fetch_response::{
@@ -59,13 +59,13 @@ impl Shard {
         stable: bool,
         metadata: &dyn Topics,
     ) -> OffsetFetchResponseGroup {
-        let offsets = VisibleOffsets { shard: self, group: &request.group_id, stable };
+        let offsets = VisibleOffsets { shard: self, group: &request.group_id, stable, metadata };
         let uses_ids = version >= k09_offset_fetch::TOPIC_ID_VERSION;
         let mut response = OffsetFetchResponseGroup::default();
         response.group_id = request.group_id.clone();
         response.topics = match &request.topics {
             Some(topics) => offsets.of_topics(topics, uses_ids),
-            None => offsets.all(uses_ids, metadata),
+            None => offsets.all(uses_ids),
         };
         response
     }
@@ -77,21 +77,24 @@ struct VisibleOffsets<'a> {
     group: &'a str,
     /// The value of `require_stable`.
     stable: bool,
+    metadata: &'a dyn Topics,
 }
 
 impl VisibleOffsets<'_> {
-    fn all(&self, uses_ids: bool, metadata: &dyn Topics) -> Vec<OffsetFetchResponseTopics> {
+    fn all(&self, uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
         let mut topics = Vec::new();
         for (name, slots) in self.shard.offsets.of_group(self.group).into_iter().flatten() {
             let mut topic = OffsetFetchResponseTopics::default();
             topic.name = StrBytes::from(&**name);
+            let topic_id = self.metadata.topic_id(name);
             if uses_ids {
                 // The response cannot identify a deleted topic.
-                let Some(id) = metadata.topic_id(name) else { continue };
+                let Some(id) = topic_id else { continue };
                 topic.topic_id = shore_wire::messages::Uuid::from_bytes(id.0);
             }
-            let offset =
-                |(index, slot): (&i32, &OffsetSlot)| Some(self.partition(name, *index, Some(self.value(slot)?)));
+            let offset = |(index, slot): (&i32, &OffsetSlot)| {
+                Some(self.partition(name, *index, Some(self.value(slot, topic_id)?)))
+            };
             topic.partitions = slots.iter().filter_map(offset).collect();
             if !topic.partitions.is_empty() {
                 topics.push(topic);
@@ -116,14 +119,11 @@ impl VisibleOffsets<'_> {
                 continue;
             }
             let slots = stored.and_then(|topics| topics.get(requested.name.as_str()));
-            let is_same_topic = |stored: &&StoredOffset| {
-                requested.topic_id.is_zero()
-                    || stored.topic_id == shore_base::Uuid::ZERO
-                    || stored.topic_id.0 == requested.topic_id.to_bytes()
-            };
+            let requested_id = Some(Uuid(requested.topic_id.to_bytes())).filter(|id| *id != Uuid::ZERO);
+            let topic_id = requested_id.or_else(|| self.metadata.topic_id(&requested.name));
             let offset = |index| {
-                let value = slots.and_then(|slots| slots.get(&index)).and_then(|slot| self.value(slot));
-                self.partition(&requested.name, index, value.filter(is_same_topic))
+                let slot = slots.and_then(|slots| slots.get(&index));
+                self.partition(&requested.name, index, slot.and_then(|slot| self.value(slot, topic_id)))
             };
             topic.partitions = indexes.map(offset).collect();
             topics.push(topic);
@@ -132,8 +132,10 @@ impl VisibleOffsets<'_> {
         topics
     }
 
-    fn value<'a>(&self, slot: &'a OffsetSlot) -> Option<&'a StoredOffset> {
-        if self.stable { slot.latest() } else { slot.written() }
+    /// The offsets of a deleted topic are still stored if the write of their tombstones has failed.
+    fn value<'a>(&self, slot: &'a OffsetSlot, topic_id: Option<Uuid>) -> Option<&'a StoredOffset> {
+        let stored = if self.stable { slot.latest() } else { slot.written() };
+        stored.filter(|stored| stored.belongs_to(topic_id))
     }
 
     fn partition(&self, topic: &str, index: i32, stored: Option<&StoredOffset>) -> OffsetFetchResponsePartitions {

@@ -117,13 +117,21 @@ impl OffsetStore {
         self.groups.get(group)
     }
 
+    /// The newest value of each offset.
+    pub fn iter(&self) -> impl Iterator<Item = (OffsetKey, &StoredOffset)> {
+        let topics = self.groups.iter().flat_map(|(group, topics)| topics.iter().map(move |topic| (group, topic)));
+        topics.flat_map(|(group, (topic, partitions))| {
+            partitions.iter().filter_map(|(&partition, slot)| {
+                Some((OffsetKey { group: group.clone(), topic: topic.clone(), partition }, slot.latest()?))
+            })
+        })
+    }
+
     /// The offsets of a topic. Offsets without a topic id are included.
     pub fn of_topic(&self, name: &str, id: Uuid) -> impl Iterator<Item = OffsetKey> {
         let of_group = move |(group, topics): (&Arc<str>, &GroupOffsets)| {
             let (topic, partitions) = topics.get_key_value(name)?;
-            let is_of_topic = |slot: &OffsetSlot| {
-                slot.latest().is_some_and(|stored| stored.topic_id == Uuid::ZERO || stored.topic_id == id)
-            };
+            let is_of_topic = |slot: &OffsetSlot| slot.latest().is_some_and(|stored| stored.belongs_to(Some(id)));
             let key = |partition: i32| OffsetKey { group: group.clone(), topic: topic.clone(), partition };
             let keys = partitions.iter().filter(|(_, slot)| is_of_topic(slot)).map(|(partition, _)| key(*partition));
             Some(keys.collect::<Vec<_>>())
@@ -166,6 +174,11 @@ impl From<OffsetCommitValue> for StoredOffset {
 }
 
 impl StoredOffset {
+    /// Whether the offset was committed for the topic that has its name now. `None` if there is no such topic.
+    pub fn belongs_to(&self, topic_id: Option<Uuid>) -> bool {
+        topic_id.is_some_and(|id| self.topic_id == Uuid::ZERO || self.topic_id == id)
+    }
+
     pub fn metadata(&self) -> StrBytes {
         if self.metadata.is_empty() { StrBytes::default() } else { StrBytes::from(&*self.metadata) }
     }

@@ -80,12 +80,15 @@ impl PendingOffsets {
         topics.flat_map(|(topic, partitions)| partitions.keys().map(move |partition| (topic, *partition)))
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = (&OffsetKey, &StoredOffset)> {
+        self.producers.values().flatten()
+    }
+
     /// The pending offsets of a topic. Offsets without a topic id are included.
     pub fn of_topic(&self, name: &str, id: Uuid) -> impl Iterator<Item = OffsetKey> {
-        let is_of_topic = move |(key, value): &(&OffsetKey, &StoredOffset)| {
-            *key.topic == *name && (value.topic_id == Uuid::ZERO || value.topic_id == id)
-        };
-        let keys = self.producers.values().flatten().filter(is_of_topic).map(|(key, _)| key.clone());
+        let is_of_topic =
+            move |(key, value): &(&OffsetKey, &StoredOffset)| *key.topic == *name && value.belongs_to(Some(id));
+        let keys = self.iter().filter(is_of_topic).map(|(key, _)| key.clone());
         keys.collect::<Vec<_>>().into_iter()
     }
 

@@ -13,7 +13,7 @@ use super::coordinator::GroupCoordinator;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
-use super::input::{Caller, Producer};
+use super::input::{Caller, Producer, Topics};
 use super::output::{GroupMarker, GroupOutput, GroupResponse};
 use super::shard::{FollowUp, Proposal, Shard};
 use super::state::StateName;
@@ -28,13 +28,13 @@ impl GroupCoordinator {
         now: Instant,
         wall: WallTime,
         caller: &Caller<'_>,
-        request: &TxnOffsetCommitRequest,
-        producer: Producer,
+        (request, producer): (&TxnOffsetCommitRequest, Producer),
+        topics: &dyn Topics,
         mut response: TxnOffsetCommitResponse,
     ) {
         self.set_time(now, wall);
         match self.shard_mut(&request.group_id) {
-            Ok((shard, fx)) => shard.commit_in_transaction(fx, caller, request, producer, response),
+            Ok((shard, fx)) => shard.commit_in_transaction(fx, caller, request, producer, topics, response),
             Err(error) => {
                 refuse_all(&mut response, request, error);
                 self.fx.respond(caller.request, group_response(response, caller.version));
@@ -74,6 +74,7 @@ impl Shard {
         caller: &Caller<'_>,
         request: &TxnOffsetCommitRequest,
         producer: Producer,
+        topics: &dyn Topics,
         mut response: TxnOffsetCommitResponse,
     ) {
         let allowed = match self.groups.get(request.group_id.as_str()) {
@@ -86,7 +87,7 @@ impl Shard {
             refuse_all(&mut response, request, error);
             return fx.respond(caller.request, group_response(response, caller.version));
         }
-        let records = commit_records(fx, request, &mut response);
+        let records = commit_records(fx, request, topics, &mut response);
         let partitions = records.len() as u32;
         fx.emit(|| GroupEvent::OffsetsPending {
             group: copy_string(&request.group_id),
@@ -120,6 +121,7 @@ impl Group {
 fn commit_records(
     fx: &Effects,
     request: &TxnOffsetCommitRequest,
+    topics: &dyn Topics,
     response: &mut TxnOffsetCommitResponse,
 ) -> Vec<GroupRecord> {
     let mut records = Vec::new();
@@ -131,8 +133,8 @@ fn commit_records(
                 metadata: partition.committed_metadata.clone().unwrap_or_default(),
                 commit_timestamp: fx.wall.as_millis(),
                 expire_timestamp: -1,
-                // As in Kafka, offsets of a transaction have no topic id.
-                topic_id: Uuid::ZERO,
+                // Apache Kafka stores no id here, so its offsets can pass to a new topic with the same name.
+                topic_id: topics.topic_id(&topic.name).unwrap_or(Uuid::ZERO),
             };
             let index = partition.partition_index;
             let error = add_record(fx, &mut records, (&request.group_id, &topic.name, index), value);

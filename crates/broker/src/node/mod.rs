@@ -14,14 +14,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Uuid, WallTime};
+use shore_base::{ConnId, Duration, Instant, Uuid, WallTime};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 use shore_log::{Log, Read};
 use shore_wire::frame::Frame;
 use shore_wire::records::metadata::PartitionRecord;
 
 use crate::boot::{Boot, BootError, BootStep, Booted, clean_shutdown_file};
-use crate::broker::{Broker, BrokerOutput, LoadFor, Purpose};
+use crate::broker::{Broker, BrokerOutput, Purpose};
 use crate::channels::Channels;
 use crate::config::Settings;
 use crate::connection::{Connections, End};
@@ -119,11 +119,17 @@ pub struct Node {
     wall_offset: WallTime,
     observed: bool,
     phase: Phase,
+    /// Until the node is ready: when it next logs what it waits for.
+    start_report_at: Option<Instant>,
     connections: Connections,
     channels: Channels<Purpose>,
     store: Store,
     outputs: VecDeque<Output>,
 }
+
+/// Longer than a broker session timeout, which a start after a crash may have to wait for.
+const FIRST_START_REPORT: Duration = Duration::from_secs(12);
+const START_REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Booting -> Running -> Stopping -> Stopped. If the boot fails, Booting -> Stopped.
 #[derive(Clone)]
@@ -189,6 +195,7 @@ impl Node {
             now,
             wall_offset,
             observed: false,
+            start_report_at: Some(now + FIRST_START_REPORT),
             connections: Connections::default(),
             channels: Channels::default(),
             store: Store::default(),
@@ -338,7 +345,8 @@ impl Node {
         let controller = machines.and_then(|machines| machines.controller.as_ref()?.next_wake());
         let broker = machines.and_then(|machines| machines.broker.as_ref()?.next_wake());
         let channels = self.channels.next_wake().map(|at| (at, "deadline of a request to another node"));
-        [retry, quorum, controller, broker, channels].into_iter().flatten().min_by_key(|(at, _)| *at)
+        let start = self.start_report_at.map(|at| (at, "report of a slow start"));
+        [retry, quorum, controller, broker, channels, start].into_iter().flatten().min_by_key(|(at, _)| *at)
     }
 
     fn wall(&self) -> WallTime {
@@ -371,6 +379,9 @@ impl Node {
                 self.continue_boot();
             }
         }
+        if self.start_report_at.is_some_and(|at| at <= self.now) {
+            self.report_slow_start();
+        }
         self.channels.wake(self.now);
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
         quorum.wake();
@@ -378,10 +389,29 @@ impl Node {
         broker.iter_mut().for_each(Broker::wake);
     }
 
+    fn report_slow_start(&mut self) {
+        self.start_report_at = Some(self.now + START_REPORT_INTERVAL);
+        let awaited = match &self.phase {
+            Phase::Booting(_) => Some("its store to load the metadata log".to_owned()),
+            Phase::Running(machines) => {
+                let Machines { quorum, broker, .. } = &**machines;
+                quorum.describe_missing_leader().or_else(|| broker.as_ref().map(Broker::describe_start))
+            }
+            Phase::Stopping { .. } | Phase::Stopped => None,
+        };
+        match awaited {
+            Some(awaited) => {
+                self.outputs.push_back(Output::Log(format!("not ready yet: the node waits for {awaited}")))
+            }
+            None => self.start_report_at = None,
+        }
+    }
+
     /// Delivers messages, serves requests and starts writes until nothing is left to do.
     fn pump(&mut self) {
         loop {
             while self.deliver_messages() || self.serve_next() {}
+            self.start_listings();
             if !self.flush() {
                 break;
             }
@@ -492,9 +522,7 @@ impl Node {
                 self.outputs.push_back(Output::Store(StoreCall::Load { token, reads }));
             }
             BrokerOutput::List { id, directory } => {
-                let token = self.store.new_token();
-                self.store.loads.insert(token, LoadFor::Reopening(id));
-                self.outputs.push_back(Output::Store(StoreCall::List { token, directory }));
+                self.store.listings.insert(id, directory);
             }
             BrokerOutput::Send(request) => self.channels.send(self.now, request),
             BrokerOutput::Retry(request) => self.channels.retry(self.now, request),
@@ -514,11 +542,13 @@ impl Node {
     fn become_ready(&mut self) {
         if let Some(machines) = self.phase.machines_mut().filter(|machines| !machines.is_ready) {
             machines.is_ready = true;
+            self.start_report_at = None;
             self.outputs.push_back(Output::Ready);
         }
     }
 
     fn stop(&mut self) {
+        self.start_report_at = None;
         match std::mem::replace(&mut self.phase, Phase::Stopped) {
             Phase::Running(mut machines) => {
                 let has_broker = machines.broker.is_some();
@@ -571,6 +601,7 @@ impl Node {
     /// Stops the node, because it cannot be part of its cluster.
     fn fail(&mut self, reason: String) {
         self.phase = Phase::Stopped;
+        self.start_report_at = None;
         self.outputs.push_back(Output::BootFailed { reason });
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shore_base::{Duration, Instant};
-use shore_log::storage::{StoreCall, StoreError, StoreOp, StoreReply, Token};
+use shore_log::storage::{FileName, StoreCall, StoreError, StoreOp, StoreReply, Token};
 
 use super::{Durability, Machines, Node, Output, Phase};
 use crate::broker::{Broker, LoadFor};
@@ -20,6 +20,8 @@ pub(super) struct Store {
     pub request_bytes: usize,
     /// The purpose of each load in flight.
     pub loads: BTreeMap<Token, LoadFor>,
+    /// The directories that the broker wants to have listed.
+    pub listings: BTreeMap<PartitionId, FileName>,
     /// Writes that belong to no log, such as checkpoints and deleted directories. After a failure they are repeated.
     pub other_ops: Vec<StoreOp>,
     /// Writes of a stopping node that must follow those of its logs. They are not repeated.
@@ -72,6 +74,23 @@ impl Node {
     pub fn has_store_backlog(&self) -> bool {
         (self.store.in_flight.is_some() && self.store.request_bytes > MAX_BACKLOG_BYTES)
             || self.store.loads.len() >= MAX_LOADS
+    }
+
+    /// Lists the directories that no pending op of `other_ops` can change any more. A partition has one listing in
+    /// flight, because the broker would act on the second one although it has changed the files after the first.
+    pub(super) fn start_listings(&mut self) {
+        let Store { listings, other_ops, in_flight, loads, .. } = &mut self.store;
+        let pending_ops = other_ops.iter().chain(in_flight.iter().flat_map(|write| &write.other_ops));
+        let can_start = |id: &PartitionId, directory: &mut FileName| {
+            let is_listing = loads.values().any(|load| matches!(load, LoadFor::Reopening(other) if other == id));
+            !is_listing && !pending_ops.clone().any(|op| op.affects(directory))
+        };
+        let ready: Vec<(PartitionId, FileName)> = listings.extract_if(.., can_start).collect();
+        for (id, directory) in ready {
+            let token = self.store.new_token();
+            self.store.loads.insert(token, LoadFor::Reopening(id));
+            self.outputs.push_back(Output::Store(StoreCall::List { token, directory }));
+        }
     }
 
     /// Starts a write, unless one is in flight. Returns whether this changed anything.

@@ -182,6 +182,21 @@ impl Quorum {
         matches!(self.state, State::Leader(_))
     }
 
+    /// What this node waits for, unless it is in contact with the leader.
+    pub fn describe_missing_leader(&self) -> Option<String> {
+        if matches!(self.state, State::Leader(_) | State::Follower { has_fetched: true, .. }) {
+            return None;
+        }
+        let voters: Vec<String> = self.voters.iter().map(i32::to_string).collect();
+        Some(format!(
+            "an active controller of epoch {} or later; a majority of the controllers ({}) must run. If they have lost \
+             their metadata logs, restore these, or delete {} too and start without topics",
+            self.epoch(),
+            voters.join(", "),
+            self.log.directory()
+        ))
+    }
+
     fn is_voter(&self) -> bool {
         self.voters.contains(&self.id())
     }

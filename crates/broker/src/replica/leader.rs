@@ -44,7 +44,12 @@ struct Follower {
     caught_up_at: Option<Instant>,
     /// The offset of the last fetch that has failed because the leader's batch is damaged.
     blocked_at: Option<i64>,
+    /// How many fetches in a row have failed there.
+    blocked_fetches: u32,
 }
+
+/// After its first failed fetch, a follower searches its kept files for the batch. Only if it keeps asking, it has none.
+const MAX_BLOCKED_FETCHES: u32 = 3;
 
 /// The time, config and metadata that decide which followers are in sync.
 #[derive(Clone, Copy)]
@@ -187,8 +192,14 @@ impl Leadership {
     /// Records that a follower needs the damaged batch at `offset`. Returns whether all do now, so that it is lost.
     pub fn record_blocked_fetch(&mut self, replica: i32, offset: i64) -> bool {
         let Some(follower) = self.followers.get_mut(&replica) else { return false };
-        follower.blocked_at = Some(offset);
-        let is_lost = self.followers.values().all(|follower| follower.blocked_at == Some(offset));
+        if follower.blocked_at.replace(offset) != Some(offset) {
+            follower.blocked_fetches = 0;
+        }
+        follower.blocked_fetches = follower.blocked_fetches.saturating_add(1);
+        let lacks_batch = |follower: &Follower| {
+            follower.blocked_at == Some(offset) && follower.blocked_fetches >= MAX_BLOCKED_FETCHES
+        };
+        let is_lost = self.followers.values().all(lacks_batch);
         let is_new = is_lost && !self.has_lost_batch(offset);
         self.lost_batches.extend(is_new.then_some(offset));
         is_new

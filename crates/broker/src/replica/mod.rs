@@ -59,6 +59,12 @@ impl Replicas {
         self.has_unsaved_high_watermarks |= self.high_watermarks.set(name, offset);
     }
 
+    /// Removes the checkpointed offsets of a directory that is deleted, so that no later topic with its name gets them.
+    pub fn forget_checkpoints(&mut self, name: &str) {
+        self.record_high_watermark(name, None);
+        self.has_unsaved_start_offsets |= self.start_offsets.set(name, None);
+    }
+
     /// Returns the op that writes the high watermark checkpoint, if it has changed.
     pub fn save_high_watermarks(&mut self) -> Option<StoreOp> {
         let mut has_changed = std::mem::take(&mut self.has_unsaved_high_watermarks);

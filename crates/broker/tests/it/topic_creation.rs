@@ -3,7 +3,9 @@
 use shore_base::{ConnId, Duration};
 use shore_broker::Input;
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatRequest, MetadataResponse};
+use shore_wire::messages::{
+    DeleteTopicsRequest, FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatRequest, MetadataResponse,
+};
 
 use crate::harness::{Disk, Server, config, metadata_request};
 
@@ -31,6 +33,22 @@ fn metadata_returns_the_topic_that_it_creates() {
     let response = server.metadata(9, Some(&["fresh", "bad name", "fresh"]));
     assert_eq!(topics(&response), [(0, 1), (ErrorCode::InvalidTopicException.code(), 0)]);
     assert_eq!(response.topics[0].partitions[0].leader_id, 1);
+}
+
+#[test]
+fn metadata_does_not_wait_for_a_topic_that_was_just_deleted() {
+    for (pause, expected) in [(4, (UNKNOWN_TOPIC, 0)), (5, (0, 1))] {
+        let mut server = Server::start();
+        server.create_topic("old", 1, &[]);
+        let mut request = DeleteTopicsRequest::default();
+        request.topic_names = vec!["old".into()];
+        request.timeout_ms = 1_000;
+        assert_eq!(server.call(4, &request).responses[0].error_code, 0);
+        server.advance(Duration::from_secs(pause));
+        assert_eq!(topics(&server.metadata(9, Some(&["old"]))), [expected], "after {pause} s");
+        // As in Apache Kafka, the request has created the topic again.
+        assert_eq!(topics(&server.metadata(9, None)), [(0, 1)]);
+    }
 }
 
 #[test]

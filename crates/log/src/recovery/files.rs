@@ -12,6 +12,7 @@ use super::{Recovery, SegmentFiles};
 use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
 use crate::index::{Entry, OffsetEntry, TimeEntry};
+use crate::kept::KeptFiles;
 use crate::log::{EPOCHS_FILE, METADATA_FILE};
 use crate::segment::{FileKind, Indexes, Segment};
 use crate::storage::{FileEntry, ReadRange, StoreOp};
@@ -62,6 +63,7 @@ impl Recovery {
                 None => {}
             }
         }
+        self.log.kept = KeptFiles::among(files);
         self.snapshots.sort();
         self.last_snapshot = self.snapshots.last().copied().unwrap_or(0);
         self.log.snapshots = BTreeSet::from_iter(self.snapshots.iter().copied());

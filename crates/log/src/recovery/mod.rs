@@ -78,6 +78,8 @@ pub struct Recovery {
     last_snapshot: i64,
     /// Whether the scan has removed bytes that are invalid rather than incomplete.
     has_invalid_tail: bool,
+    /// Whether the last batch that the scan has added is damaged, so that its end offset is unknown.
+    is_after_damaged_batch: bool,
     report: RecoveryReport,
 }
 
@@ -168,6 +170,7 @@ impl Recovery {
             expected: Expected::default(),
             last_snapshot: 0,
             has_invalid_tail: false,
+            is_after_damaged_batch: false,
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();

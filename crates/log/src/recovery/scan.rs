@@ -117,8 +117,10 @@ impl Recovery {
         let end = position + bytes.len() as u64;
         let mut rest = &bytes[..];
         while !rest.is_empty() {
+            if self.log.segments[index].end_offset >= self.limit {
+                return self.truncate_at(index, position);
+            }
             let size = match rest.first_chunk().map(BatchHeader::parse) {
-                Some(Some(header)) if header.last_offset >= self.limit => return self.truncate_at(index, position),
                 Some(Some(header)) => header.size as usize,
                 Some(None) => return self.truncate_at_invalid_batch(index, position),
                 None => BATCH_HEADER,
@@ -133,7 +135,11 @@ impl Recovery {
                 return;
             };
             let is_last = index + 1 == self.log.segments.len() && position + size as u64 >= self.log_len(index);
-            let is_added = self.add_misnumbered_batch(index, position, batch, after) || self.add_batch(index, batch);
+            let is_misnumbered = self.add_misnumbered_batch(index, position, batch, after);
+            if !is_misnumbered && self.reaches_limit(batch) {
+                return self.truncate_at(index, position);
+            }
+            let is_added = is_misnumbered || self.add_batch(index, batch);
             if !is_added && (is_last || !self.add_damaged_batch(index, batch)) {
                 return self.truncate_at_invalid_batch(index, position);
             }
@@ -148,6 +154,14 @@ impl Recovery {
         self.continue_scan(index, position);
     }
 
+    /// Whether a truncation removes this batch. The last offset of a damaged batch may be wrong, and must not remove
+    /// the batches after it.
+    fn reaches_limit(&self, batch: &[u8]) -> bool {
+        let Some(header) = batch.first_chunk().and_then(BatchHeader::parse) else { return false };
+        header.base_offset >= self.limit
+            || (header.last_offset >= self.limit && validate::read_stored_batch(batch, 0).is_some())
+    }
+
     /// Adds a batch to its segment. Returns false if the batch is damaged.
     fn add_batch(&mut self, index: usize, bytes: &[u8]) -> bool {
         let segment = Arc::make_mut(&mut self.log.segments[index]);
@@ -157,7 +171,8 @@ impl Recovery {
         };
         // If the scan began at an index entry, the end of the previous batch is unknown.
         let is_first = self.scan_start.is_some_and(|(position, _)| position == segment.size);
-        let expected_offset = if is_first { header.base_offset } else { segment.end_offset };
+        let is_after_damage = std::mem::take(&mut self.is_after_damaged_batch);
+        let expected_offset = if is_first || is_after_damage { header.base_offset } else { segment.end_offset };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         if self.log.epochs.latest().is_none_or(|latest| latest < header.leader_epoch) {
             self.log.epochs.assign(header.leader_epoch, header.base_offset);
@@ -208,6 +223,7 @@ impl Recovery {
         let header = BatchHeader { last_offset: header.base_offset, max_timestamp: -1, ..header };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         self.report.damaged_batch.get_or_insert(header.base_offset);
+        self.is_after_damaged_batch = true;
         true
     }
 
@@ -218,9 +234,6 @@ impl Recovery {
 
     /// Prepares to end the log at an unreadable batch.
     fn load_remainder(&mut self, index: usize, position: u64) {
-        if self.is_truncation() {
-            return self.truncate_at(index, position);
-        }
         self.stage = Stage::Remainder { segment: index, position, len: self.log_len(index) - position };
     }
 
@@ -228,12 +241,16 @@ impl Recovery {
     /// rather than an interrupted write. They may be the only copy of their records, so they move to other files.
     pub(super) fn remove_remainder(&mut self, index: usize, position: u64, bytes: Bytes) {
         let end_offset = self.log.segments[index].end_offset;
-        let damaged = |offset: i64| self.log.dir.join(&format!("{offset:020}.damaged"));
-        let later = self.log.segments[index + 1..].iter().filter(|later| self.sizes[&later.base_offset].log > Some(0));
-        let mut ops: Vec<StoreOp> =
-            later.map(|later| StoreOp::Rename { from: later.log.clone(), to: damaged(later.base_offset) }).collect();
+        let mut ops = Vec::new();
+        for later in &self.log.segments[index + 1..] {
+            if let Some(len @ 1..) = self.sizes[&later.base_offset].log {
+                let to = self.log.kept.add_damaged(&self.log.dir, later.base_offset, len);
+                ops.push(StoreOp::Rename { from: later.log.clone(), to });
+            }
+        }
         if (1..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], end_offset)) {
-            ops.push(StoreOp::Replace { file: damaged(end_offset), bytes });
+            let file = self.log.kept.add_damaged(&self.log.dir, end_offset, bytes.len() as u64);
+            ops.push(StoreOp::Replace { file, bytes });
         }
         if !ops.is_empty() {
             self.has_invalid_tail = true;

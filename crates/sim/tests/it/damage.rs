@@ -21,7 +21,7 @@ const CASES: [(&str, Damage, &str); 15] = [
     ("a changed offset", |files, segments| flip(files, &segments[0], |_| 2), "has a wrong checksum or header"),
     ("a changed epoch", |files, segments| flip(files, &segments[1], |_| 12), "has a wrong checksum or header"),
     ("a changed last epoch", |files, segments| flip(files, &segments[2], last_epoch), "wrong offset or leader epoch"),
-    ("another topic id", |_, segments| replace_topic_id(&segments[0]), "the offsets 0 to 299 are missing"),
+    ("another topic id", |_, segments| replace_topic_id(&segments[0]), ""),
     (
         "a changed last record",
         |files, segments| flip(files, &segments[2], |bytes| bytes.len() - 9),
@@ -53,6 +53,60 @@ fn a_damaged_replica_is_fetched_again() {
             assert!(logged.is_empty() || reports.any(|line| line.contains(logged)), "{context}");
         }
     }
+}
+
+#[test]
+fn a_partition_heals_if_each_replica_is_damaged_at_another_offset() {
+    // The position of the flipped bit in its batch: in a record, and in the length.
+    for (end, byte) in [("stop", 70), ("kill", 70), ("stop", 10)] {
+        for offsets in [[20, 40, 60], [60, 40, 20], [40, 160, 280], [20, 20, 60]] {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            let complete = records(&cluster, 1);
+            restart_with_flipped_bits(&mut cluster, end, offsets.map(|offset| (offset, byte)));
+            let context = format!("{end}, byte {byte} of {offsets:?}: {}", cluster.log.join("\n"));
+            assert_eq!(cluster.consumed().len(), 300, "{context}");
+            assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{context}");
+            // Damage is only noticed when it is read, so each broker leads once.
+            for leader in ["2,3,1", "3,1,2"] {
+                cluster.act(&format!("reassign topic=t partition=0 replicas={leader}"));
+                cluster.advance(10);
+                cluster.act(&format!("add-consumer name=from-{} group=from-{leader} topics=t", &leader[..1]));
+                cluster.advance(20);
+            }
+            assert!((1..=3).all(|node| records(&cluster, node) == complete), "{context}");
+            assert!((1..=3).all(|node| kept_files(&cluster, node).is_empty()), "{context}");
+        }
+    }
+}
+
+#[test]
+fn a_batch_that_is_damaged_in_all_replicas_stays_in_their_files() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    restart_with_flipped_bits(&mut cluster, "stop", [(20, 70), (20, 80), (20, 90)]);
+    let log = cluster.log.join("\n");
+    assert_eq!((cluster.consumed().len(), cluster.state(2, "t").ends_with(":1,2,3")), (299, true), "{log}");
+    for node in 1..=3 {
+        assert!(kept_files(&cluster, node).contains(&format!("{:020}.damaged", 0)), "{log}");
+        let report = format!("n{node}/d0/t-0: no replica has supplied intact records at offsets 20 to 20");
+        assert!(log.contains(&report), "{log}");
+    }
+}
+
+#[test]
+fn a_broker_says_what_its_start_waits_for() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    for node in [1, 2, 3, 101] {
+        cluster.act(&format!("kill-node node={node}"));
+    }
+    cluster.act("start-node node=1");
+    cluster.advance(15);
+    let expected = "1: not ready yet: the node waits for an active controller of epoch 1 or later";
+    assert!(cluster.log.iter().any(|line| line.contains(expected)), "{:#?}", cluster.log);
+    cluster.act("start-node node=101");
+    cluster.advance(30);
+    cluster.log.clear();
+    cluster.advance(120);
+    assert!(!cluster.log.iter().any(|line| line.contains("not ready")), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -323,6 +377,37 @@ fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
     cluster.act("start-node node=1");
     cluster.advance(3);
     stopped.iter().filter(|&&node| node != 1).for_each(|node| cluster.act(&format!("start-node node={node}")));
+}
+
+/// Ends all brokers, flips a bit in each of them, given as the offset of a batch and a position in it, and starts them
+/// and a consumer.
+fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usize); 3]) {
+    for node in 1..=3 {
+        cluster.act(&format!("{end}-node node={node}"));
+    }
+    cluster.advance(3);
+    for (node, (offset, byte)) in (1..).zip(flips) {
+        let files = cluster.world.files_of(NodeId(node)).unwrap();
+        let flip_in = |file: FileName| {
+            let mut bytes = read(files, &file);
+            let before = batches(&bytes).map(Result::unwrap).take_while(|batch| batch.next_offset() <= offset);
+            let position = before.map(|batch| batch.size()).sum::<usize>() + byte;
+            *bytes.get_mut(position)? ^= 1;
+            Some(StoreOp::Replace { file, bytes: bytes.into() })
+        };
+        let op = segments(files, node).into_iter().find_map(flip_in).unwrap();
+        cluster.world.change_files(NodeId(node), op).unwrap();
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(15);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(45);
+}
+
+fn kept_files(cluster: &Cluster, node: i32) -> Vec<String> {
+    let files = cluster.world.files_of(NodeId(node)).unwrap().list(&FileName::new(format!("n{node}/d0/t-0")));
+    let names = files.iter().map(|entry| entry.file.base_name().to_owned());
+    names.filter(|name| name.ends_with(".repair") || name.ends_with(".damaged")).collect()
 }
 
 fn change_files(cluster: &mut Cluster, damage: Damage) {

@@ -2,7 +2,9 @@
 
 mod damage;
 mod groups;
+mod ledger;
 mod recording;
+mod recreation;
 mod replication;
 mod rules;
 mod terminal;

@@ -170,7 +170,7 @@ impl crate::transcript::Harness for Harness {
                 let slot = self.markers.len() - 1;
                 self.groups.complete_transaction(now, wall, 0, marker, (RequestId(0), slot));
             }
-            "begin" => self.groups.begin_load(0),
+            "begin" => self.groups.begin_load(self.now, self.wall(), 0),
             "load" => self.load(),
             "unload" => self.groups.unload(now, wall, 0),
             "delete" => {
@@ -192,7 +192,7 @@ impl Harness {
     }
 
     fn load(&mut self) {
-        self.groups.begin_load(0);
+        self.groups.begin_load(self.now, self.wall(), 0);
         for logged in &self.log {
             match logged {
                 LogEntry::Record { producer_id, key, value } => {
@@ -230,7 +230,14 @@ impl Harness {
                 let request: messages::TxnOffsetCommitRequest =
                     frame::decode_request(body, version).expect("our own request");
                 let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard: None };
-                groups.commit_offsets_in_transaction(now, wall, &caller, &request, producer, Default::default());
+                groups.commit_offsets_in_transaction(
+                    now,
+                    wall,
+                    &caller,
+                    (&request, producer),
+                    &topics,
+                    Default::default(),
+                );
             }
             ApiKey::DeleteGroups => serve!(DeleteGroupsRequest),
             ApiKey::OffsetDelete => serve!(OffsetDeleteRequest),

@@ -426,7 +426,7 @@ impl Simulation {
     }
 
     fn load(&mut self) {
-        self.groups.begin_load(0);
+        self.groups.begin_load(self.now, self.wall(), 0);
         for (key, value) in &self.log {
             self.groups.apply(0, None, key, value.as_deref()).expect("our own record");
         }

@@ -1,0 +1,153 @@
+//! A follower that is being repaired takes batches from its kept files if the leader cannot supply them.
+//!
+//! So a partition heals even if every replica is damaged, as long as each batch is intact somewhere. The next fetch has
+//! the leader epoch of the last salvaged batch, so the leader checks these batches like any other end of a log.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use shore_base::Duration;
+use shore_log::KeptSearch;
+use shore_log::storage::ReadRange;
+use shore_wire::batch::{BatchView, batches};
+
+use super::{Broker, LoadFor, Timer};
+use crate::replica::PartitionId;
+
+/// The latest search in the kept files of a partition.
+#[derive(Clone, Debug)]
+pub(super) struct Salvage {
+    search: KeptSearch,
+    /// The follower does not fetch the partition until the search has ended.
+    pub is_running: bool,
+    failed_loads: u32,
+}
+
+const LOAD_BACKOFF: Duration = Duration::from_secs(1);
+/// After this many failed loads, the search assumes that the file is gone.
+const MAX_FAILED_LOADS: u32 = 30;
+
+impl Broker {
+    /// Handles a fetch that has failed because the leader cannot read its next batch.
+    pub(super) fn salvage_next_batch(&mut self, id: PartitionId) {
+        let Some(end) = self.replicas.get(id).map(|partition| partition.log.end_offset()) else { return };
+        self.start_salvage(id, end..end + 1);
+    }
+
+    /// Returns the fetched records that may be appended. If the leader has skipped offsets, the kept files may have
+    /// them, so the result ends there. `None` if a search has begun, after which the records are fetched again.
+    pub(super) fn check_for_skipped_batches<'a>(&mut self, id: PartitionId, records: &'a [u8]) -> Option<&'a [u8]> {
+        let log = &self.replicas.get(id)?.log;
+        let Some(first) = BatchView::parse(records).ok().filter(|_| log.has_kept_files()) else { return Some(records) };
+        let skipped = log.end_offset()..first.base_offset();
+        let is_compacted = log.config().cleanup_policy.compact;
+        let has_failed_here = self.salvages.get(&id).is_some_and(|old| old.search.offsets.start == skipped.start);
+        // Compaction skips offsets too.
+        if !skipped.is_empty() && (!is_compacted || has_failed_here) {
+            if self.start_salvage(id, skipped.clone()) {
+                return None;
+            }
+            if self.salvages.get(&id).is_some_and(|salvage| salvage.search.has_passed_damage) {
+                let (first, last) = (skipped.start, skipped.end - 1);
+                let reason = format!("no replica has supplied intact records at offsets {first} to {last}");
+                self.keep_repair_files(id, &reason);
+            }
+        }
+        Some(if is_compacted { records } else { consecutive_batches(records) })
+    }
+
+    /// Returns false if there is nothing to search, or if these offsets have been searched already.
+    fn start_salvage(&mut self, id: PartitionId, offsets: Range<i64>) -> bool {
+        let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_kept_files()) else {
+            return false;
+        };
+        if let Some(salvage) = self.salvages.get(&id).filter(|salvage| salvage.search.offsets == offsets) {
+            return salvage.is_running;
+        }
+        let previous = self.salvages.remove(&id).map(|salvage| salvage.search);
+        let search = KeptSearch::new(&partition.log, offsets, partition.leader_epoch, previous);
+        let is_running = search.next_read().is_some();
+        self.salvages.insert(id, Salvage { search, is_running, failed_loads: 0 });
+        self.continue_salvage(id);
+        is_running
+    }
+
+    /// Loads the next bytes of a running search, or ends it.
+    pub(super) fn continue_salvage(&mut self, id: PartitionId) {
+        let Some(salvage) = self.salvages.get(&id).filter(|salvage| salvage.is_running) else { return };
+        match salvage.search.next_read() {
+            Some(range) => self.load(LoadFor::Salvage { id, range: range.clone() }, vec![range]),
+            None => self.end_salvage(id),
+        }
+    }
+
+    pub(super) fn handle_salvage_load(
+        &mut self,
+        id: PartitionId,
+        range: &ReadRange,
+        result: Result<Vec<Bytes>, String>,
+    ) {
+        let is_awaited =
+            |salvage: &&mut Salvage| salvage.is_running && salvage.search.next_read().as_ref() == Some(range);
+        let Some(salvage) = self.salvages.get_mut(&id).filter(is_awaited) else { return };
+        match result {
+            Ok(loaded) => {
+                // A deferred load completes without bytes.
+                if let Some(batches) = loaded.first().and_then(|bytes| salvage.search.add_loaded(bytes)) {
+                    let offset = salvage.search.offsets.start;
+                    self.append_salvaged(id, offset, &batches, range);
+                    return self.end_salvage(id);
+                }
+            }
+            Err(_) if salvage.failed_loads < MAX_FAILED_LOADS => {
+                salvage.failed_loads += 1;
+                return self.set_timer(self.now + LOAD_BACKOFF, Timer::Salvage(id));
+            }
+            Err(error) => {
+                salvage.search.skip_file();
+                self.log_line(format!("cannot search {} for intact batches: {error}", range.file));
+            }
+        }
+        self.continue_salvage(id);
+    }
+
+    /// `offset` is where the log ended when the search began.
+    fn append_salvaged(&mut self, id: PartitionId, offset: i64, batches: &[u8], source: &ReadRange) {
+        let wall = self.wall;
+        let Some(partition) = self.replicas.get_mut(id) else { return };
+        // A leader and a replica in an election must not get records that the others do not expect.
+        let is_following = partition.leader_id >= 0 && partition.leadership().is_none();
+        if !is_following || partition.log.end_offset() != offset {
+            self.salvages.remove(&id);
+            return;
+        }
+        if let Ok(appended) = partition.append_fetched(batches, wall) {
+            let (first, last) = (appended.base_offset, appended.last_offset);
+            self.log_line(format!(
+                "the leader cannot supply offset {offset}, so the offsets {first} to {last} are taken from {}",
+                source.file
+            ));
+        }
+    }
+
+    fn end_salvage(&mut self, id: PartitionId) {
+        if let Some(salvage) = self.salvages.get_mut(&id) {
+            salvage.is_running = false;
+        }
+        self.resume_following(id);
+    }
+}
+
+/// The batches before the first gap in their offsets.
+fn consecutive_batches(records: &[u8]) -> &[u8] {
+    let mut len = 0;
+    let mut next_offset = None;
+    for batch in batches(records).map_while(Result::ok) {
+        if next_offset.is_some_and(|next| next != batch.base_offset()) {
+            break;
+        }
+        len += batch.size();
+        next_offset = Some(batch.next_offset());
+    }
+    &records[..len]
+}

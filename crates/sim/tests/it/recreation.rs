@@ -1,0 +1,96 @@
+//! Topics that are deleted and created again while a broker is down.
+
+use shore_base::NodeId;
+
+use crate::replication::Cluster;
+
+/// The metadata log is trimmed at once, so a broker that was down gets a snapshot and never sees the deletion.
+const TINY_METADATA_LOG: [(&str, &str); 2] =
+    [("metadata.log.max.record.bytes.between.snapshots", "1"), ("metadata.max.retention.bytes", "0")];
+
+#[test]
+fn a_recreated_topic_inherits_no_offsets_of_the_deleted_log() {
+    for (end, configs) in [("stop", &TINY_METADATA_LOG[..]), ("kill", &TINY_METADATA_LOG), ("stop", &[])] {
+        let mut cluster = Cluster::with_configs(1, configs);
+        create_with_records(&mut cluster, "old", 100);
+        cluster.act("delete-records topic=t partition=0 offset=50");
+        cluster.advance(6);
+        cluster.act(&format!("{end}-node node=3"));
+        cluster.advance(12);
+        cluster.act("delete-topic name=t");
+        cluster.advance(3);
+        create_with_records(&mut cluster, "new", 30);
+        cluster.act("start-node node=3");
+        cluster.advance(10);
+        cluster.act("elect-leader topic=t partition=0");
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(15);
+        let log = cluster.log.join("\n");
+        assert_eq!((cluster.state(1, "t"), cluster.consumed().len()), ("3:1,2,3".to_owned(), 30), "{end}: {log}");
+        assert!(!log.contains("is damaged: the offsets"), "{end}: {log}");
+    }
+}
+
+#[test]
+fn a_log_without_a_topic_id_does_not_become_a_part_of_a_recreated_topic() {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    create_with_records(&mut cluster, "old", 20);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    let file = "n1/d0/t-0/partition.metadata".into();
+    cluster.world.change_files(NodeId(1), shore_log::storage::StoreOp::Delete { file }).unwrap();
+    cluster.act("delete-topic name=t");
+    cluster.advance(3);
+    create_with_records(&mut cluster, "new", 30);
+    cluster.act("start-node node=1");
+    cluster.advance(10);
+    cluster.act("reassign topic=t partition=0 replicas=1,2,3");
+    cluster.advance(1);
+    cluster.act("elect-leader topic=t partition=0");
+    cluster.advance(1);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(15);
+    assert_eq!(cluster.state(1, "t"), "1:1,2,3");
+    assert_eq!(cluster.consumed().keys().filter(|value| value.starts_with("new")).count(), 30);
+}
+
+#[test]
+fn committed_offsets_do_not_outlive_a_topic_that_is_deleted_while_their_coordinator_is_down() {
+    // The processor commits its offsets in transactions.
+    let readers = ["add-consumer name=a group=g topics=t", "add-processor name=a group=g from=t to=copy"];
+    for reader in readers {
+        let mut cluster = Cluster::with_configs(
+            1,
+            &[("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "1")],
+        );
+        cluster.act("create-topic name=copy");
+        create_with_records(&mut cluster, "old", 20);
+        cluster.act(reader);
+        cluster.advance(20);
+        cluster.act("stop actor=a");
+        cluster.advance(3);
+        let coordinator = cluster.world.leaders("__consumer_offsets")[0];
+        cluster.act(&format!("stop-node node={coordinator}"));
+        cluster.advance(3);
+        cluster.act("delete-topic name=t");
+        cluster.advance(3);
+        create_with_records(&mut cluster, "new", 30);
+        cluster.act(&format!("start-node node={coordinator}"));
+        cluster.advance(5);
+        let groups = cluster.world.node(NodeId(coordinator)).unwrap().groups();
+        assert!(groups.iter().all(|group| group.offsets.is_empty()), "{reader}: {groups:?}");
+        cluster.act("add-consumer name=b group=g topics=t");
+        cluster.advance(15);
+        assert_eq!(cluster.consumed().keys().filter(|value| value.starts_with("new")).count(), 30, "{reader}");
+    }
+}
+
+/// Creates the topic `t`, with broker 3 as its preferred leader.
+fn create_with_records(cluster: &mut Cluster, producer: &str, count: usize) {
+    cluster.act("create-topic name=t partitions=1 replication=3");
+    cluster.advance(1);
+    cluster.act("reassign topic=t partition=0 replicas=3,1,2");
+    cluster.advance(1);
+    cluster.act(&format!("add-producer name={producer} topic=t generator=numbered rate=100 limit={count}"));
+    cluster.advance(4);
+}
