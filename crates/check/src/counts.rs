@@ -36,6 +36,7 @@ counts! {
     failing_disks: "failing disks",
     slow_disks: "slow disks",
     replaced_disks: "replaced disks",
+    flipped_bits: "flipped bits",
     cut_links: "cut links",
     slow_links: "slow links",
     dropped_connections: "dropped connections",
@@ -46,7 +47,7 @@ counts! {
     log_starts: "moved log starts",
     /// Followers and voters that removed records which their leader does not have.
     truncations: "truncations",
-    /// Runs in which an unclean election lost records, because the last leader had lost its files.
+    /// Runs that lost records with the files of a broker, in a way that no broker can prevent.
     allowed_losses: "allowed losses",
     cleanings: "compactions",
     static_returns: "returned static members",

@@ -57,14 +57,17 @@
 //! | 49 | Deleted records stay deleted, and no fetch returns them |
 //! | 54 | The same seed gives the same run |
 //! | 55 | The cluster becomes idle after all faults are repaired |
+//! | 56 | A repair never removes the last intact copy of a batch |
 //!
 //! Other rules have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
 //! Missing numbers are reserved, for example 50 to 53 for quotas, ACLs, share groups and streams.
 //!
 //! # What the rules do not cover
 //!
-//! - All rules end with the one loss that Apache Kafka's design allows in these runs: an unclean election after the
-//!   last leader has lost its files. The run counts it, and then only requires that the replicas become equal.
+//! - All rules end with a loss that Apache Kafka's design allows in these runs: an unclean election after the last
+//!   leader has lost its files, or the loss of the disk with the last intact copy of a flipped batch. The run counts it,
+//!   and then only requires that the replicas become equal.
+//! - Bits flip only in the records of batches, which the checksum covers. `crates/sim/tests/it/damage.rs` has the rest.
 //! - Requests between nodes are not checked, only their effects.
 //! - 11 skips transactional requests, which may wait before they append.
 //! - 18 skips partitions that a request takes from its fetch session.

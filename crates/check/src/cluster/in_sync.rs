@@ -77,11 +77,10 @@ impl InSyncChecker {
 
     /// `world` is the state after the simulation step that had this event.
     pub fn observe(&mut self, world: &World, event: &Event) -> Option<BrokenRule> {
+        if let Some(node) = self.node_that_loses_files(event) {
+            self.on_files_lost(node);
+        }
         match &event.kind {
-            EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) => self.on_files_lost(*node),
-            EventKind::NodeKilled { node, reason: "without power" } if self.durability != Durability::Synced => {
-                self.on_files_lost(*node);
-            }
             EventKind::NodeReady { node } => {
                 self.unreported_losses.remove(node);
             }
@@ -89,6 +88,22 @@ impl InSyncChecker {
             _ => {}
         }
         None
+    }
+
+    pub fn node_that_loses_files(&self, event: &Event) -> Option<NodeId> {
+        match event.kind {
+            EventKind::Acted(Action::Node(node, NodeAction::ReplaceDisk)) => Some(node),
+            EventKind::NodeKilled { node, reason: "without power" } if self.durability != Durability::Synced => {
+                Some(node)
+            }
+            _ => None,
+        }
+    }
+
+    /// The end of the committed records of a partition, such as `source-0`.
+    pub fn committed_end(&self, partition: &str) -> i64 {
+        let state = self.partitions.values().find(|state| state.name == partition);
+        state.and_then(|state| state.committed).map_or(0, |committed| committed.end)
     }
 
     fn observe_node(&mut self, world: &World, node: NodeId, event: &NodeEvent) -> Option<BrokenRule> {
@@ -113,18 +128,29 @@ impl InSyncChecker {
             }
             NodeEvent::TopicDeleted { id, .. } => self.partitions.retain(|(topic, _), _| topic != id),
             NodeEvent::CleaningBegan { topic, partition, .. } => {
-                self.partitions.get_mut(&(*self.topics.get(topic)?, *partition))?.is_cleaned = true;
+                let key = self.key_on(world, node, topic, *partition)?;
+                self.partitions.get_mut(&key)?.is_cleaned = true;
             }
             NodeEvent::LogStartMoved { topic, partition, to, .. } => {
-                let state = self.partitions.get_mut(&(*self.topics.get(topic)?, *partition))?;
+                let key = self.key_on(world, node, topic, *partition)?;
+                let state = self.partitions.get_mut(&key)?;
                 state.deleted_before = state.deleted_before.max(*to);
             }
             NodeEvent::HighWatermarkMoved { topic, partition, to, .. } => {
-                return self.check_commit(world, node, (*self.topics.get(topic)?, *partition), *to);
+                return self.check_commit(world, node, self.key_on(world, node, topic, *partition)?, *to);
             }
             _ => {}
         }
         None
+    }
+
+    /// A broker that is behind may mean an earlier topic with the same name. It can also have crashed in this step.
+    fn key_on(&self, world: &World, node: NodeId, topic: &str, partition: i32) -> Option<Partition> {
+        let topic_id = match world.node(node) {
+            Some(node) => node.partition(topic, partition)?.topic_id,
+            None => *self.topics.get(topic)?,
+        };
+        Some((topic_id, partition))
     }
 
     /// Describes the result of a record that changes a partition, for the log of a run.
@@ -136,7 +162,7 @@ impl InSyncChecker {
         Some(format!("{name}: leader {leader} in epoch {leader_epoch}, ISR {isr:?}, ELR {eligible:?} of {replicas:?}"))
     }
 
-    fn on_files_lost(&mut self, node: NodeId) {
+    pub fn on_files_lost(&mut self, node: NodeId) {
         self.unreported_losses.insert(node);
         for state in self.partitions.values_mut() {
             state.damaged.insert(node);
@@ -157,6 +183,20 @@ impl InSyncChecker {
     pub fn check_all(&mut self, world: &World) -> Option<BrokenRule> {
         let keys: Vec<Partition> = self.partitions.keys().copied().collect();
         keys.into_iter().find_map(|key| self.check(world, key))
+    }
+
+    /// Finds in-sync replicas that lack the oldest records. Call this between two steps, when all deletions are known.
+    pub fn check_starts(&self, world: &World) -> Option<BrokenRule> {
+        for (key, State { name, record, deleted_before, .. }) in &self.partitions {
+            for node in record.isr.iter().map(|id| NodeId(*id)).filter(|node| !self.unreported_losses.contains(node)) {
+                let log = world.node(node).and_then(|running| running.log(key.0, key.1));
+                if let Some(start) = log.map(Log::start_offset).filter(|start| start > deleted_before) {
+                    let details = format!("{name} is deleted before {deleted_before}, but starts at {start} on {node}");
+                    return Some((RULE, details));
+                }
+            }
+        }
+        None
     }
 
     fn check(&mut self, world: &World, key: Partition) -> Option<BrokenRule> {

@@ -7,7 +7,6 @@ use shore_sim::World;
 use shore_sim::ledger::{Fate, Ledger, Preview, RecordId};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
-use super::setup::PARTITIONS;
 use crate::counts::Counts;
 
 /// Returns the first difference.
@@ -15,7 +14,12 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
     let ledger = world.ledger().expect("cluster runs keep a ledger");
     let mut copies = BTreeMap::new();
     for topic in topics {
-        (0..PARTITIONS).try_for_each(|partition| count_copies(world, ledger, topic, partition, &mut copies))?;
+        for partition in 0..world.leaders(topic).len() as i32 {
+            // A leader can have a flipped bit that no read has met yet.
+            if !count_copies(world, ledger, topic, partition, &mut copies)? && checker.flipped_bits > 0 {
+                return Ok(());
+            }
+        }
     }
     let all = ledger.records().counts(|_| true);
     let in_topics = ledger.records().counts(|stream| topics.contains(&&*stream.topic));
@@ -42,19 +46,20 @@ pub(super) fn compare(world: &World, topics: &[&str], checker: &Counts) -> Resul
     }
 }
 
-/// Checks that the ledger knows each record of a leader's log, and counts how often the log has it.
+/// Checks that the ledger knows each record of a leader's log, and counts how often the log has it. Returns whether
+/// the whole log was readable.
 fn count_copies(
     world: &World,
     ledger: &Ledger,
     topic: &str,
     partition: i32,
     copies: &mut BTreeMap<RecordId, u32>,
-) -> Result<(), String> {
+) -> Result<bool, String> {
     let known = ledger.partition(topic, partition);
-    let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(()) };
+    let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(true) };
     let start = known.map_or(0, |known| known.deleted_to).clamp(log.start_offset(), log.end_offset());
     let mut result = Ok(());
-    world.read_batches(leader, log, start..log.end_offset(), |batch| {
+    let is_readable = world.read_batches(leader, log, start..log.end_offset(), |batch| {
         let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
         for record in records.iter().flat_map(|records| records.iter().flatten()) {
             let content = (record.key.map(Preview::new), record.value.map(Preview::new));
@@ -72,5 +77,5 @@ fn count_copies(
         }
         ControlFlow::Continue(())
     });
-    result
+    result.map(|()| is_readable)
 }

@@ -2,8 +2,9 @@
 //! faults (`swarm`).
 //!
 //! Then all faults are repaired, and the cluster must become idle, with all replicas in sync. The [`Checker`] watches
-//! the whole run, as it does with one node. `rules` and `in_sync` compare the nodes with each other.
+//! the whole run, as it does with one node. `rules`, `in_sync` and `bit_flips` compare the nodes with each other.
 
+mod bit_flips;
 mod in_sync;
 mod ledger;
 mod requests;
@@ -21,13 +22,15 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_sim::search::shrink;
 use shore_sim::snapshot::NodeState;
-use shore_sim::{Action, ClientSpec, Disk, DiskModel, Event, EventKind, LinkAction, LinkEnd, NodeAction, Speed, World};
+use shore_sim::{Action, ClientSpec, Disk, DiskModel, Event, EventKind, FaultAction, World};
+use shore_sim::{LinkAction, LinkEnd, NodeAction, Speed};
 
 use crate::auditor::Auditor;
 use crate::checker::{BrokenRule, Checker};
 use crate::counts::Counts;
 use crate::idle;
 use crate::supervisor::Supervisor;
+use bit_flips::BitFlips;
 use in_sync::InSyncChecker;
 use rules::Rules;
 use setup::{PARTITIONS, Setup};
@@ -95,7 +98,7 @@ fn run_plan(seed: u64, plan: &[(Duration, Step)], on_event: fn(&Event)) -> Clust
             Some(format!("at {}: panicked: {}", run.world.now(), message.unwrap_or_default()))
         }
     };
-    let allowed_losses = u64::from(run.in_sync.has_allowed_loss);
+    let allowed_losses = u64::from(run.has_allowed_loss());
     let counts = Counts { allowed_losses, ..run.checker.counts };
     ClusterReport { seed, virtual_time: run.world.now(), problem, log: run.log, counts }
 }
@@ -113,6 +116,7 @@ struct Run {
     checker: Checker,
     rules: Rules,
     in_sync: InSyncChecker,
+    bit_flips: BitFlips,
     next_check: Instant,
     /// How many records each producer sends, by name.
     record_limits: BTreeMap<String, u64>,
@@ -134,6 +138,7 @@ impl Run {
             checker,
             rules: Rules::default(),
             in_sync: InSyncChecker::new(setup.durability, setup.controllers[0]),
+            bit_flips: BitFlips::default(),
             next_check: Instant::ZERO,
             record_limits: BTreeMap::new(),
             log: vec![setup.to_string()],
@@ -181,8 +186,23 @@ impl Run {
                 let conn = self.world.connect(*node);
                 request.frames(&topics).into_iter().for_each(|frame| self.world.receive(conn, frame));
             }
+            Step::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),
         }
         self.observe_events()
+    }
+
+    fn flip_bit(&mut self, node: NodeId, partition: &str, seed: u64) {
+        // The memory ceiling deletes batches at any time.
+        if self.world.node(node).is_some() || self.setup.memory_ceiling_bytes.is_some() {
+            return;
+        }
+        let committed = self.in_sync.committed_end(partition);
+        let brokers = &self.setup.brokers;
+        if let Some(offset) = self.bit_flips.flip(&mut self.world, (node, brokers), partition, committed, seed) {
+            self.in_sync.on_files_lost(node);
+            self.checker.counts.flipped_bits += 1;
+            self.log.push(format!("{} node {node}: the batch at {offset} of {partition} is damaged", self.world.now()));
+        }
     }
 
     fn act(&mut self, action: Action) -> Outcome {
@@ -195,6 +215,7 @@ impl Run {
         for (_, step) in plan {
             let repair = match step.clone() {
                 Step::Act(Action::Link(LinkAction::Cut { from, to, .. })) => LinkAction::Heal { from, to },
+                Step::Act(Action::Link(LinkAction::Isolate { of })) => LinkAction::Reconnect { of },
                 Step::Act(Action::Link(LinkAction::SetLatency { of: of @ Some(LinkEnd::Node(_)), .. })) => {
                     LinkAction::SetLatency { of, latency: Duration::from_millis(1), jitter: Duration::ZERO }
                 }
@@ -202,6 +223,7 @@ impl Run {
             };
             self.take_step(&Step::Act(Action::Link(repair)))?;
         }
+        self.act(Action::Fault(FaultAction::RemoveRule { name: None }))?;
         for node in self.setup.nodes() {
             self.act(Action::Node(node, NodeAction::HealDisk))?;
             self.act(Action::Node(node, NodeAction::DriftClock { speed: Speed::REAL_TIME }))?;
@@ -233,7 +255,7 @@ impl Run {
     fn wait_for_clients(&mut self, is_done: fn(&Self, &NodeView) -> bool) -> Outcome {
         self.wait_until(|run, views| {
             let view = view_of_leaders(views);
-            let is_done = run.in_sync.has_allowed_loss || is_done(run, &view);
+            let is_done = run.has_allowed_loss() || is_done(run, &view);
             (!is_done).then(|| idle::describe(&run.world, Some(&view)))
         })
     }
@@ -284,6 +306,8 @@ impl Run {
         }
         let mut broken = self.rules.check(&views);
         broken.extend(self.in_sync.check_all(&self.world));
+        broken.extend(self.in_sync.check_starts(&self.world));
+        broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, None));
         self.report(broken)
     }
 
@@ -296,6 +320,9 @@ impl Run {
             self.checker.observe(&event);
             broken.extend(self.rules.observe(&event));
             broken.extend(self.in_sync.observe(&self.world, &event));
+            if let Some(node) = self.in_sync.node_that_loses_files(&event) {
+                broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, Some(node)));
+            }
             for (leader, partition, end) in self.checker.take_acknowledged() {
                 broken.extend(self.in_sync.check_commit(&self.world, leader, partition, end));
             }
@@ -313,7 +340,11 @@ impl Run {
             }
             EventKind::NodeBootFailed { node, reason } => return Err(format!("node {node} cannot start: {reason}")),
             EventKind::NodeKilled { node, reason } => (node, (*reason).to_owned()),
-            EventKind::NodeReady { node } => (node, "ready".to_owned()),
+            EventKind::NodeReady { node } => {
+                // A broker has no events for the topics that it learns of while it starts.
+                self.next_check = event.at;
+                (node, "ready".to_owned())
+            }
             EventKind::Log { node, line } => (node, line.clone()),
             EventKind::Node { node, event } => match event {
                 NodeEvent::AppendRefused { topic, partition, error, message } => {
@@ -343,8 +374,12 @@ impl Run {
     /// The rules assume that committed records stay. After an allowed loss, the nodes must only start, not panic, and
     /// bring their replicas in sync.
     fn first_violation(&self) -> Outcome {
-        let violation = self.checker.violations().first().filter(|_| !self.in_sync.has_allowed_loss);
+        let violation = self.checker.violations().first().filter(|_| !self.has_allowed_loss());
         violation.map_or(Ok(()), |violation| Err(violation.to_string()))
+    }
+
+    fn has_allowed_loss(&self) -> bool {
+        self.in_sync.has_allowed_loss || self.bit_flips.has_allowed_loss
     }
 
     fn views(&self, nodes: &[NodeId]) -> Vec<NodeView> {

@@ -12,6 +12,8 @@ pub(super) const SOURCE: &str = "source";
 pub(super) const COPY: &str = "copy";
 /// The topic whose large records fill the memory.
 pub(super) const BALLAST: &str = "ballast";
+/// The topic that is deleted and created again, gets more partitions, and loses its oldest records.
+pub(super) const CHANGING: &str = "changing";
 /// The number of partitions of each topic, internal ones included.
 pub(super) const PARTITIONS: i32 = 3;
 /// The clients that run from the start.
@@ -24,6 +26,7 @@ pub(super) struct Setup {
     pub controllers: Vec<NodeId>,
     pub durability: Durability,
     pub session_timeout: Duration,
+    pub has_changing_topic: bool,
     /// For each broker.
     pub memory_ceiling_bytes: Option<u64>,
     /// For each broker. With a small cache, fetches and coordinators load their records from the disk.
@@ -60,15 +63,20 @@ impl Setup {
         ]);
         // With tiny limits, snapshots of the metadata are written, fetched in chunks and trimmed while nodes crash.
         let snapshots = &mut Random::stream(seed, "metadata snapshots");
-        if snapshots.percent(40) {
+        let has_changing_topic = Random::stream(seed, "changing topic").percent(40);
+        if snapshots.percent(if has_changing_topic { 80 } else { 40 }) {
+            // With the largest interval, a topic can come and go between two snapshots.
+            let intervals = ["1", "500", "3000", "30000", "30000", "30000"];
+            let intervals = if has_changing_topic { &intervals[..] } else { &intervals[..3] };
             configs.extend([
-                ("metadata.log.max.record.bytes.between.snapshots", one_of(snapshots, &["1", "500", "3000"])),
+                ("metadata.log.max.record.bytes.between.snapshots", one_of(snapshots, intervals)),
                 ("metadata.max.retention.bytes", one_of(snapshots, &["0", "0", "20000"])),
                 ("controller.quorum.fetch.snapshot.max.bytes", one_of(snapshots, &["500", "1048576"])),
             ]);
         }
         Self {
             seed,
+            has_changing_topic,
             brokers: (1..=brokers).map(NodeId).collect(),
             controllers: controllers.to_vec(),
             durability: one_of(random, &[Durability::Written, Durability::Synced]),
@@ -98,7 +106,8 @@ impl Setup {
 
     pub fn topics(&self) -> Vec<&'static str> {
         let has_ballast = self.memory_ceiling_bytes.is_some() || self.cache_bytes.is_some();
-        [SOURCE, COPY].into_iter().chain(has_ballast.then_some(BALLAST)).collect()
+        let optional = [has_ballast.then_some(BALLAST), self.has_changing_topic.then_some(CHANGING)];
+        [SOURCE, COPY].into_iter().chain(optional.into_iter().flatten()).collect()
     }
 
     /// The producers run for about as long as the faults.
@@ -136,6 +145,15 @@ impl Setup {
         if self.topics().contains(&BALLAST) {
             let (topic, generator) = (BALLAST.to_owned(), Generator::Noise(100_000));
             clients.push(Action::add(ProducerSpec { topic, generator, ..producer("loader", 2) }));
+        }
+        if self.has_changing_topic {
+            let topic = CHANGING.to_owned();
+            clients.push(Action::add(ProducerSpec { topic: topic.clone(), ..producer("phoenix", 10) }));
+            clients.push(Action::add(ConsumerSpec {
+                group: "watchers".to_owned(),
+                topics: vec![topic],
+                ..consumer("watcher")
+            }));
         }
         clients
     }

@@ -12,7 +12,7 @@ use shore_sim::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
 use super::requests::Request;
-use super::setup::{CLIENTS, COPY, PARTITIONS, SOURCE, Setup, one_of, shuffle};
+use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SOURCE, Setup, one_of, shuffle};
 
 /// All faults begin within this time.
 pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
@@ -21,7 +21,7 @@ pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
 type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
-const KINDS: [Kind; 19] = [
+const KINDS: [Kind; 27] = [
     ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
@@ -41,12 +41,26 @@ const KINDS: [Kind; 19] = [
     ("reassignments", 35, 10, |swarm| swarm.move_replicas()),
     ("topics", 40, 12, |swarm| swarm.create_topic()),
     ("large requests", 10, 2, |swarm| swarm.send_large_request()),
+    ("flipped bits", 25, 3, |swarm| swarm.flip_bits()),
+    ("recreated topics", 70, 2, |swarm| swarm.recreate_topic()),
+    ("deleted records", 50, 6, |swarm| swarm.delete_records()),
+    ("added partitions", 40, 2, |swarm| swarm.add_partitions()),
+    ("rules", 25, 6, |swarm| swarm.add_rule()),
+    ("racks", 10, 3, |swarm| swarm.set_rack()),
+    ("admin actions", 25, 6, |swarm| swarm.administer()),
+    ("isolated nodes, by action", 10, 2, |swarm| swarm.isolate_by_action()),
 ];
 
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Act(Action),
     Send(NodeId, Request),
+    /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down.
+    FlipBit {
+        node: NodeId,
+        partition: String,
+        seed: u64,
+    },
 }
 
 impl fmt::Display for Step {
@@ -54,6 +68,7 @@ impl fmt::Display for Step {
         match self {
             Self::Act(action) => action.fmt(f),
             Self::Send(node, request) => write!(f, "send {request} to broker {node}"),
+            Self::FlipBit { node, partition, seed } => write!(f, "flip a bit of {partition} on {node} (seed {seed})"),
         }
     }
 }
@@ -66,7 +81,9 @@ pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
     for (name, percent, max_faults, plan_fault) in KINDS {
         let count;
         (count, swarm.random) = draw_faults(seed, name, percent, max_faults);
-        (0..count).for_each(|_| plan_fault(&mut swarm));
+        for _ in 0..count {
+            plan_fault(&mut swarm);
+        }
     }
     swarm.plan.retain(|(at, _)| *at < TIME_WITH_FAULTS);
     swarm.plan.sort_by_key(|(at, _)| *at);
@@ -124,6 +141,12 @@ impl Swarm<'_> {
     fn isolate(&mut self) {
         let (node, time) = self.fault(&self.setup.nodes());
         self.cut_links(node, &self.setup.nodes(), time);
+    }
+
+    fn isolate_by_action(&mut self) {
+        let (node, time) = self.fault(&self.setup.nodes());
+        self.act_line(time.start, &format!("isolate of={node}"));
+        self.act_line(time.end, &format!("reconnect of={node}"));
     }
 
     /// A broker still serves clients and followers, but learns no metadata.
@@ -241,11 +264,127 @@ impl Swarm<'_> {
     /// Creates a topic, and perhaps deletes it again.
     fn create_topic(&mut self) {
         let ((_, at), name) = (self.aim(&self.setup.brokers), format!("extra-{}", self.plan.len()));
-        self.act(at, format!("create-topic name={name} partitions=1").parse().expect("an action"));
+        self.act_line(at, &format!("create-topic name={name} partitions=1"));
         if self.random.percent(50) {
             let later = at + self.millis(0..5_000);
             self.act(later, Action::Admin(AdminAction::DeleteTopic { name }));
         }
+    }
+
+    /// Damages a partition on several brokers while they are down, at the same time or one after the other.
+    fn flip_bits(&mut self) {
+        let topic = self.pick(&[SOURCE, SOURCE, SOURCE, COPY]);
+        let partition = format!("{topic}-{}", self.random.below(PARTITIONS as u64));
+        let mut brokers: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
+        shuffle(&mut self.random, &mut brokers);
+        brokers.truncate(self.pick(&[1, 2, 5, 5]));
+        let mut start = self.millis(5_000..19_000);
+        let interval = self.pick(&[Duration::ZERO, Duration::ZERO, Duration::from_secs(2)]);
+        for node in brokers.into_iter().map(NodeId) {
+            let time = start..start + self.millis(1_000..2_000);
+            let end = self.pick(&[NodeAction::Stop, NodeAction::Stop, NodeAction::Kill]);
+            let flip = Step::FlipBit { node, partition: partition.clone(), seed: self.random.below(1_000) };
+            self.plan.push((time.end, flip));
+            self.faults.push((node, time.clone()));
+            self.act_on_node(node, time, end, NodeAction::Start);
+            start += interval;
+        }
+    }
+
+    /// Deletes a topic that has records and creates it again, mostly while a broker is down and misses both.
+    fn recreate_topic(&mut self) {
+        if !self.setup.has_changing_topic {
+            return;
+        }
+        let (node, aimed) = self.aim(&self.setup.brokers);
+        // After an early deletion, the new topic can outgrow the old one before the broker is back.
+        let early = self.millis(1_000..4_000);
+        let start = self.pick(&[aimed, early]);
+        if self.random.percent(70) {
+            let before = self.millis(20..400);
+            self.delete_all_records(start.saturating_sub(before));
+        }
+        let deleted = start + self.millis(100..1_500);
+        let created = deleted + self.millis(0..1_000);
+        self.act_line(deleted, &format!("delete-topic name={CHANGING}"));
+        self.act_line(created, &format!("create-topic name={CHANGING} partitions={PARTITIONS}"));
+        if self.random.percent(70) {
+            // So much metadata that a snapshot replaces the deletion.
+            let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
+            let broker = self.pick(&others);
+            self.plan.push((created, Step::Send(broker, Request::AlterClientQuotas { entries: 2 })));
+        }
+        if self.random.percent(80) {
+            let time = start..created + self.millis(0..10_000);
+            let end = self.pick(&[NodeAction::Stop, NodeAction::Stop, NodeAction::Kill, NodeAction::LosePower]);
+            self.faults.push((node, time.clone()));
+            self.act_on_node(node, time, end, NodeAction::Start);
+        }
+    }
+
+    fn delete_all_records(&mut self, at: Duration) {
+        for partition in 0..PARTITIONS {
+            self.act_line(at, &format!("delete-records topic={CHANGING} partition={partition}"));
+        }
+    }
+
+    fn delete_records(&mut self) {
+        let (_, at) = self.aim(&self.setup.brokers);
+        let partition = self.random.below(PARTITIONS as u64);
+        let offset = self.pick(&[-1, -1, 3, 10, 30]);
+        if self.setup.has_changing_topic {
+            self.act_line(at, &format!("delete-records topic={CHANGING} partition={partition} offset={offset}"));
+        }
+    }
+
+    fn add_partitions(&mut self) {
+        let (_, at) = self.aim(&self.setup.brokers);
+        let total = PARTITIONS as u64 + 1 + self.random.below(3);
+        if self.setup.has_changing_topic {
+            self.act_line(at, &format!("create-partitions topic={CHANGING} total={total}"));
+        }
+    }
+
+    /// Makes some requests of clients fail. The errors are those that a real fault could cause.
+    fn add_rule(&mut self) {
+        let (node, time) = self.fault(&self.setup.brokers);
+        let api = self.pick(&["Produce", "Produce", "Fetch", "OffsetCommit", "Heartbeat", "JoinGroup", "EndTxn"]);
+        let error = if matches!(api, "Produce" | "Fetch") { "NOT_LEADER_OR_FOLLOWER" } else { "NOT_COORDINATOR" };
+        let delay = self.millis(10..3_000).as_millis();
+        let effect = self.pick(&[
+            format!("fail-request error={error}"),
+            format!("delay-request delay={delay}ms"),
+            "drop-request".to_owned(),
+            "drop-response".to_owned(),
+            "close-connection".to_owned(),
+            "close-connection applied=true".to_owned(),
+        ]);
+        // A lost request costs a whole request timeout, and a producer must not run out of time.
+        let times = if effect.starts_with("drop-") { 1 } else { 1 + self.random.below(6) };
+        let name = format!("rule-{}", self.plan.len());
+        self.act_line(time.start, &format!("{effect} api={api} node={node} times={times} name={name}"));
+        self.act_line(time.end, &format!("remove-rule name={name}"));
+    }
+
+    fn set_rack(&mut self) {
+        let (node, at) = self.aim(&self.setup.brokers);
+        let rack = self.pick(&["a", "b", "c"]);
+        self.act_line(at, &format!("set-rack node={node} rack={rack}"));
+    }
+
+    /// An action that must not disturb the clients for long.
+    fn administer(&mut self) {
+        let (_, at) = self.aim(&self.setup.brokers);
+        let partition = self.random.below(PARTITIONS as u64);
+        let config = self.pick(&["segment.ms=2000", "index.interval.bytes=64", "min.insync.replicas=2"]);
+        let line = self.pick(&[
+            format!("alter-configs topic={SOURCE} config.{config}"),
+            format!("elect-leader topic={SOURCE} partition={partition}"),
+            format!("reset-offsets group=archive topic={SOURCE} offset=-1"),
+            "spread-partitions".to_owned(),
+            "rebalance group=readers".to_owned(),
+        ]);
+        self.act_line(at, &line);
     }
 
     /// The larger requests have more records than fit into one batch of the metadata log.
@@ -302,6 +441,10 @@ impl Swarm<'_> {
         self.plan.push((at, Step::Act(action)));
     }
 
+    fn act_line(&mut self, at: Duration, line: &str) {
+        self.act(at, line.parse().unwrap_or_else(|error| panic!("{line}: {error}")));
+    }
+
     fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
         one_of(&mut self.random, choices)
     }
@@ -312,5 +455,55 @@ impl Swarm<'_> {
 
     fn within(&mut self, time: Range<Duration>) -> Duration {
         self.millis(time.start.as_millis() as u64..time.end.as_millis() as u64)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use shore_sim::reference::actions;
+
+    use super::*;
+
+    /// The actions that no cluster run has, and why.
+    const EXCEPTIONS: &[(&[&str], &str)] = &[
+        (&["pause", "resume", "set-speed"], "only a host reads the state of the clock"),
+        (
+            &["type", "interrupt", "end-input", "close-terminal", "program-output"],
+            "tools reach the cluster as ordinary clients, and transcripts test the terminal",
+        ),
+        (
+            &["set-rate", "set-pace", "pause-consumer", "resume-consumer", "seek", "commit", "limit-version"],
+            "they change only a simulated client, whose requests the cluster gets anyway",
+        ),
+        (
+            &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],
+            "they end a client, and the runs with one broker stop and kill clients at any time",
+        ),
+        (&["send"], "it is a Produce request like those of the simulated producers"),
+    ];
+
+    #[test]
+    fn each_action_is_in_the_swarm_or_has_a_reason_not_to_be() {
+        let mut used = BTreeSet::new();
+        for seed in 0..300 {
+            let setup = Setup::of_seed(seed);
+            let steps = plan(seed, &setup).into_iter().map(|(_, step)| step);
+            for step in steps.chain(setup.clients().into_iter().map(Step::Act)) {
+                used.extend(
+                    step.to_string().split(' ').next().filter(|_| matches!(step, Step::Act(_))).map(String::from),
+                );
+            }
+        }
+        let exceptions: Vec<&str> = EXCEPTIONS.iter().flat_map(|(verbs, _)| verbs.iter().copied()).collect();
+        for verb in actions().map(|action| action.verb) {
+            let is_exception = exceptions.contains(&verb);
+            assert!(used.contains(verb) || is_exception, "add `{verb}` to the swarm, or to EXCEPTIONS with a reason");
+            assert!(!(used.contains(verb) && is_exception), "the swarm has `{verb}`, so remove it from EXCEPTIONS");
+        }
+        for verb in exceptions {
+            assert!(actions().any(|action| action.verb == verb), "there is no action `{verb}`");
+        }
     }
 }

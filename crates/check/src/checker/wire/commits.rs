@@ -87,6 +87,8 @@ impl WireChecker {
         let group = &request.group;
         for topic in &response.topics {
             let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());
+            // A coordinator can learn of a deletion later than the other brokers.
+            let may_be_of_deleted_topic = self.brokers.len() > 1 && self.topics.changes(&name).deleted;
             for partition in &topic.partitions {
                 let key = (group.clone(), name.clone(), partition.partition_index);
                 let requested = request.offsets.iter().find(|(name, index, _)| *name == key.1 && *index == key.2);
@@ -101,7 +103,7 @@ impl WireChecker {
                     // ones.
                     commits.uncertain.drain(..=index);
                     commits.accepted = Some(*offset);
-                    commits.may_be_deleted = false;
+                    commits.may_be_deleted = may_be_of_deleted_topic;
                 } else if !UNCERTAIN_ERRORS.iter().any(|error| error.code() == partition.error_code) {
                     commits.uncertain.remove(index);
                 }

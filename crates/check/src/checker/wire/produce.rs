@@ -49,6 +49,10 @@ impl WireChecker {
         let mut broken = Vec::new();
         for topic in &response.responses {
             let name = self.topic_name(topic.name.as_str(), topic.topic_id.to_bytes());
+            // A broker that is still starting can know a topic that no broker has reported yet.
+            if name.is_empty() {
+                continue;
+            }
             // Records of a deleted topic are not compared.
             let id = self.topic_id(topic.name.as_str(), topic.topic_id.to_bytes());
             let id = id.filter(|id| self.topics.name(*id).is_some_and(|name| self.topics.id(name) == Some(*id)));

@@ -1,0 +1,108 @@
+//! Flips bits in the segments of brokers that are down, and checks rule 56: a repair never removes the last intact copy
+//! of a batch.
+//!
+//! A batch is flipped once, and only while another broker has it. So a correct cluster loses no record by that, and
+//! the other rules expect all of them.
+
+use bytes::Bytes;
+use shore_base::{NodeId, Random};
+use shore_broker::node_directory;
+use shore_log::storage::{FileName, ReadRange, StoreOp};
+use shore_sim::World;
+use shore_wire::batch::{BATCH_HEADER, batches};
+
+use crate::checker::BrokenRule;
+
+#[derive(Default)]
+pub(super) struct BitFlips {
+    flipped: Vec<FlippedBatch>,
+    /// Whether the last intact copy of a batch was lost with a whole replica, which no broker can prevent.
+    pub has_allowed_loss: bool,
+}
+
+struct FlippedBatch {
+    /// The directory of the partition, such as `source-0`.
+    partition: String,
+    offset: i64,
+    intact: Bytes,
+    /// The brokers that had an intact copy at the last check.
+    holders: Vec<NodeId>,
+}
+
+impl BitFlips {
+    /// Flips a bit in the records of a batch before the offset `committed`. `seed` chooses them. Returns the batch's
+    /// offset, or `None` if there is no suitable batch.
+    pub fn flip(
+        &mut self,
+        world: &mut World,
+        (node, brokers): (NodeId, &[NodeId]),
+        partition: &str,
+        committed: i64,
+        seed: u64,
+    ) -> Option<i64> {
+        let random = &mut Random::stream(seed, "bit flip");
+        let mut segments = files(world, node, partition);
+        segments.retain(|(file, bytes)| file.as_str().ends_with(".log") && !bytes.is_empty());
+        let (file, bytes) = segments.get(random.below(segments.len().max(1) as u64) as usize)?;
+        let is_flipped = |offset| self.flipped.iter().any(|old| old.partition == partition && old.offset == offset);
+        let mut candidates = Vec::new();
+        let mut position = 0;
+        for batch in batches(bytes).map_while(Result::ok) {
+            if batch.next_offset() <= committed && batch.size() > BATCH_HEADER && !is_flipped(batch.base_offset()) {
+                candidates.push((batch.base_offset(), position..position + batch.size()));
+            }
+            position += batch.size();
+        }
+        let (offset, range) = candidates.get(random.below(candidates.len().max(1) as u64) as usize)?.clone();
+        let intact = bytes.slice(range.clone());
+        let mut batch = FlippedBatch { partition: partition.to_owned(), offset, intact, holders: Vec::new() };
+        batch.holders = batch.find_holders(world, brokers);
+        batch.holders.retain(|holder| *holder != node);
+        if batch.holders.is_empty() {
+            return None;
+        }
+        let mut damaged = bytes.to_vec();
+        let byte = range.start + BATCH_HEADER + random.below((range.len() - BATCH_HEADER) as u64) as usize;
+        damaged[byte] ^= 1 << random.below(8);
+        world.change_files(node, StoreOp::Replace { file: file.clone(), bytes: damaged.into() }).ok()?;
+        self.flipped.push(batch);
+        Some(offset)
+    }
+
+    /// Call this periodically, and with `lost_files` right after a broker has lost files by a fault.
+    pub fn check(&mut self, world: &World, brokers: &[NodeId], lost_files: Option<NodeId>) -> Option<BrokenRule> {
+        for batch in &mut self.flipped {
+            let holders = batch.find_holders(world, brokers);
+            let before = std::mem::replace(&mut batch.holders, holders);
+            if !batch.holders.is_empty() {
+                continue;
+            }
+            // A reassignment deletes the whole directory.
+            let is_excused = |node: NodeId| Some(node) == lost_files || files(world, node, &batch.partition).is_empty();
+            if let Some(node) = before.into_iter().find(|node| !is_excused(*node)) {
+                let details = format!("broker {node} has removed the batch at {} of {}", batch.offset, batch.partition);
+                return Some(("56: a repair never removes the last intact copy of a batch", details));
+            }
+            self.has_allowed_loss = true;
+        }
+        None
+    }
+}
+
+impl FlippedBatch {
+    /// Looks in all files of the partition, because a repair may have renamed the segment.
+    fn find_holders(&self, world: &World, brokers: &[NodeId]) -> Vec<NodeId> {
+        let has_batch = |bytes: &Bytes| batches(bytes).map_while(Result::ok).any(|batch| batch.bytes() == self.intact);
+        let is_holder = |node: &NodeId| files(world, *node, &self.partition).iter().any(|(_, bytes)| has_batch(bytes));
+        brokers.iter().copied().filter(is_holder).collect()
+    }
+}
+
+fn files(world: &World, node: NodeId, partition: &str) -> Vec<(FileName, Bytes)> {
+    let store = world.files_of(node).expect("the disk is modelled");
+    let read = |file: FileName| {
+        let bytes = store.read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).expect("it is listed");
+        (file, bytes)
+    };
+    store.list(&node_directory(node).join(partition)).into_iter().map(|entry| read(entry.file)).collect()
+}
