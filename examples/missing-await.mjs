@@ -1,19 +1,24 @@
 import assert from 'node:assert/strict';
 
-import { ORDERS, placeOrders, subscribe, tableOf } from './shop.mjs';
+import { ORDERS, RETRY, Table, placeOrders, subscribe } from './shop.mjs';
 
 export default async function test(shore, { isFixed }) {
+  await shore.createTopic('orders', { partitions: 3 });
   await placeOrders(shore);
-  const [consumer, invoices] = [await subscribe(shore, 'billing'), tableOf(shore)];
-  await consumer.run({
-    async eachMessage({ message }) {
-      const inserted = invoices.insert(String(message.value));
-      // The bug: the handler returns, and the offset is committed, while the insert can still be lost.
-      if (isFixed) await inserted;
-    },
+  const table = new Table();
+  await shore.service('billing', async (service) => {
+    const invoices = table.connect(service);
+    const consumer = await subscribe(service.kafka({ retry: RETRY }), 'billing');
+    await consumer.run({
+      async eachMessage({ message }) {
+        const inserted = invoices.set(String(message.value), 'open');
+        // The bug: the handler returns, and the offset is committed, while the insert can still be lost.
+        if (isFixed) await inserted;
+      },
+    });
   });
 
   await shore.waitUntilConsumed('billing');
   await shore.sleep(100);
-  assert.equal(invoices.rows.size, ORDERS.length);
+  assert.equal(table.rows.size, ORDERS.length);
 }

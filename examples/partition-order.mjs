@@ -5,7 +5,7 @@ import { ORDERS, kafkaOf, subscribe } from './shop.mjs';
 export default async function test(shore, { isFixed }) {
   await shore.createTopic('orders', { partitions: 3 });
   const [created, paidTooEarly] = [new Set(), []];
-  const consumer = await subscribe(shore, 'shipping');
+  const consumer = await subscribe(kafkaOf(shore, 'shipping'), 'shipping');
   await consumer.run({
     async eachMessage({ message }) {
       const [event, order] = String(message.value).split(' ');

@@ -1,4 +1,7 @@
-import type { AsyncContext } from './platform.js';
+import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
+import type { Session } from './kafka/session.js';
+import type { TopicPartition } from './kafka/types/common.js';
+import type { ServiceProcess } from './service.js';
 
 /** One start of a consumer, until it crashes. */
 export class Incarnation {
@@ -13,13 +16,13 @@ export interface Handler {
   readonly incarnation: Incarnation;
   readonly delivery: Delivery;
   isRunning: boolean;
+  /** A crash has interrupted it. */
+  isStopped: boolean;
   pendingCalls: number;
 }
 
 /** The records that a handler gets. */
-export interface Delivery {
-  readonly topic: string;
-  readonly partition: number;
+export interface Delivery extends TopicPartition {
   readonly offsets: readonly string[];
 }
 
@@ -27,109 +30,137 @@ export interface Delivery {
 export interface RunningConsumer {
   readonly clientId: string;
   readonly groupId: string;
+  readonly process: ServiceProcess | undefined;
+  readonly session: Session;
+  readonly sessionTimeout: number;
+  /** The subscribed topics, with their `fromBeginning` setting. */
+  readonly topics: ReadonlyMap<string, boolean>;
   /** Where it has started to read partitions without a committed offset, by `topic-partition`. */
   readonly startOffsets: ReadonlyMap<string, number>;
+  memberId(): string | undefined;
   isHandling(): boolean;
   /** Ends it at once. Returns the handlers that it has interrupted. */
   kill(options: { restarts: boolean }): Handler[];
 }
 
-/** Sees what the program does, before it happens. */
+/** Sees what the program does. */
 export interface Observer {
-  sending(clientId: string, topic: string, partition: number): void;
-  handling(consumer: RunningConsumer, delivery: Delivery): void;
-  calling(handler: Handler): void;
+  calling(caller: Caller): void;
+  rejecting(caller: Caller, error: unknown): void;
+  sending(caller: Caller, clientId: string, destination: TopicPartition): void;
+  handling(handler: Handler): void;
+  handled(handler: Handler): void;
+  /** A client has opened in the core. */
+  opened(session: Session): void;
+  /** Whether a group's leader is to give this member no partitions. */
+  isDrained(memberId: string): boolean;
+  assigned(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void;
+  /** The consumer begins at this offset instead of a committed one. */
+  positioned(consumer: RunningConsumer, partition: TopicPartition, offset: number): void;
+  crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void;
+  restarted(process: ServiceProcess): void;
 }
 
-/**
- * Knows what a program waits for, so that `clock: 'auto'` can skip idle time.
- *
- * Code cannot be killed in JavaScript. But the calls of a crashed consumer's handler never settle, which stops the handler
- * at its next `await`.
- */
+/** A `wait` only watches the program. A `sleep` does so too if the test makes it, and otherwise stands for `work`. */
+export type CallKind = 'work' | 'sleep' | 'wait';
+
+interface Call {
+  readonly caller: Caller;
+  readonly isWork: boolean;
+}
+
+/** Knows what a program waits for, so that `clock: 'auto'` can skip idle time. */
 export class Activity {
+  /** Set in `explore`. */
   observer: Observer | undefined;
-  /** The handler that makes the call which is starting. Valid until that call first awaits. */
-  caller: Handler | undefined;
-  readonly #context: AsyncContext<Handler> | undefined;
+  /** Who makes the call that is starting. Valid until that call first awaits. */
+  caller: Caller = TEST;
+  /** The cluster's time until which the faults of `explore` can keep a correct program from its work. */
+  disturbedUntil = 0;
   readonly #onChange: () => void;
   readonly #running = new Set<Handler>();
-  #pendingCalls = 0;
+  readonly #calls = new Set<Call>();
   #isFrozen = false;
 
-  /** Without a context, no call is known to belong to a handler. */
-  constructor(context: AsyncContext<Handler> | undefined, onChange: () => void) {
-    this.#context = context;
+  constructor(onChange: () => void) {
     this.#onChange = onChange;
   }
 
   /** Whether a call is pending, and every running handler has one. */
   get waitsForCluster(): boolean {
-    if (this.#pendingCalls === 0) return false;
+    if (this.#calls.size === 0) return false;
+    // A handler without a call may wait for a lock whose holder has one. `explore` cannot sit out its faults in real
+    // time.
+    if (this.observer) for (const call of this.#calls) if (call.isWork) return true;
     for (const handler of this.#running) if (handler.pendingCalls === 0) return false;
     return true;
   }
 
   get isIdle(): boolean {
-    return this.#pendingCalls === 0 && this.#running.size === 0;
+    return this.#calls.size === 0 && this.#running.size === 0;
   }
 
   /** Runs an explicit call of the program. */
-  call<T>(start: () => Promise<T>): Promise<T> {
-    const handler = this.#context?.getStore();
-    const isStopped = (): boolean => this.#isFrozen || Boolean(handler?.incarnation.hasCrashed);
-    return new Promise((resolve, reject) => {
-      if (handler && !isStopped()) this.outsideHandlers(() => this.observer?.calling(handler));
-      if (isStopped()) return;
-      const finish = <Value>(settle: (value: Value) => void) => (value: Value): void => {
-        if (isStopped()) return;
-        this.#count(handler, -1);
-        settle(value);
-      };
-      // Calls within this one must not count again, and must not stop halfway.
-      this.caller = handler;
-      const started = this.outsideHandlers(start);
-      this.caller = undefined;
-      this.#count(handler, 1);
-      started.then(finish(resolve), finish(reject));
+  call<T>(caller: Caller, kind: CallKind, start: () => Promise<T>): Promise<T> {
+    if (this.#isFrozen || isStopped(caller)) return never();
+    runAs(TEST, () => this.observer?.calling(caller));
+    const mayBeProgram = caller !== TEST || !followsAwaits();
+    const call = { caller, isWork: kind === 'work' || (kind === 'sleep' && mayBeProgram) };
+    return callUntilStopped(caller, async () => {
+      try {
+        return await this.#startCall(call, start);
+      } catch (error) {
+        if (!isStopped(caller)) this.observer?.rejecting(caller, error);
+        throw error;
+      } finally {
+        if (this.#calls.delete(call)) this.#count(caller.handler, -1);
+        if (this.#isFrozen) await never();
+      }
     });
   }
 
-  async handle(consumer: RunningConsumer, incarnation: Incarnation, delivery: Delivery, run: () => Promise<void>): Promise<void> {
-    if (this.#isFrozen) return new Promise(() => undefined);
-    const handler: Handler = { consumer, incarnation, delivery, isRunning: true, pendingCalls: 0 };
+  async handle(start: Pick<Handler, 'consumer' | 'incarnation' | 'delivery'>, run: () => Promise<void>): Promise<void> {
+    if (this.#isFrozen) return never();
+    const handler: Handler = { ...start, isRunning: true, isStopped: false, pendingCalls: 0 };
+    this.observer?.handling(handler);
+    if (handler.incarnation.hasCrashed) return;
     this.#running.add(handler);
-    incarnation.handlers.add(handler);
+    handler.incarnation.handlers.add(handler);
     try {
-      await (this.#context ? this.#context.run(handler, run) : run());
+      await runAs({ process: handler.consumer.process, handler }, run);
     } finally {
       handler.isRunning = false;
       this.#running.delete(handler);
       this.#count(handler, 0);
     }
+    if (!handler.isStopped) this.observer?.handled(handler);
   }
 
-  /** The cluster's own work must not inherit the context of the handler that has caused it. */
-  outsideHandlers<T>(run: () => T): T {
-    return this.#context?.getStore() ? this.#context.run(undefined, run) : run();
-  }
-
-  /** Forgets the handlers of a consumer that has crashed. */
-  forget({ handlers }: Incarnation): void {
-    for (const handler of handlers) {
-      this.#running.delete(handler);
-      this.#pendingCalls -= handler.pendingCalls;
-    }
+  /** Forgets the handlers and calls that a crash has stopped. */
+  forgetStopped(): void {
+    for (const handler of this.#running) if (handler.isStopped) this.#running.delete(handler);
+    for (const call of this.#calls) if (isStopped(call.caller)) this.#calls.delete(call);
+    this.#onChange();
   }
 
   /** Stops the whole program: no call settles any more, and no handler starts. */
   freeze(): void {
     this.#isFrozen = true;
-    this.#pendingCalls = 0;
+    this.#calls.clear();
+  }
+
+  #startCall<T>(call: Call, start: () => Promise<T>): Promise<T> {
+    this.#calls.add(call);
+    this.#count(call.caller.handler, 1);
+    this.caller = call.caller;
+    try {
+      return start();
+    } finally {
+      this.caller = TEST;
+    }
   }
 
   #count(handler: Handler | undefined, change: number): void {
-    this.#pendingCalls += change;
     if (handler) {
       handler.pendingCalls += change;
       if (handler.isRunning || handler.pendingCalls > 0) handler.incarnation.handlers.add(handler);

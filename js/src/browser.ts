@@ -25,6 +25,15 @@ export const browser: Platform = {
     callbacks.push(callback);
     port2.postMessage(undefined);
   },
+  catchRejections(claim) {
+    const listener = (event: PromiseRejectionEvent): void => {
+      if (!claim(event.reason)) return;
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    };
+    addEventListener('unhandledrejection', listener, { capture: true });
+    return () => removeEventListener('unhandledrejection', listener, { capture: true });
+  },
   sleep(callback, millis): Sleep {
     const timer = setTimeout(callback, millis);
     return { cancel: () => clearTimeout(timer), hold: () => undefined };

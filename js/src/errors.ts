@@ -107,6 +107,13 @@ export class WaitTimeoutError extends KafkaShoreError {
   }
 }
 
+/** A service has crashed during a `call`. It is also the `reason` of the service's signal. */
+export class ServiceCrashedError extends KafkaShoreError {
+  constructor(service: string) {
+    super('SERVICE_CRASHED', `The service '${service}' has crashed. It may or may not have finished its work.`);
+  }
+}
+
 /** The message of anything that was thrown. */
 export function messageOf(thrown: unknown): string {
   // In Jest, the errors of Node's own modules are no instances of `Error`.

@@ -1,8 +1,10 @@
-import { Activity, type RunningConsumer } from './activity.js';
+import { Activity, type CallKind, type RunningConsumer } from './activity.js';
+import { TEST, callUntilStopped, currentCaller, runAs } from './caller.js';
 import { Deferred } from './deferred.js';
 import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, messageOf } from './errors.js';
 import type { ClusterCallbacks } from './imports.js';
 import type { Platform, Sleep } from './platform.js';
+import type { ServiceProcess, Supervisor } from './service.js';
 import { Cluster, takePanicMessage, type ClientEvent, type NodeOptions, type Store } from './wasm/kafka_shore.js';
 
 /** The client's end of a connection. */
@@ -58,8 +60,9 @@ export class ClusterHost implements ClusterCallbacks {
   /** Set if the clock skips idle time. */
   readonly activity: Activity | undefined;
   readonly consumers = new Set<RunningConsumer>();
-  /** The message of the last error that a handler has thrown, by group. It often explains why a wait has timed out. */
-  readonly handlerErrors = new Map<string, string>();
+  readonly services = new Map<string, Supervisor>();
+  /** The last error of each handler and service, by its description. It often explains why a wait has timed out. */
+  readonly programErrors = new Map<string, string>();
   /** The number of iterations so far. The clock advances only if this does. */
   iterations = 0;
   readonly #platform: Platform;
@@ -101,7 +104,7 @@ export class ClusterHost implements ClusterCallbacks {
   #isPaused = false;
 
   constructor(platform: Platform, store: Store, events: HostEvents, skipsIdleTime = false) {
-    this.activity = skipsIdleTime ? new Activity(platform.asyncContext?.(), () => this.#scheduleIteration()) : undefined;
+    this.activity = skipsIdleTime ? new Activity(() => this.#scheduleIteration()) : undefined;
     this.#platform = platform;
     this.#store = store;
     this.#events = events;
@@ -161,7 +164,7 @@ export class ClusterHost implements ClusterCallbacks {
   kill(): void {
     this.#outage ??= new Deferred();
     this.#endConnections();
-    this.handlerErrors.clear();
+    this.programErrors.clear();
     this.#wallOffsetMillis = 0;
     this.#discardNodes();
   }
@@ -203,9 +206,21 @@ export class ClusterHost implements ClusterCallbacks {
     if (this.#cluster.ruleHits(name) !== undefined) this.act(`remove-rule name=${name}`);
   }
 
-  /** Runs an explicit call of the program. */
-  track<T>(call: () => Promise<T>): Promise<T> {
-    return this.activity ? this.activity.call(call) : call();
+  /** Runs an explicit call of the program. A call on something that a service owns ends with that `owner`. */
+  track<T>(call: () => Promise<T>, kind: CallKind = 'work', owner?: ServiceProcess): Promise<T> {
+    const current = currentCaller();
+    const caller = owner && owner !== current.process ? { process: owner } : current;
+    if (this.activity) return this.activity.call(caller, kind, call);
+    return caller === TEST ? call() : callUntilStopped(caller, call);
+  }
+
+  /** Waits on the cluster's clock, as a call of the program. */
+  sleep(millis: number, kind: CallKind, owner?: ServiceProcess): Promise<void> {
+    const wait = async (): Promise<void> => {
+      await this.whenRunning();
+      await this.startTimer(Math.round(millis)).done;
+    };
+    return this.track(wait, kind, owner);
   }
 
   /** A real clock in milliseconds. If the cluster skips idle time, it runs only while the cluster cannot. */
@@ -458,8 +473,8 @@ export class ClusterHost implements ClusterCallbacks {
 
   #iterate(hasSlept: boolean): number | undefined {
     this.iterations += 1;
-    const run = () => this.#call((cluster) => cluster.runIteration(hasSlept));
-    return this.activity ? this.activity.outsideHandlers(run) : run();
+    // The cluster's own work must not count as that of the caller which has scheduled it.
+    return runAs(TEST, () => this.#call((cluster) => cluster.runIteration(hasSlept)));
   }
 
   /** Without `millis`, until the next input. */

@@ -74,9 +74,12 @@ export class Inspector {
     const committed = await this.#call<GroupOffset[]>(operation, { type: 'fetchGroupOffsets', group, partitions: null });
     const subscribed = members.flatMap(({ memberMetadata: bytes }) => (bytes.length > 0 ? AssignerProtocol.MemberMetadata.decode(toBuffer(bytes))!.topics : []));
     const { host } = this.#client;
+    // A consumer whose session has expired is no member, but it will join again.
+    const consumers = [...host.consumers].filter(({ groupId }) => groupId === group);
+    subscribed.push(...consumers.flatMap(({ topics }) => [...topics.keys()]));
     const offsetOf = (topic: string, partition: number): number => {
       const found = Number(committed.find((entry) => entry.topic === topic && entry.partition === partition)?.offset ?? -1);
-      const starts = [...host.consumers].filter(({ groupId }) => groupId === group).map(({ startOffsets }) => startOffsets.get(`${topic}-${partition}`) ?? 0);
+      const starts = consumers.map(({ startOffsets }) => startOffsets.get(`${topic}-${partition}`) ?? 0);
       return found >= 0 ? found : Math.max(0, ...starts);
     };
     const partitions = [...new Set([...subscribed, ...committed.map(({ topic }) => topic)])].flatMap((topic) =>

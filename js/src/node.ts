@@ -12,7 +12,8 @@ import { FileStore } from './store/file.js';
 import { initSync, Store } from './wasm/kafka_shore.js';
 
 /** Jest gives each test file a copy of `process`, whose `nextTick` its fake timers replace. */
-const { nextTick } = runInThisContext('process') as NodeJS.Process;
+const realProcess = runInThisContext('process') as NodeJS.Process;
+const { nextTick } = realProcess;
 const context = new AsyncLocalStorage<any>();
 const sleeps = new Set<NodeJS.Timeout>();
 
@@ -48,6 +49,20 @@ export const node: Platform = {
     };
   },
   asyncContext: () => context,
+  catchRejections(claim) {
+    // Node calls all listeners, and that of a test runner would fail the test.
+    const others = realProcess.listeners('unhandledRejection');
+    const listener = (reason: unknown, promise: Promise<unknown>): void => {
+      if (claim(reason)) return;
+      if (others.length === 0 && realProcess.listenerCount('unhandledRejection') === 1) throw reason;
+      for (const other of others) other(reason, promise);
+    };
+    realProcess.removeAllListeners('unhandledRejection').on('unhandledRejection', listener);
+    return () => {
+      realProcess.off('unhandledRejection', listener);
+      for (const other of others) realProcess.on('unhandledRejection', other);
+    };
+  },
   warnIfOtherwiseIdle(line) {
     // Pipes and terminals are the standard streams. The timer whose callback runs now is still listed.
     const resources = process.getActiveResourcesInfo().filter((name) => name !== 'PipeWrap' && name !== 'TTYWrap');

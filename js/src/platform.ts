@@ -18,6 +18,8 @@ export interface Platform {
   sleep(callback: () => void, millis: number): Sleep;
   /** Returns the one context of this process. */
   asyncContext?<T>(): AsyncContext<T>;
+  /** Until the returned function is called, unhandled rejections that `claim` accepts do not reach the runtime. */
+  catchRejections(claim: (reason: unknown) => boolean): () => void;
   /** Prints a line if nothing but our own sleeps keeps the process alive. Returns whether it has. */
   warnIfOtherwiseIdle?(line: string): boolean;
   /** Writes a file, by default in the directory for temporary files. Returns its path. */

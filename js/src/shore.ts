@@ -11,6 +11,7 @@ import { removeAllMembers } from './kafka/admin.js';
 import { kafkaOf, provideCluster, sessionOf, type Kafka } from './kafka/kafka.js';
 import type { KafkaConfig } from './kafka/types/config.js';
 import { currentPlatform, loadCore, type Platform } from './platform.js';
+import { Supervisor } from './service.js';
 import { ShoreSocket } from './socket.js';
 import type {
   BrokerControl,
@@ -24,6 +25,8 @@ import type {
   ProducerState,
   RecordsOptions,
   RuleOptions,
+  Service,
+  ServiceContext,
   Snapshot,
   SocketFactory,
   StoredRecord,
@@ -120,6 +123,7 @@ export class KafkaShore implements AsyncDisposable {
     const discard = (): void => {
       clusters.delete(shore);
       shore.#closed = Promise.resolve();
+      shore.#endServices();
       for (const consumer of [...shore.#host.consumers]) consumer.kill({ restarts: false });
       shore.#host.setTerminalError(new ClosedError('This cluster belongs to an earlier run of explore().'));
       shore.#host.kill();
@@ -167,6 +171,19 @@ export class KafkaShore implements AsyncDisposable {
   /** Clients of this cluster, with the API of kafkajs. */
   kafka(config: Partial<KafkaConfig> = {}): Kafka {
     return kafkaOf(check('the config', config, OBJECT), this.#host);
+  }
+
+  /**
+   * Runs a part of the program like a process that can crash: a crash ends the clients that `start` has created, and
+   * calls `start` again. So does an error that `start` throws. Resolves when a `start` has resolved.
+   */
+  async service<T>(name: string, start: (context: ServiceContext) => T | Promise<T>): Promise<Service<T>> {
+    check('the name of a service', name, NAME);
+    check('the start of a service', start, FUNCTION);
+    if (this.#openHost().services.has(name)) {
+      throw new InvalidOptionError(`there is a service '${name}' already; give each instance a name of its own`);
+    }
+    return new Supervisor(this.#host, name, start).run();
   }
 
   /** The id of the cluster, as Kafka writes it. */
@@ -331,10 +348,7 @@ export class KafkaShore implements AsyncDisposable {
   /** Waits on the cluster's clock. In a handler it stands for work that takes time, and `clock: 'auto'` skips it. */
   async sleep(millis: number): Promise<void> {
     check('the time', millis, MILLIS);
-    await this.#openHost().track(async () => {
-      await this.#host.whenRunning();
-      await this.#host.startTimer(Math.round(millis)).done;
-    });
+    await this.#openHost().sleep(millis, 'sleep');
   }
 
   /** The producers that have written to a partition, and where their open transactions start. */
@@ -403,6 +417,7 @@ export class KafkaShore implements AsyncDisposable {
         throw new InvalidOptionError(`the snapshot cannot be restored: ${messageOf(error)}`);
       }
       this.#clusterId = store.clusterId;
+      this.#endServices();
       this.#stopForgottenConsumers('restore');
       this.#reportUnusedRules();
       this.#host.kill();
@@ -417,6 +432,7 @@ export class KafkaShore implements AsyncDisposable {
   async reset(): Promise<void> {
     this.#refuseIfSealed('reset');
     await this.#exclusively(async () => {
+      this.#endServices();
       this.#stopForgottenConsumers('reset');
       this.#reportUnusedRules();
       this.#host.kill();
@@ -479,6 +495,10 @@ export class KafkaShore implements AsyncDisposable {
     const unused = [...this.#rules.values()].filter(({ hits }) => hits() === 0).map(({ text }) => text);
     this.#rules.clear();
     if (unused.length > 0) console.warn(`kafka-shore: these rules have hit no request: ${unused.join(', ')}. If that is intended, remove() them.`);
+  }
+
+  #endServices(): void {
+    for (const service of [...this.#host.services.values()]) service.end();
   }
 
   /** They would restart, and read the records of the next test. */
@@ -569,6 +589,7 @@ export class KafkaShore implements AsyncDisposable {
 
   async #shutDown(): Promise<void> {
     clusters.delete(this);
+    this.#endServices();
     this.#reportUnusedRules();
     this.#host.setTerminalError(new ClosedError());
     this.#host.stopFastForward(new ClosedError());

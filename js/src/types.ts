@@ -1,3 +1,5 @@
+import type { Kafka } from './kafka/kafka.js';
+import type { KafkaConfig } from './kafka/types/config.js';
 import type { CoreFailedError } from './errors.js';
 import type { ApiName } from './generated/actions.js';
 import type { IHeaders } from './kafka/types/common.js';
@@ -130,6 +132,33 @@ export interface ClientControl {
    * consumers. These get their partitions back when their old sessions have expired.
    */
   crash(): void;
+}
+
+/** What the `start` of a service gets. All of it belongs to this one start. */
+export interface ServiceContext {
+  /** Clients that end with the service. Their `clientId` is by default the name of the service. */
+  kafka(config?: Partial<KafkaConfig>): Kafka;
+  /** Like `shore.sleep`, but it never returns after a crash. */
+  sleep(millis: number): Promise<void>;
+  /** Aborts when the service crashes or stops. Release here what a dying process would: locks, transactions, timers. */
+  readonly signal: AbortSignal;
+  /** Stands for `process.exit(1)`. */
+  crash(): void;
+}
+
+/** A part of the program that crashes and restarts like a process. `T` is what its `start` returns. */
+export interface Service<T = unknown> {
+  /** How often `start` has been called. */
+  readonly starts: number;
+  /**
+   * Stands for a request to the service. Waits until it has started, and calls `use` with the result of `start`.
+   * Rejects with a `ServiceCrashedError` if the service crashes before `use` has finished.
+   */
+  call<Result>(use: (started: T) => Result | Promise<Result>): Promise<Result>;
+  /** Ends its clients with their pending sends, aborts its signal, and calls `start` again 100 ms later. */
+  crash(): void;
+  /** Like `crash`, but without a restart. */
+  stop(): void;
 }
 
 /** A record of a topic. 64-bit numbers are strings, as in kafkajs. */

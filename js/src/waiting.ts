@@ -49,6 +49,7 @@ export function consumedWait(host: ClusterHost, group: string): Wait<void> {
   // A handler may commit before its work.
   const isHandling = (): boolean => [...host.consumers].some((consumer) => consumer.groupId === group && consumer.isHandling());
   const hasNoLag = async (inspector: Inspector): Promise<boolean> => {
+    if ([...host.services.values()].some((service) => service.isReturningTo(group))) return false;
     const progress = await inspector.groupProgress(group);
     // During a rebalance, the members' subscriptions are unknown.
     if (progress.partitions.length === 0 || !['Stable', 'Empty'].includes(progress.state)) return false;
@@ -102,7 +103,8 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
     for (;;) {
       const done = await inspect(wait.attempt);
       const elapsed = host.wall - start;
-      if (done || host.patienceClock >= deadline || (maySkip && elapsed >= MAX_SKIPPED_MILLIS)) return done;
+      const undisturbed = host.wall - Math.max(start, host.activity?.disturbedUntil ?? 0);
+      if (done || host.patienceClock >= deadline || (maySkip && undisturbed >= MAX_SKIPPED_MILLIS)) return done;
       await host.whenRunning();
       const timer = host.startTimer(Math.round(Math.min(Math.max(elapsed / 8, 1), maySkip ? 5_000 : 20)));
       await until(host, deadline, timer.done);
@@ -111,17 +113,22 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
   };
 
   try {
-    let done = host.activity && (await host.track(() => repeat(true)));
+    let done = host.activity && (await host.track(() => repeat(true), 'wait'));
     if (host.activity) deadline = Math.min(deadline, host.patienceClock + afterSkipping);
     done ??= await repeat(false);
     if (done) return done.result;
     const state = (wait.describeState && (await inspect(wait.describeState))) ?? problem?.message ?? 'The brokers do not respond.';
     if (problem && !wait.describeState) throw problem;
-    const errors = [...host.handlerErrors].map(([group, message]) => `\nThe handler of the group '${group}' last threw: ${message}`).join('');
+    const errors = describeProgramErrors(host);
     throw new WaitTimeoutError(`Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${errors}`);
   } finally {
     inspector?.close();
   }
+}
+
+/** One line for each, with a line break in front. */
+export function describeProgramErrors(host: ClusterHost): string {
+  return [...host.programErrors].map(([source, message]) => `\n${source} last threw: ${message}`).join('');
 }
 
 /** The partitions with records that the group has not committed. */

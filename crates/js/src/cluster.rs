@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use js_sys::Uint8Array;
-use shore_base::{ConnId, Duration, NodeId, WallTime};
+use shore_base::{ConnId, Duration, NodeId, Random, WallTime};
 use shore_broker::Role;
 use shore_sim::recording::Setup;
 use shore_sim::rest::{HttpRequest, HttpResponse};
@@ -70,6 +70,7 @@ pub struct Cluster {
 pub struct State {
     pub host: Option<Host>,
     is_ready: bool,
+    random: Option<Random>,
     /// The actions that JavaScript waits for.
     tickets: Vec<Ticket>,
     /// The client inputs since the last iteration.
@@ -171,6 +172,13 @@ impl Cluster {
     /// The leader of each partition in the newest metadata, or -1. Empty if no running broker knows the topic.
     pub fn leaders(&self, topic: &str) -> Vec<i32> {
         self.with_host(|host| host.cluster().leaders(topic)).unwrap_or_default()
+    }
+
+    /// The next random number that the cluster's seed gives.
+    #[wasm_bindgen(js_name = drawRandom)]
+    pub fn draw_random(&self) -> Result<u32, String> {
+        let stream = self.with_world(|world| world.program_random())?;
+        Ok(self.state.borrow_mut().random.get_or_insert(stream).next_u32())
     }
 
     /// Skips idle time. Returns false if there is none to skip. `runIteration` must follow.

@@ -26,6 +26,18 @@ impl Cluster {
         Ok(to_js(&Incidents(all.into_iter().map(|(at, text)| (at.as_millis() as f64, text)).collect())))
     }
 
+    /// The name by which actions find a client. `undefined` if it is closed.
+    #[wasm_bindgen(js_name = nameOfClient)]
+    pub fn name_of_client(&self, client: u32) -> Option<String> {
+        self.with_host(|host| host.name_of_client(client).map(str::to_owned)).ok()?
+    }
+
+    /// A group's committed offset, or -1 if it has none. `undefined` while the group has no coordinator.
+    #[wasm_bindgen(js_name = committedOffset)]
+    pub fn committed_offset(&self, group: &str, topic: &str, partition: i32) -> Option<f64> {
+        Some(self.with_host(|host| host.sealed()?.committed_offset(group, topic, partition)).ok()?? as f64)
+    }
+
     /// Why a sealed cluster has refused its program, if it has.
     #[wasm_bindgen(js_name = programError)]
     pub fn program_error(&self) -> Option<String> {

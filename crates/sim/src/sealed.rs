@@ -86,6 +86,25 @@ impl SealedCluster {
         }
     }
 
+    /// The name by which actions find a client of the program. Unlike its client id, the name is unique.
+    pub fn name_of_client(&mut self, program: &mut World, client: u32) -> Option<&str> {
+        // The cluster may not know the client yet.
+        self.apply_reports(program);
+        self.world().name_of_client(PROGRAM, client)
+    }
+
+    /// A group's committed offset, or -1 if it has none. `None` while no running broker coordinates the group.
+    pub fn committed_offset(&self, group: &str, topic: &str, partition: i32) -> Option<i64> {
+        let world = self.world();
+        let views = world.nodes.keys().filter_map(|&id| world.node(id)).flat_map(|node| node.groups());
+        // A coordinator that is cut off has an old state of the group.
+        let newest = views
+            .filter(|view| &*view.group == group)
+            .max_by_key(|view| (view.generation, view.offsets.iter().map(|offset| offset.committed_at).max()))?;
+        let found = newest.offsets.iter().find(|offset| &*offset.topic == topic && offset.partition == partition);
+        Some(found.map_or(-1, |offset| offset.offset))
+    }
+
     /// The bytes of a file that the page opens.
     pub fn recording(&self) -> Result<Vec<u8>, String> {
         Recording::new(self.setup.clone(), &self.timeline).encode()

@@ -131,6 +131,11 @@ impl Host {
         self.sealed.as_ref()
     }
 
+    /// The name by which actions find a client of a sealed cluster.
+    pub fn name_of_client(&mut self, client: u32) -> Option<&str> {
+        self.sealed.as_mut()?.name_of_client(&mut self.world, client)
+    }
+
     pub fn act(&mut self, action: Action) -> Result<(), String> {
         match &mut self.sealed {
             Some(sealed) => sealed.act(action),

@@ -1,13 +1,16 @@
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
+import { Deferred } from '../deferred.js';
 import { CoreFailedError, InvalidOptionError, KafkaShoreError, UnsupportedError, WaitTimeoutError, messageOf } from '../errors.js';
-import type { ClusterHost } from '../host.js';
 import { consoleLog } from '../kafka/logger.js';
 import { currentPlatform } from '../platform.js';
 import { KafkaShore } from '../shore.js';
 import type { CreateOptions } from '../types.js';
 import { plural } from '../waiting.js';
 import { Shrinker } from '../wasm/kafka_shore.js';
-import { FAILOVER_CONFIG, Injector, KINDS, formatRun, parseRun, planFaults, type Counts, type FaultKind, type PlannedFault } from './faults.js';
+import { FAILOVER_CONFIG, KINDS, formatFault, formatRun, parseRun, planFaults } from './faults.js';
+import type { FaultKind, PlannedFault } from './faults.js';
+import { Injector } from './injector.js';
+import { RunTimeoutError, Watchdog } from './watchdog.js';
 
 export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
   /** By default 100. The first run has no faults. */
@@ -18,9 +21,12 @@ export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
   readonly faults?: readonly FaultKind[];
   /** The seed of the first run, by default 1. The next runs have the next seeds. */
   readonly seed?: number;
-  /** Runs only this run, with the logs of the clients. The error of a failed search has the text. */
+  /**
+   * Runs only this run, with the logs of the clients. The error of a failed search has the text.
+   * Each of its faults must fire.
+   */
   readonly replay?: string;
-  /** A run fails after this many real milliseconds, by default 10000. */
+  /** A run fails after this many real milliseconds, by default 10000. The simulator's own work counts a tenth. */
   readonly timeout?: number;
   /** Where the file of a failed run is written. By default in the directory for temporary files. */
   readonly directory?: string;
@@ -28,8 +34,10 @@ export interface ExploreOptions extends Pick<CreateOptions, 'config' | 'wasm'> {
 
 export interface ExploreResult {
   readonly runs: number;
-  /** The number of faults in all runs. */
+  /** The number of faults that have fired in all runs. */
   readonly faults: number;
+  /** The faults that the test has given no chance, each with the reason. A warning has them too. */
+  readonly skipped: readonly string[];
 }
 
 /** A run of `explore` has failed. `cause` is the error of the test. */
@@ -56,12 +64,23 @@ interface Run {
   readonly faults: readonly PlannedFault[];
 }
 
-interface Failure extends Run {
+interface Outcome {
   readonly error: unknown;
+  /** Introduces the error in the report. */
+  readonly ending: string;
+}
+
+interface Failure extends Run, Outcome {
+  readonly fired: readonly PlannedFault[];
   readonly story: string[];
   readonly recording: Uint8Array;
 }
 
+const CLUSTER_CONFIG = {
+  ...FAILOVER_CONFIG,
+  'offsets.topic.num.partitions': 3,
+  'transaction.state.log.num.partitions': 3,
+};
 /** How often a failure is repeated if its runs differ. */
 const REPETITIONS = 10;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
@@ -79,10 +98,7 @@ export function explore(options: ExploreOptions, test: Test): Promise<ExploreRes
 export async function explore(first: ExploreOptions | Test, second?: Test): Promise<ExploreResult> {
   const [options, test] = typeof first === 'function' && second === undefined ? [{}, first] : [first as ExploreOptions, second!];
   const search = new Search(options, check('the test', test, FUNCTION));
-  const result = queue.then(async () => {
-    consoleLog.isMuted = options.replay === undefined;
-    return search.run().finally(() => (consoleLog.isMuted = false));
-  });
+  const result = queue.then(() => search.run());
   queue = result.catch(() => undefined);
   return result;
 }
@@ -90,8 +106,8 @@ export async function explore(first: ExploreOptions | Test, second?: Test): Prom
 class Search {
   readonly #options: ExploreOptions;
   readonly #test: Test;
-  #counts: Counts | undefined;
-  #injected = 0;
+  /** Returns whether an unhandled rejection belongs to the latest run. */
+  #claimRejection = (_error: unknown): boolean => false;
 
   constructor(options: ExploreOptions, test: Test) {
     this.#options = checkOptions(options, {
@@ -110,31 +126,57 @@ class Search {
   }
 
   async run(): Promise<ExploreResult> {
-    const { runs = 100, seed: firstSeed = 1, faults: kinds = Object.keys(KINDS) as FaultKind[], replay } = this.#options;
-    if (replay !== undefined) {
-      const failure = await this.#runOnce(parseRun(replay));
-      if (failure) throw this.#report('The replayed run has failed', failure, '');
-      return { runs: 1, faults: this.#injected };
+    const { replay } = this.#options;
+    consoleLog.isMuted = replay === undefined;
+    const release = currentPlatform().catchRejections((error) => this.#claimRejection(error));
+    try {
+      return await (replay === undefined ? this.#search() : this.#replay(parseRun(replay)));
+    } finally {
+      release();
+      consoleLog.isMuted = false;
     }
+  }
+
+  async #search(): Promise<ExploreResult> {
+    const { runs = 100, seed: firstSeed = 1 } = this.#options;
+    const kinds = [...new Set(this.#options.faults ?? (Object.keys(KINDS) as FaultKind[]))];
+    let first: Injector | undefined;
+    let faults = 0;
     for (let index = 0; index < runs; index += 1) {
       const seed = firstSeed + index;
-      const found = await this.#runOnce({ seed, faults: this.#counts ? planFaults(seed, [...new Set(kinds)], this.#counts) : [] });
-      if (found) {
-        const failure = await this.#shrink(found);
+      const result = await this.#runOnce({ seed, faults: first ? planFaults(seed, kinds, first.counts) : [] });
+      if (result.failure) {
+        const failure = await this.#shrink(result.failure);
         throw this.#report(`Run ${index + 1} of ${runs} has failed`, failure, await this.#describeRepeatability(failure));
       }
-      if (this.#counts!.send + this.#counts!.handler === 0) {
-        throw new InvalidOptionError("the test has neither sent nor handled a record with this package's clients, so no fault can reach it. Does it await its work?");
+      first ??= result.injector;
+      faults += result.fired.length;
+      if (first.progress === 0) {
+        const problem = "the test has neither sent nor handled a record with this package's clients";
+        throw new InvalidOptionError(`${problem}, so no fault can reach it. Does it await its work?`);
       }
     }
-    return { runs, faults: this.#injected };
+    const skipped = first!.describeSkipped(kinds);
+    if (skipped.length > 0) console.warn(['kafka-shore: explore() has skipped', ...skipped].join('\n  - '));
+    return { runs, faults, skipped };
+  }
+
+  async #replay(run: Run): Promise<ExploreResult> {
+    const { failure, fired } = await this.#runOnce(run);
+    if (failure) throw this.#report('The replayed run has failed', failure, '');
+    const unfired = run.faults.filter((fault) => !fired.includes(fault)).map(formatFault);
+    if (unfired.length > 0) {
+      const problem = `the replay proves nothing, because these faults never fired: ${unfired.join(', ')}`;
+      throw new InvalidOptionError(`${problem}. If the test has changed, remove the option replay and search again.`);
+    }
+    return { runs: 1, faults: fired.length, skipped: [] };
   }
 
   async #shrink(failure: Failure): Promise<Failure> {
     const { seed, faults } = failure;
     const shrinker = new Shrinker(faults.length);
     for (let kept; (kept = shrinker.candidate()); ) {
-      const smaller = await this.#runOnce({ seed, faults: Array.from(kept, (index) => faults[index]!) });
+      const { failure: smaller } = await this.#runOnce({ seed, faults: Array.from(kept, (index) => faults[index]!) });
       shrinker.report(smaller !== undefined);
       failure = smaller ?? failure;
     }
@@ -144,76 +186,80 @@ class Search {
 
   /** Empty if the run repeats exactly. */
   async #describeRepeatability(failure: Failure): Promise<string> {
-    const isSame = (other: Failure | undefined): boolean =>
-      other?.recording.length === failure.recording.length && other.recording.every((byte, index) => byte === failure.recording[index]);
-    // A wait ends in real time, so even equal runs have recordings of different lengths then.
-    const timesOutAgain = (other: Failure | undefined): boolean => failure.error instanceof WaitTimeoutError && other?.error instanceof WaitTimeoutError;
+    const { recording } = failure;
+    const isSame = (other: Failure): boolean =>
+      other.recording.length === recording.length && other.recording.every((byte, index) => byte === recording[index]);
+    // A timeout ends in real time, so even equal runs have recordings of different lengths then.
+    const hasTimedOut = ({ error }: Failure) => error instanceof WaitTimeoutError || error instanceof RunTimeoutError;
+    const isRepeated = (other: Failure | undefined) => other && (isSame(other) || [failure, other].every(hasTimedOut));
+    const repeat = async () => (await this.#runOnce(failure)).failure;
     const deadline = performance.now() + REPETITION_MILLIS;
-    const repeats = [await this.#runOnce(failure)];
-    if (performance.now() < deadline) repeats.push(await this.#runOnce(failure));
-    if (repeats.every((other) => isSame(other) || timesOutAgain(other))) return '';
-    while (repeats.length < REPETITIONS && performance.now() < deadline) repeats.push(await this.#runOnce(failure));
-    const count = repeats.filter(Boolean).length;
-    return `The test is not deterministic: it may use real timers, a database, Date or Math.random. This run failed in ${count} of ${plural(repeats.length, 'repetition')}.`;
+    const repeats = [await repeat()];
+    if (performance.now() < deadline) repeats.push(await repeat());
+    if (repeats.every(isRepeated)) return '';
+    while (repeats.length < REPETITIONS && performance.now() < deadline) repeats.push(await repeat());
+    const count = `This run failed in ${repeats.filter(Boolean).length} of ${plural(repeats.length, 'repetition')}.`;
+    return `The test is not deterministic: it may use real timers, a database, Date or Math.random. ${count}`;
   }
 
-  #report(title: string, { seed, faults, error, story, recording }: Failure, repeatability: string): ExploreError {
+  #report(title: string, failure: Failure, repeatability: string): ExploreError {
+    const { seed, faults, fired, error, ending, story, recording } = failure;
     const replay = formatRun(seed, faults);
     const checksum = recording.reduce((sum, byte) => (Math.imul(sum, 31) + byte) >>> 0, 0).toString(16);
     const file = currentPlatform().saveFile?.(this.#options.directory, `seed-${seed}-${checksum}.shore-run`, recording);
     const lines = [
-      `${title}, ${faults.length > 0 ? `with ${plural(faults.length, 'fault')}` : 'without any fault'}:`,
+      `${title}, ${fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault'}:`,
       ...story,
-      `Then the test threw: ${messageOf(error).trim()}`,
+      `${ending}: ${messageOf(error).trim()}`,
       repeatability,
       `To repeat it, add this option: replay: '${replay}'`,
-      `To rewind and inspect it, open the page, press Share, and choose ${file ?? 'a file with the bytes of error.recording'}`,
+      'To rewind and inspect it:',
+      '  1. Run `cargo xtask serve` in the clone of the kafka-shore repository that has built this package.',
+      '  2. Open http://localhost:8080, and press Share.',
+      `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
     ];
-    return new ExploreError(lines.filter(Boolean).join('\n'), error, { replay, faults: faults.length, file, recording });
+    return new ExploreError(lines.filter(Boolean).join('\n'), error, { replay, faults: fired.length, file, recording });
   }
 
-  async #runOnce({ seed, faults }: Run): Promise<Failure | undefined> {
+  async #runOnce({ seed, faults }: Run): Promise<{ injector: Injector; fired: PlannedFault[]; failure?: Failure }> {
     const { brokers = 3, config, wasm, timeout = 10_000 } = this.#options;
-    const defaults = { ...FAILOVER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, 'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 3 };
-    const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: { ...defaults, ...config }, wasm });
-    const injector = (host.activity!.observer = new Injector(host, faults));
-    const watchdog = watch(host, injector, timeout);
-    const crash = new Promise((_, reject) => shore.on('error', reject));
+    const configs = { ...CLUSTER_CONFIG, 'min.insync.replicas': brokers >= 3 ? 2 : 1, ...config };
+    const { shore, host, discard } = await KafkaShore.seal({ brokers, seed, config: configs, wasm });
+    const activity = host.activity!;
+    const injector = (activity.observer = new Injector(host, faults));
     try {
-      const outcome = await Promise.race([(async () => this.#test(shore))(), watchdog.expired, crash]).then(() => undefined, (error: unknown) => ({ error }));
-      watchdog.stop();
-      host.activity!.freeze();
-      host.activity!.observer = undefined;
+      const outcome = await this.#runTest(shore, injector, timeout);
+      activity.freeze();
+      activity.observer = undefined;
       if (outcome?.error instanceof CoreFailedError || outcome?.error instanceof UnsupportedError) throw outcome.error;
       const refusal = host.use((cluster) => cluster.programError());
       if (refusal) throw new UnsupportedError(`explore() cannot record this test: ${refusal}`);
-      this.#counts ??= injector.counts;
-      this.#injected += injector.injected;
-      if (!outcome) return undefined;
+      if (!outcome) return { injector, fired: injector.fired };
       // Records are only lost at the end of a failover.
       if (injector.outageEnd > host.wall) await host.fastForward(injector.outageEnd - host.wall);
-      return { seed, faults, error: outcome.error, story: injector.story.tell(), recording: host.use((cluster) => cluster.recording()) };
+      const { fired, story } = injector;
+      const recording = host.use((cluster) => cluster.recording());
+      return { injector, fired, failure: { seed, faults, fired, ...outcome, story: story.tell(), recording } };
     } finally {
       discard();
     }
   }
-}
 
-/** Ends a run that takes too long. Also lets time pass for a test that awaits its own promise instead of a call. */
-function watch(host: ClusterHost, { counts }: Injector, timeout: number): { expired: Promise<never>; stop(): void } {
-  const [interval, skipMillis, maxSkips] = [20, 10_000, 30];
-  const deadline = performance.now() + timeout;
-  let timer: ReturnType<typeof setTimeout>;
-  const expired = new Promise<never>((_, reject) => {
-    let [seen, skips] = [-1, 0];
-    const look = (): void => {
-      if (performance.now() > deadline) return reject(new Error(`The test has not finished within ${timeout} ms, the option timeout of explore().`));
-      const moments = counts.send + counts.handler;
-      if (moments !== seen) [seen, skips] = [moments, 0];
-      else if (host.activity!.isIdle && skips++ < maxSkips) void host.track(() => host.startTimer(skipMillis).done);
-      timer = setTimeout(look, interval);
+  /** Returns nothing if the test has passed. */
+  async #runTest(shore: KafkaShore, injector: Injector, timeout: number): Promise<Outcome | undefined> {
+    const outcome = new Deferred<Outcome | undefined>();
+    const endWith = (ending: string) => (error: unknown) => outcome.resolve({ ending, error });
+    const watchdog = new Watchdog(injector, timeout);
+    watchdog.expired.catch(endWith('Then the run was stopped'));
+    shore.on('error', endWith('Then the cluster failed'));
+    // Such a rejection ends a real process. Here it would end the test runner, without a story.
+    this.#claimRejection = (error) => {
+      const caller = injector.findCaller(error);
+      if (caller?.process) caller.process.crash(`nothing handled the error of a call: ${messageOf(error)}`);
+      else if (caller) endWith('Then a call failed, and nothing handled its error')(error);
+      return caller !== undefined;
     };
-    look();
-  });
-  return { expired, stop: () => clearTimeout(timer) };
+    (async () => this.#test(shore))().then(() => outcome.resolve(undefined), endWith('Then the test threw'));
+    return outcome.promise.finally(() => watchdog.stop());
+  }
 }

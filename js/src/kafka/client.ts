@@ -3,6 +3,8 @@ import type { Logger } from './logger.js';
 import { Session, type Context, type Listener } from './session.js';
 
 const SYNCHRONOUS_METHODS = ['on', 'logger', 'isIdempotent', 'pause', 'resume', 'paused', 'seek'];
+/** If a service called these on a client from outside, that client would survive its crashes. */
+const OWNER_METHODS = ['connect', 'run'];
 
 /** The base of producers, consumers and admin clients. */
 export abstract class Client<Names extends EventNames> {
@@ -35,7 +37,9 @@ export abstract class Client<Names extends EventNames> {
     const names = [Client.prototype, Object.getPrototypeOf(client)].flatMap(Object.getOwnPropertyNames).filter((name) => name !== 'constructor');
     const methodOf = (name: string) => {
       const method = (client as any)[name].bind(client);
-      return SYNCHRONOUS_METHODS.includes(name) ? method : (...args: unknown[]) => client.session.track(() => method(...args));
+      if (SYNCHRONOUS_METHODS.includes(name)) return method;
+      const needsOwner = OWNER_METHODS.includes(name);
+      return (...args: unknown[]) => client.session.track(() => method(...args), needsOwner);
     };
     return { events: client.events, ...Object.fromEntries(names.map((name) => [name, methodOf(name)])) } as T;
   }

@@ -57,9 +57,20 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
     const assigners = factories.map((createAssigner) => createAssigner({ cluster, groupId, logger: context.logger }));
     const startOffsets = new Map<string, number>();
-    this.#membership = { options, cluster, assigners, startOffsets };
-    const isHandling = (): boolean => Boolean(this.#runner?.batchesInProgress);
-    this.#control = { clientId: context.options.clientId, groupId, startOffsets, isHandling, kill: ({ restarts }) => this.#kill(restarts) };
+    this.#control = {
+      clientId: context.options.clientId,
+      groupId,
+      process: context.process,
+      session: this.session,
+      sessionTimeout,
+      topics: this.#topics,
+      startOffsets,
+      memberId: () => this.#runner?.member.id,
+      isHandling: () => Boolean(this.#runner?.batchesInProgress),
+      kill: ({ restarts }) => this.#kill(restarts),
+    };
+    context.process?.consumers.add(this.#control);
+    this.#membership = { options, cluster, assigners, startOffsets, consumer: this.#control };
     this.#restartOnFailure = config.retry?.restartOnFailure;
   }
 
@@ -79,6 +90,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async run(config: ConsumerRunConfig = {}): Promise<void> {
     if (this.#runner) return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
+    this.#control.process?.groups.add(this.#groupId);
     await this.#start((this.#runConfig = { ...config }));
   }
 
@@ -101,7 +113,7 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   seek(target: TopicPartitionOffset): void {
     const offset = readOffsetEntry(target, BEGINNING);
-    this.#member().seek(offset);
+    if (!this.session.hasEnded) this.#member().seek(offset);
   }
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
@@ -122,6 +134,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   #setPaused(topics: { topic: string; partitions?: number[] }[], isPaused: boolean): void {
+    // A timer of a crashed service may still call this.
+    if (this.session.hasEnded) return;
     const checked = readArray('topics', topics).map((entry) => ({
       topic: readName('topic', entry?.topic),
       partitions: entry.partitions === undefined ? undefined : readArray('partitions', entry.partitions).map((partition) => readNumber('partition', partition)),

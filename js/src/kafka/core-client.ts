@@ -16,7 +16,7 @@ export class CoreClient {
   readonly host: ClusterHost;
   /** Set once the client is closed: the error of all its calls. */
   failure: Error | undefined;
-  readonly #id: number;
+  readonly id: number;
   readonly #retry: Retry;
   readonly #calls = new Map<number, Call>();
   readonly #closed = new Deferred();
@@ -31,14 +31,14 @@ export class CoreClient {
       if (event.type === 'closed') this.#finish();
       owner.listener(event);
     };
-    this.#id = host.openClient(open, { ...owner, listener, hasPendingCalls: () => this.#calls.size > 0 });
+    this.id = host.openClient(open, { ...owner, listener, hasPendingCalls: () => this.#calls.size > 0 });
   }
 
   use<T>(call: (cluster: Cluster, client: number) => T): T {
     // After a restart of the cluster, the id belongs to another client.
     if (this.failure) throw this.failure;
     try {
-      return this.host.use((cluster) => call(cluster, this.#id));
+      return this.host.use((cluster) => call(cluster, this.id));
     } catch (error) {
       throw error instanceof InvalidOptionError ? new KafkaJSNonRetriableError(error) : error;
     }
@@ -83,7 +83,7 @@ export class CoreClient {
 
   /** Closes the client at once. Its pending calls fail. */
   abort(): void {
-    if (!this.failure) this.host.abortClient(this.#id);
+    if (!this.failure) this.host.abortClient(this.id);
   }
 
   /** Waits for the pending calls, and closes the client. */

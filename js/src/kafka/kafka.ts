@@ -1,3 +1,4 @@
+import { currentCaller } from '../caller.js';
 import type { ClusterHost } from '../host.js';
 import { AdminClient } from './admin.js';
 import { MAX_INT, readName, readNumber } from './arguments.js';
@@ -98,6 +99,7 @@ class ContextFactory {
   readonly config: Partial<KafkaConfig>;
   readonly logger: Logger;
   clusters = processClusters;
+  readonly #process = currentCaller().process;
   readonly #offsetListeners: Context['offsetListeners'] = new Set();
 
   constructor(config: Partial<KafkaConfig>) {
@@ -124,6 +126,7 @@ class ContextFactory {
       logger: this.logger.namespace(kind),
       offsetListeners: this.#offsetListeners,
       clusters: this.clusters,
+      process: currentCaller().process ?? this.#process,
     };
   }
 

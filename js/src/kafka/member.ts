@@ -1,3 +1,4 @@
+import type { RunningConsumer } from '../activity.js';
 import { toBuffer } from '../bytes.js';
 import type { ClusterHost } from '../host.js';
 import type { ClientEvent, ConsumerOptions, OffsetEntry } from '../wasm/kafka_shore.js';
@@ -17,6 +18,7 @@ export interface Membership {
   readonly assigners: readonly Assigner[];
   /** Where the consumer has started to read partitions without a committed offset. */
   readonly startOffsets: Map<string, number>;
+  readonly consumer: RunningConsumer;
 }
 
 /** The consumer's progress in a partition. Both offsets are -1 until it gets messages or seeks. */
@@ -87,6 +89,10 @@ export class Member {
     this.#isAborted = true;
     this.#session.context.offsetListeners.delete(this.#recordCommitted);
     this.#client?.abort();
+  }
+
+  get id(): string {
+    return this.#ids.memberId;
   }
 
   get host(): ClusterHost {
@@ -194,6 +200,7 @@ export class Member {
       case 'assigned':
         return this.#onAssigned(event);
       case 'startsAt':
+        this.host.activity?.observer?.positioned(this.#membership.consumer, event.partition, event.offset);
         return void this.#membership.startOffsets.set(keyOf(event.partition), event.offset);
       case 'committed':
         return this.#client!.settle(this.#completedCommits++, event.error && errorOf(event.error));
@@ -234,7 +241,9 @@ export class Member {
     const assigner = this.#membership.assigners.find(({ name }) => name === protocol);
     check(assigner, 'protocol', protocol, 'the name of one of partitionAssigners');
     await this.#membership.cluster.refreshMetadata();
-    const group = { topics: this.#topics(), members: members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) })) };
+    const all = members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) }));
+    const eligible = all.filter(({ memberId }) => !this.host.activity?.observer?.isDrained(memberId));
+    const group = { topics: this.#topics(), members: eligible.length > 0 ? eligible : all };
     const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) => pairOf('assignment', memberId, memberAssignment));
     this.#client!.useIfOpen((cluster, id) => cluster.assignMembers(id, generation, pairs));
   }
@@ -251,6 +260,7 @@ export class Member {
       if (isSubscribed) this.#partitions.set(key, { ...topicPartition, key, next: -1, committed: -1 });
       if (!isSubscribed || this.isPaused(topicPartition)) this.#pauseInCore(topicPartition, true);
     }
+    this.host.activity?.observer?.assigned(this.#membership.consumer, partitions);
     this.#reportUnsubscribed(Object.keys(toAssignment(partitions)));
     const memberAssignment = toAssignment(this.#partitions.values());
     const duration = this.lastCommit - this.#joinedAt;

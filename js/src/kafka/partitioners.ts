@@ -2,8 +2,8 @@ import { encoder } from '../bytes.js';
 import type { ICustomPartitioner } from './types/producer.js';
 
 /**
- * Chooses the partition by a hash of the key. Messages without a key are distributed round-robin. An explicit
- * `partition` takes precedence.
+ * Chooses the partition by a hash of the key. Messages without a key are distributed round-robin, from a random
+ * partition on. An explicit `partition` takes precedence.
  */
 function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner {
   return () => {
@@ -13,12 +13,29 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
       if (message.key !== undefined && message.key !== null) {
         return (hash(bytesOf(message.key)) & 0x7fffffff) % partitionMetadata.length;
       }
-      const counter = counters.get(topic) ?? 0;
+      const counter = counters.get(topic) ?? drawRandom();
       counters.set(topic, counter + 1);
       const partitions = partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader) ? partitionMetadata : partitionMetadata.filter(hasLeader);
       return partitions[counter % partitions.length]!.partitionId;
     };
   };
+}
+
+let drawRandom = (): number => Math.floor(Math.random() * 2 ** 32);
+
+/**
+ * Makes the built-in partitioners draw from a cluster's seed, also if a custom partitioner calls them.
+ *
+ * @internal
+ */
+export function withRandomSource<T>(source: () => number, partition: () => T): T {
+  const outer = drawRandom;
+  drawRandom = source;
+  try {
+    return partition();
+  } finally {
+    drawRandom = outer;
+  }
 }
 
 const hasLeader = ({ leader }: { leader: number }): boolean => leader >= 0;

@@ -1,4 +1,4 @@
-import type { Incarnation } from '../activity.js';
+import { TEST, isStopped, type Caller } from '../caller.js';
 import type { StartResult, ClientEvent, TransactionStep } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';
@@ -8,7 +8,7 @@ import { KafkaJSConnectionClosedError, KafkaJSError, KafkaJSNonRetriableError, K
 import { PRODUCER_EVENTS } from './events.js';
 import { errorOf } from './failures.js';
 import { fromOffsets } from './offsets.js';
-import { Partitioners } from './partitioners.js';
+import { Partitioners, withRandomSource } from './partitioners.js';
 import { encodeMessages } from './records.js';
 import { afterRetries, retriesExceeded } from './retry.js';
 import type { Context } from './session.js';
@@ -18,6 +18,7 @@ import type { Message, PartitionerArgs, Producer, ProducerBatch, ProducerConfig,
 
 /** The checked arguments of a send. */
 interface SendArgs {
+  readonly caller: Caller;
   readonly topics: ReadonlyMap<string, Message[]>;
   readonly acks: number;
   readonly compression: CompressionTypes;
@@ -41,8 +42,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   /** The client that has a producer id for transactions. */
   #initialized: CoreClient | undefined;
   #isInTransaction: () => boolean = () => false;
-  /** The consumer whose handler has begun the latest transaction. */
-  #transactionOwner: Incarnation | undefined;
+  /** Who has begun the latest transaction. */
+  #transactionOwner = TEST;
   #state: 'disconnected' | 'connected' | 'disconnecting' = 'disconnected';
   #timeouts = 0;
   /** The latest request timeout. It becomes the cause of the pending sends that fail without a response. */
@@ -87,7 +88,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   async transaction(): Promise<Transaction> {
     if (!this.#transactional) throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
     // A restarted process would have a new producer, which fences the one that has crashed.
-    if (this.#transactionOwner?.hasCrashed) this.#transactional.current?.abort();
+    if (isStopped(this.#transactionOwner)) this.#transactional.current?.abort();
     else if (this.#isInTransaction()) throw new KafkaJSNonRetriableError('This producer has an ongoing transaction. End it before you begin another one.');
     this.#transactionOwner = this.session.caller;
     let client: CoreClient | undefined;
@@ -143,6 +144,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
     const batches = isReady ? this.#startSend(client, send) : await this.#startSendLater(source, send);
     const earlierTimeouts = this.#timeouts;
+    const { process } = this.session.context;
+    if (process) process.pendingSends += 1;
     try {
       const results = batches.length === 1 ? [await batches[0]!] : await Promise.all(batches);
       return send.acks === 0 ? [] : results;
@@ -150,6 +153,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       // The topic may be gone, or have other partitions.
       for (const topic of send.topics.keys()) this.#topics.get(topic)!.expires = 0;
       throw this.#wrapError(error as KafkaJSProtocolError, earlierTimeouts);
+    } finally {
+      if (process) process.pendingSends -= 1;
     }
   }
 
@@ -171,7 +176,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       this.#hasLoggedCodec = true;
       this.logger().info(`The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`);
     }
-    return { topics, acks, compression, timeout: readNumber('timeout', timeout) };
+    return { caller: this.session.caller, topics, acks, compression, timeout: readNumber('timeout', timeout) };
   }
 
   #unknownTopics({ topics }: SendArgs): string[] {
@@ -203,13 +208,16 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   /** Hands the messages to the core. Returns the result of each batch. */
-  #startSend(client: CoreClient, { topics, acks, compression, timeout }: SendArgs): Promise<RecordMetadata>[] {
+  #startSend(client: CoreClient, send: SendArgs): Promise<RecordMetadata>[] {
+    const { caller, topics, acks, compression, timeout } = send;
+    const { clientId } = this.session.context.options;
+    const drawRandom = (): number => client.use((cluster) => cluster.drawRandom());
     // An invalid message must fail the call before any topic gets its messages.
     const encoded = [];
     for (const [topic, messages] of topics) {
-      const partitions = this.#partitionsOf(topic, messages);
+      const partitions = withRandomSource(drawRandom, () => this.#partitionsOf(topic, messages));
       const records = encodeMessages(messages, partitions);
-      client.host.activity?.observer?.sending(this.session.context.options.clientId, topic, partitions[0] ?? 0);
+      client.host.activity?.observer?.sending(caller, clientId, { topic, partition: partitions[0] ?? 0 });
       encoded.push({ topic, records: topics.size > 1 ? records.slice() : records });
     }
     const batches = [];

@@ -1,4 +1,5 @@
 import { Incarnation, type Handler, type RunningConsumer } from '../activity.js';
+import { never, runAs } from '../caller.js';
 import { Deferred } from '../deferred.js';
 import { messageOf } from '../errors.js';
 import type { OffsetEntry } from '../wasm/kafka_shore.js';
@@ -64,7 +65,8 @@ export class Runner {
     this.#isRunning = false;
     this.incarnation.hasCrashed = true;
     const interrupted = [...this.incarnation.handlers];
-    if (interrupted.length > 0) this.member.host.activity?.forget(this.incarnation);
+    for (const handler of interrupted) handler.isStopped = true;
+    if (interrupted.length > 0) this.member.host.activity?.forgetStopped();
     this.member.abort();
     this.#killed.resolve();
     return interrupted;
@@ -153,9 +155,10 @@ export class Runner {
       await (this.#config.eachMessage ? this.#callEachMessage(progress, batch) : this.#callEachBatch(progress, batch, records.position));
       this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - startedAt });
     } catch (error) {
+      if (this.incarnation.hasCrashed) return;
       const details = { topic, partition, offset: String(progress.next), error, stack: (error as Error | undefined)?.stack };
       const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
-      this.member.host.handlerErrors.set(this.#consumer.groupId, messageOf(error));
+      this.member.host.programErrors.set(`The handler of the group '${this.#consumer.groupId}'`, messageOf(error));
       if (!(error instanceof KafkaJSError)) this.#session.context.logger.error(`Error when calling ${handler}`, details);
       throw error;
     } finally {
@@ -172,7 +175,7 @@ export class Runner {
       if (!this.#mayHandle(progress)) return;
       const next = Number(message.offset) + 1;
       const payload = { topic, partition, message, heartbeat, pause };
-      await (this.member.host.activity ? this.#observe(progress, [message], () => eachMessage!(payload)) : eachMessage!(payload));
+      await this.#callHandler(progress, [message], () => eachMessage!(payload));
       progress.next = next;
       this.member.heartbeatIfDue();
       if (this.#isCommitDue()) await this.#autoCommit();
@@ -198,19 +201,21 @@ export class Runner {
       heartbeat: this.#heartbeat,
       pause: this.#pauseOf(progress),
     };
-    await (member.host.activity ? this.#observe(progress, batch.messages, () => eachBatch(payload)) : eachBatch(payload));
+    await this.#callHandler(progress, batch.messages, () => eachBatch(payload));
     if (eachBatchAutoResolve) progress.next = position;
     member.heartbeatIfDue();
   }
 
-  #observe({ topic, partition }: Progress, messages: readonly KafkaMessage[], handler: () => Promise<void>): Promise<void> {
-    const activity = this.member.host.activity!;
+  #callHandler({ topic, partition }: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
+    const { activity } = this.member.host;
+    const { process } = this.#consumer;
+    if (!activity) return process ? runAs({ process }, handler) : handler();
     const delivery = { topic, partition, offsets: messages.map(({ offset }) => offset) };
-    activity.observer?.handling(this.#consumer, delivery);
-    return activity.handle(this.#consumer, this.incarnation, delivery, handler);
+    return activity.handle({ consumer: this.#consumer, incarnation: this.incarnation, delivery }, handler);
   }
 
   readonly #heartbeat = async (): Promise<void> => {
+    if (this.#session.hasEnded) return never();
     if (this.member.failure) throw this.member.failure;
     this.member.heartbeatIfDue();
     if (this.member.isRebalancing) throw errorOf(REBALANCE);

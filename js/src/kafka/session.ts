@@ -1,6 +1,8 @@
-import type { Incarnation } from '../activity.js';
 import { toBuffer } from '../bytes.js';
+import { TEST, currentCaller, never, runAs, type Caller } from '../caller.js';
+import { InvalidOptionError } from '../errors.js';
 import type { ClusterHost } from '../host.js';
+import type { ServiceProcess } from '../service.js';
 import type * as core from '../wasm/kafka_shore.js';
 import { check } from './arguments.js';
 import { CoreClient, LazyClient } from './core-client.js';
@@ -21,6 +23,8 @@ export interface Context {
   /** The running consumers of the `Kafka` listen here for offsets that its transactions commit. */
   readonly offsetListeners: Set<(groupId: string, offsets: readonly core.OffsetEntry[]) => void>;
   readonly clusters: ClusterSource;
+  /** The start of a service that has created the client. */
+  readonly process: ServiceProcess | undefined;
 }
 
 export interface ClusterSource {
@@ -54,6 +58,16 @@ export class Session {
   constructor(context: Context, names: EventNames) {
     this.context = context;
     this.#names = names;
+    context.process?.sessions.add(this);
+  }
+
+  get clients(): ReadonlySet<CoreClient> {
+    return this.#clients;
+  }
+
+  /** Whether the client has ended with its service. */
+  get hasEnded(): boolean {
+    return Boolean(this.context.process?.hasEnded);
   }
 
   async connect(): Promise<void> {
@@ -79,15 +93,19 @@ export class Session {
     return host;
   }
 
-  /** Runs a call of the program. */
-  track<T>(call: () => Promise<T>): Promise<T> {
+  /** Runs a call of the program. A service may use the clients of the test, but not for a call that `needsOwner`. */
+  track<T>(call: () => Promise<T>, needsOwner = false): Promise<T> {
+    const { process } = currentCaller();
+    const isForeign = process && !process.hasEnded && process !== this.context.process;
+    const isLeftOver = this.hasEnded && this.context.process?.name === process?.name;
+    if (isForeign && (needsOwner || isLeftOver)) return Promise.reject(this.#foreignClientError(process));
     const host = this.#clients.size > 0 ? this.#host : this.context.clusters.peek();
-    return host ? host.track(call) : call();
+    return host ? host.track(call, 'work', this.context.process) : call();
   }
 
-  /** The consumer whose handler makes the current call, if that is known. */
-  get caller(): Incarnation | undefined {
-    return this.#host?.activity?.caller?.incarnation;
+  /** Who makes the current call. Valid until that call first awaits. */
+  get caller(): Caller {
+    return this.#host?.activity?.caller ?? TEST;
   }
 
   get maxRequestTime(): number {
@@ -104,7 +122,9 @@ export class Session {
   }
 
   async open(open: (cluster: core.Cluster) => number, listener?: (event: core.ClientEvent) => void): Promise<CoreClient> {
-    const client: CoreClient = new CoreClient(await this.host(), this.context.retry, open, {
+    const host = await this.host();
+    if (this.hasEnded) return never();
+    const client: CoreClient = new CoreClient(host, this.context.retry, open, {
       clientId: this.context.options.clientId,
       kind: this.context.kind,
       listener: (event) => {
@@ -115,6 +135,7 @@ export class Session {
     });
     this.#clients.add(client);
     this.#updateReportLevel();
+    host.activity?.observer?.opened(this);
     return client;
   }
 
@@ -165,10 +186,11 @@ export class Session {
   emit<Key extends keyof Payloads>(key: Key, payload: Payloads[Key]): void {
     const type = this.#names[key]!;
     const listeners = this.#listeners.get(type);
-    if (!listeners) return;
+    if (!listeners || this.hasEnded) return;
+    const { process } = this.context;
     const event = { id: String(this.#eventCount++), type, timestamp: this.now(), payload };
     for (const listener of listeners) {
-      void (async () => listener(event))().catch((error?: Error) => {
+      void runAs(process ? { process } : TEST, async () => listener(event)).catch((error?: Error) => {
         this.context.logger.error(`A listener has failed: ${error?.message}`, { eventName: type, stack: error?.stack });
       });
     }
@@ -181,6 +203,12 @@ export class Session {
   describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
     const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;
     return { ...request, apiName, clientId: this.context.options.clientId, createdAt: request.sentAt, pendingDuration: 0 };
+  }
+
+  #foreignClientError({ name }: ServiceProcess): Error {
+    const { kind, options } = this.context;
+    const problem = `the ${kind} '${options.clientId}' was not created by this start of the service '${name}'`;
+    return new InvalidOptionError(`${problem}; a crash ends the clients of a service, so create them inside start`);
   }
 
   #updateReportLevel(): void {

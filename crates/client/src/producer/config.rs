@@ -25,6 +25,9 @@ pub struct ProducerConfig {
     pub retries: u32,
     /// Overrides the client's retry backoff for batches.
     pub batch_backoff: Option<Backoff>,
+    /// As in kafkajs, each batch waits only for its own backoff, so later batches overtake it. Has no effect with
+    /// `idempotence`.
+    pub has_independent_retries: bool,
     /// `max.block.ms`: how long a record may wait for its topic's metadata.
     pub max_block: Duration,
     /// `transactional.id`. Needs idempotence. With an id, the producer sends only in transactions.
@@ -48,6 +51,7 @@ impl Default for ProducerConfig {
             delivery_timeout: Duration::from_secs(120),
             retries: i32::MAX as u32,
             batch_backoff: None,
+            has_independent_retries: false,
             max_block: Duration::from_secs(60),
             transactional_id: None,
             transaction_timeout: Duration::from_secs(60),
@@ -56,6 +60,10 @@ impl Default for ProducerConfig {
 }
 
 impl ProducerConfig {
+    pub(super) fn may_overtake(&self) -> bool {
+        self.has_independent_retries && !self.idempotence
+    }
+
     pub(super) fn send_options(&self) -> SendOptions {
         SendOptions { acks: self.acks, compression: self.compression, timeout: self.client.request_timeout }
     }

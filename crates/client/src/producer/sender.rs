@@ -6,7 +6,7 @@ use shore_base::Instant;
 use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use shore_wire::messages::{KafkaMessage, ProduceRequest, StrBytes, Uuid};
 
-use super::batch::BatchId;
+use super::batch::{Batch, BatchId};
 use super::identity::ProducerIdentity;
 use super::queue::PartitionQueue;
 use super::{Acks, AppendInfo, Producer, ProducerEvent, Purpose, SendProgress};
@@ -75,11 +75,14 @@ impl Producer {
 
     /// The batch of a partition that can be sent now.
     fn ready_batch(&self, topic: &str, partition: i32, queue: &PartitionQueue) -> Option<usize> {
-        let index = queue.next_unsent()?;
+        let is_due = |batch: &Batch| !batch.in_flight && batch.not_before <= self.now;
+        let index = if self.config.may_overtake() {
+            queue.batches.iter().position(is_due)?
+        } else {
+            let is_allowed = |index: &usize| queue.is_within_window(*index, self.config.max_in_flight);
+            queue.next_unsent().filter(|index| is_due(&queue.batches[*index])).filter(is_allowed)?
+        };
         let batch = &queue.batches[index];
-        if batch.not_before > self.now || !queue.is_within_window(index, self.config.max_in_flight) {
-            return None;
-        }
         if self.config.idempotence && !queue.may_send(index, self.identity.known()) {
             return None;
         }
@@ -225,6 +228,12 @@ impl Producer {
             for queue in &queue.partitions {
                 if let Some(batch) = queue.batches.front() {
                     consider(batch.created + self.config.delivery_timeout, "delivery.timeout.ms");
+                }
+                if self.config.may_overtake() {
+                    let attempted = queue.batches.iter().take_while(|batch| batch.attempts > 0);
+                    for batch in attempted.filter(|batch| batch.not_before > self.now) {
+                        consider(batch.not_before, "retry a batch");
+                    }
                 }
                 let Some(batch) = queue.next_unsent().map(|index| &queue.batches[index]) else { continue };
                 // A batch that is due but cannot be sent waits for a response, not for time to pass.

@@ -62,6 +62,7 @@ impl Cluster {
                 idempotence: options.is_idempotent,
                 retries: options.retry.retries,
                 batch_backoff: Some(options.retry.backoff()),
+                has_independent_retries: true,
                 delivery_timeout: duration(options.delivery_timeout),
                 max_in_flight: options.max_in_flight.min(limit),
                 transactional_id: options.transactional_id,

@@ -158,6 +158,12 @@ impl World {
         }
     }
 
+    /// The name by which actions find a client of a program.
+    pub(crate) fn name_of_client(&self, program: ProgramId, client: u32) -> Option<&str> {
+        let (id, _) = self.proxies().find(|(_, proxy)| (proxy.program, proxy.client) == (program, client))?;
+        Some(&self.actors.get(&id)?.name)
+    }
+
     pub(crate) fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
         match self.links.get(conn)?.client {
             Client::Inside { endpoint: Endpoint::Actor(id), .. } => Some(id),

@@ -1,6 +1,6 @@
 //! Clients of programs outside of the world. They run on the world's clock.
 
-use shore_base::{ConnId, Duration, NodeId};
+use shore_base::{ConnId, Duration, NodeId, Random};
 use shore_client::{Admin, AnyClient, ClientConfig, Input, Output};
 
 use super::{World, WorldOutput};
@@ -93,6 +93,11 @@ impl World {
     /// Starts a timer, or cancels it with `None`. The program chooses the number.
     pub fn set_timer(&mut self, timer: u32, after: Option<Duration>) {
         self.queue.set_wake(WakeTarget::Timer(timer), after.map(|after| (self.now + after, "a timer of a program")));
+    }
+
+    /// The stream for the random choices that a program's clients make outside of the world.
+    pub fn program_random(&self) -> Random {
+        Random::stream(self.seed, "program")
     }
 
     /// The endpoint whose links a client uses.

@@ -1,0 +1,163 @@
+import type { Handler, Observer, RunningConsumer } from '../activity.js';
+import { TEST, type Caller } from '../caller.js';
+import type { ClusterHost } from '../host.js';
+import type { Session } from '../kafka/session.js';
+import type { TopicPartition } from '../kafka/types/common.js';
+import type { ServiceProcess } from '../service.js';
+import { FAULTS, type FaultKind, type Moment, type PlannedFault } from './faults.js';
+import { Story } from './story.js';
+import { Strike, type Target } from './strike.js';
+
+/** Follows the program of one run, and begins each fault when the program reaches its moment. */
+export class Injector implements Observer {
+  readonly host: ClusterHost;
+  readonly story: Story;
+  readonly counts = new Map<Moment, number>();
+  /** The faults that have begun. */
+  readonly #strikes = new Map<PlannedFault, Strike>();
+  readonly #faults: readonly PlannedFault[];
+  /** The cluster's time at which the last outage ends. */
+  outageEnd = 0;
+  /** The longest session timeout of all consumers so far. */
+  sessionTimeout = 0;
+  hasCrashedService = false;
+  /** The consumers that get no partitions now. */
+  readonly drained = new Set<RunningConsumer>();
+  /** The consumers and services that are cut off now. */
+  readonly cutOff = new Set<RunningConsumer | ServiceProcess>();
+  /** Where the test's own code has sent records, as `clientId topic`. */
+  readonly testSends = new Set<string>();
+  /** The groups that have consumers outside of services. */
+  readonly #groupsWithoutService = new Set<string>();
+  /** The errors with which calls have failed, and who has made those calls. */
+  readonly #rejections = new Map<unknown, Caller>();
+
+  constructor(host: ClusterHost, faults: readonly PlannedFault[]) {
+    this.host = host;
+    this.#faults = faults;
+    this.story = new Story(host);
+  }
+
+  /** The faults that have had an effect. */
+  get fired(): PlannedFault[] {
+    return this.#faults.filter((fault) => this.#strikes.get(fault)?.hasFired());
+  }
+
+  /** Grows whenever the program sends or handles records. */
+  get progress(): number {
+    return (this.counts.get('send') ?? 0) + (this.counts.get('handler') ?? 0);
+  }
+
+  /** The faults of these kinds that the program has given no chance. */
+  describeSkipped(kinds: readonly FaultKind[]): string[] {
+    const skipped = [];
+    const has = (moment: Moment): boolean => this.counts.has(moment);
+    if (kinds.includes('crashes') && this.#groupsWithoutService.size > 0) {
+      const groups = [...this.#groupsWithoutService].map((group) => `'${group}'`).join(', ');
+      const what = 'crashes that interrupt a handler or lose memory';
+      skipped.push(`${what}, because consumers of ${groups} are in no shore.service()`);
+    } else if (kinds.includes('crashes') && !has('service-step')) {
+      skipped.push('crashes, because the test has no shore.service()');
+    }
+    if (kinds.includes('sendErrors') && !has('service-send') && !has('handler-send') && !has('handler')) {
+      skipped.push('sends that fail after all retries, because no shore.service() sends records');
+    }
+    if (kinds.includes('partitionMoves') && has('handler') && !has('shared-handler')) {
+      skipped.push('partitions that move away and back, because no group has two consumers');
+    }
+    return skipped;
+  }
+
+  /** Who has made the call that has failed with this error, or with its cause. */
+  findCaller(error: unknown): Caller | undefined {
+    const cause = (error as Error | undefined)?.cause;
+    return this.#rejections.get(error) ?? (cause ? this.#rejections.get(cause) : undefined);
+  }
+
+  calling({ process }: Caller): void {
+    if (process) this.#reach('service-step', { process });
+  }
+
+  rejecting(caller: Caller, error: unknown): void {
+    this.#rejections.set(error, caller);
+    for (const strike of this.#strikes.values()) strike.reactions.rejecting?.(caller, error);
+  }
+
+  sending(caller: Caller, clientId: string, partition: TopicPartition): void {
+    const target = { clientId, partition, process: caller.process, consumer: caller.handler?.consumer };
+    this.#reach('send', target);
+    if (caller === TEST) this.testSends.add(`${clientId} ${partition.topic}`);
+    else this.#reach(caller.process ? 'service-send' : 'handler-send', target);
+  }
+
+  handling({ consumer, delivery }: Handler): void {
+    const { clientId, groupId, process } = consumer;
+    const target = { clientId, partition: delivery, process, consumer };
+    this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
+    if (process) this.#reach('service-step', target);
+    else this.#groupsWithoutService.add(groupId);
+    if (process?.hasEnded) return;
+    const { topic, partition, offsets } = delivery;
+    this.host.use((cluster) => {
+      for (const offset of offsets) cluster.reportConsumed(groupId, topic, partition, BigInt(offset));
+    });
+    this.story.addDelivery(groupId, delivery);
+    this.#reach('handler', target);
+    const hasPeer = [...this.host.consumers].some((other) => other !== consumer && other.groupId === groupId);
+    if (hasPeer) this.#reach('shared-handler', target);
+  }
+
+  handled(handler: Handler): void {
+    for (const strike of this.#strikes.values()) strike.reactions.handled?.(handler);
+  }
+
+  opened(session: Session): void {
+    for (const strike of this.#strikes.values()) strike.reactions.opened?.(session);
+  }
+
+  isDrained(memberId: string): boolean {
+    return [...this.drained].some((consumer) => consumer.memberId() === memberId);
+  }
+
+  assigned(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void {
+    this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
+    for (const strike of this.#strikes.values()) strike.reactions.assigned?.(consumer, partitions);
+  }
+
+  positioned(consumer: RunningConsumer, partition: TopicPartition, offset: number): void {
+    this.story.addStart(consumer, partition, offset);
+  }
+
+  crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void {
+    this.hasCrashedService = true;
+    this.disturb(0);
+    this.story.addCrash(process, interrupted, cause);
+  }
+
+  restarted({ name }: ServiceProcess): void {
+    this.story.add(`the service ${name} started again`);
+  }
+
+  /** Makes waits outlast a fault of this duration, and the session that it may leave behind. */
+  disturb(millis: number): void {
+    const activity = this.host.activity!;
+    activity.disturbedUntil = Math.max(activity.disturbedUntil, this.host.wall + millis + this.sessionTimeout);
+  }
+
+  /** Does nothing if the run is over by then. */
+  after(millis: number, run: () => unknown): void {
+    void this.host.startTimer(millis).done.then(() => this.host.activity!.observer === this && run());
+  }
+
+  #reach(moment: Moment, target: Target): void {
+    const number = (this.counts.get(moment) ?? 0) + 1;
+    this.counts.set(moment, number);
+    for (const fault of this.#faults.filter((fault) => fault.moment === moment && fault.number === number)) {
+      const type = FAULTS[fault.name]!;
+      const strike = new Strike(this, target, `explore-${this.#strikes.size + 1}`);
+      this.#strikes.set(fault, strike);
+      if (type.delays) this.after(fault.delay, () => type.begin(strike));
+      else type.begin(strike);
+    }
+  }
+}

@@ -1,0 +1,231 @@
+import { quote } from '../actions.js';
+import type { Observer, RunningConsumer } from '../activity.js';
+import { InvalidOptionError } from '../errors.js';
+import type { ClusterHost } from '../host.js';
+import type { CoreClient } from '../kafka/core-client.js';
+import type { TopicPartition } from '../kafka/types/common.js';
+import type { ServiceProcess } from '../service.js';
+import type { Injector } from './injector.js';
+import { describeDelivery, nameOf } from './story.js';
+
+/** What the program does when a fault begins. The moment determines which fields are set. */
+export interface Target {
+  readonly clientId?: string;
+  readonly partition?: TopicPartition;
+  readonly process?: ServiceProcess;
+  readonly consumer?: RunningConsumer;
+}
+
+/** Longer than a failover. */
+const OUTAGE_MILLIS = 5_000;
+/** Errors end after this time even if the producer has retries left. */
+const MAX_ERROR_MILLIS = 120_000;
+/** How much longer than its session a consumer is cut off. */
+const CUT_OFF_MARGIN_MILLIS = 5_000;
+/** How long partitions stay away, before the rebalance that returns them begins. */
+const MOVE_MILLIS = 1_000;
+/** How long a service lives on with a send that does not reach the broker. */
+const STUCK_SEND_MILLIS = 50;
+const SLOW_MILLIS = 2_000;
+
+/** One fault in one run. It tells the story only what has happened, and has not fired if that is nothing. */
+export class Strike {
+  hasFired = (): boolean => false;
+  /** What a fault in progress does when the program continues. */
+  reactions: Partial<Observer> = {};
+  readonly #injector: Injector;
+  readonly #host: ClusterHost;
+  readonly #target: Target;
+  readonly #ruleName: string;
+
+  constructor(injector: Injector, target: Target, ruleName: string) {
+    this.#injector = injector;
+    this.#host = injector.host;
+    this.#target = target;
+    this.#ruleName = ruleName;
+  }
+
+  /** Only one broker is out at a time, and the next outage waits for its recovery. So the cluster loses nothing. */
+  takeOutLeader(what: string, begin: string, end: string): void {
+    const leader = this.#leader();
+    const isRecovering = this.#host.wall < this.#injector.outageEnd + OUTAGE_MILLIS;
+    if (leader === undefined || isRecovering || !this.#act(begin + leader)) return;
+    this.#injector.outageEnd = this.#host.wall + OUTAGE_MILLIS;
+    this.#tell(`broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, ${what}`);
+    // A broker that stops cleanly can take longer.
+    const repair = (): void => {
+      if (!this.#act(end + leader) && !this.#host.readyBrokers().includes(leader)) {
+        this.#injector.after(OUTAGE_MILLIS, repair);
+      }
+    };
+    this.#injector.after(OUTAGE_MILLIS, repair);
+  }
+
+  slowDownLeader(): void {
+    const leader = this.#leader();
+    if (leader === undefined || !this.#act(`set-latency of=${leader} latency=150ms jitter=100ms`)) return;
+    this.#tell(`the links of broker ${leader}, the leader of ${nameOf(this.#target.partition!)}, became slow`);
+    this.#injector.after(SLOW_MILLIS, () => this.#act(`set-latency of=${leader} latency=1ms`));
+  }
+
+  closeConnection(api: string): void {
+    const hasHit = this.#addRule(`close-connection applied=true api=${api}`);
+    this.#tell(`the connection of ${this.#target.clientId} broke after its next ${api}, which got no response`, hasHit);
+  }
+
+  dropResponse(): void {
+    const hasHit = this.#addRule('drop-response api=Produce');
+    this.#tell(`the response to the next Produce of ${this.#target.clientId} was lost`, hasHit);
+  }
+
+  /** Lasts until the program has seen an error. */
+  failSends(error: string, { isApplied }: { isApplied: boolean }): void {
+    const { clientId, partition, process, consumer } = this.#target;
+    const { topic } = partition!;
+    // The rule could not tell the test's requests from those of the program.
+    if (this.#injector.testSends.has(`${clientId} ${topic}`)) return;
+    const rule = `fail-request api=Produce topic=${quote(topic)} error=${error} applied=${isApplied} times=forever`;
+    const hasHit = this.#addRule(rule);
+    this.#tell(`the Produce requests of ${clientId} for ${topic} began to fail with ${error}`, hasHit);
+    const end = (): void => {
+      this.reactions = {};
+      this.#injector.disturb(0);
+      this.#host.removeRule(this.#ruleName);
+    };
+    this.reactions.rejecting = (caller) => {
+      if (process ? caller.process === process : caller.handler?.consumer === consumer) end();
+    };
+    this.#injector.after(MAX_ERROR_MILLIS, end);
+  }
+
+  rebalance(): void {
+    if (this.#beginRebalance()) this.#tell(`the group ${this.#target.consumer!.groupId} began a rebalance`);
+  }
+
+  /** The group's leader leaves the consumer out for one generation. */
+  movePartitions(): void {
+    const { drained, story } = this.#injector;
+    const consumer = this.#target.consumer!;
+    const isGroupBusy = [...drained].some(({ groupId }) => groupId === consumer.groupId);
+    if (isGroupBusy || !this.#beginRebalance()) return;
+    drained.add(consumer);
+    this.#tell(`the group ${consumer.groupId} began a rebalance`);
+    const tellReturn: Observer['assigned'] = (member, partitions) => {
+      if (member !== consumer || partitions.length === 0) return;
+      this.reactions = {};
+      story.add(`${describeConsumer(consumer)} was assigned ${partitions.map(nameOf).join(', ')}`);
+    };
+    this.reactions.assigned = (member, partitions) => {
+      if (member !== consumer) return;
+      drained.delete(consumer);
+      this.reactions = partitions.length === 0 ? { assigned: tellReturn } : {};
+      if (partitions.length > 0) return;
+      story.add(`${describeConsumer(consumer)} lost all its partitions to the rest of its group`);
+      this.#injector.after(MOVE_MILLIS, () => this.#beginRebalance());
+    };
+  }
+
+  /** Cuts off all clients of a service, or a consumer that is in none. */
+  cutOff(): void {
+    const { process, consumer } = this.#target;
+    const victim = process ?? consumer!;
+    if (this.#injector.cutOff.has(victim)) return;
+    this.#injector.cutOff.add(victim);
+    const isolated = new Set<CoreClient>();
+    const isolate = (): void => {
+      const sessions = process ? [...process.sessions] : [consumer!.session];
+      for (const client of sessions.flatMap(({ clients }) => [...clients])) {
+        if (!isolated.has(client) && this.#actOnClient('isolate', client)) isolated.add(client);
+      }
+    };
+    isolate();
+    // A client that gives up is replaced by a new one.
+    this.reactions.opened = isolate;
+    const millis = consumer!.sessionTimeout + CUT_OFF_MARGIN_MILLIS;
+    this.#injector.disturb(millis);
+    this.#tell(`${describeConsumer(consumer!)} was cut off from the cluster`);
+    this.#injector.after(millis, () => {
+      this.reactions = {};
+      this.#injector.cutOff.delete(victim);
+      const reconnected = [...isolated].filter((client) => this.#actOnClient('reconnect', client));
+      if (reconnected.length > 0) this.#injector.story.add(`${describeConsumer(consumer!)} could reach the cluster again`);
+    });
+  }
+
+  crash(): void {
+    const process = this.#target.process!;
+    if (process.hasEnded) return;
+    this.hasFired = () => true;
+    process.crash();
+  }
+
+  /** The send is still in a buffer of the process, so the crash loses it. */
+  crashWhileSending(): void {
+    const hasHit = this.#addRule(`drop-request api=Produce topic=${quote(this.#target.partition!.topic)}`);
+    this.#tell(`the next Produce of ${this.#target.clientId} did not reach its broker`, hasHit);
+    this.#injector.after(STUCK_SEND_MILLIS, () => {
+      this.#host.removeRule(this.#ruleName);
+      this.crash();
+    });
+  }
+
+  /**
+   * Between a handler and its commit. The memory of a consumer that is in no service lives on, so its crash waits until
+   * none of its handlers can hold a lock.
+   */
+  crashAfterHandler(): void {
+    const consumer = this.#target.consumer!;
+    this.reactions.handled = (handler) => {
+      if (handler.consumer !== consumer || (!consumer.process && handler.incarnation.handlers.size > 0)) return;
+      this.reactions = {};
+      if (consumer.process) return this.crash();
+      if (!this.#host.consumers.has(consumer)) return;
+      consumer.kill({ restarts: true });
+      const handled = describeDelivery(handler.delivery);
+      this.#tell(`${describeConsumer(consumer)} crashed after it had handled ${handled}, and restarted`);
+    };
+  }
+
+  #leader(): number | undefined {
+    const { topic, partition } = this.#target.partition!;
+    const leader = this.#host.use((cluster) => cluster.leaders(topic))[partition];
+    return leader === -1 ? undefined : leader;
+  }
+
+  #tell(text: string, isTrue = (): boolean => true): void {
+    this.hasFired = isTrue;
+    this.#injector.disturb(0);
+    this.#injector.story.add(text, isTrue);
+  }
+
+  /** Returns whether the rule has hit a request so far. */
+  #addRule(rule: string): () => boolean {
+    const name = this.#ruleName;
+    const hits = this.#host.addRule(name, `${rule} client=${quote(this.#target.clientId!)} name=${name}`);
+    return () => hits() > 0;
+  }
+
+  #beginRebalance(): boolean {
+    return this.#act(`rebalance group=${quote(this.#target.consumer!.groupId)}`);
+  }
+
+  #actOnClient(verb: string, { id }: CoreClient): boolean {
+    const name = this.#host.use((cluster) => cluster.nameOfClient(id));
+    return name !== undefined && this.#act(`${verb} of=${quote(`client:${name}`)}`);
+  }
+
+  /** Returns false if the action does not apply, such as killing a broker that the test has stopped. */
+  #act(action: string): boolean {
+    try {
+      this.#host.act(action);
+      return true;
+    } catch (error) {
+      if (error instanceof InvalidOptionError) return false;
+      throw error;
+    }
+  }
+}
+
+function describeConsumer({ process, clientId }: RunningConsumer): string {
+  return process ? `the service ${process.name}` : `the consumer ${clientId}`;
+}

@@ -1,0 +1,69 @@
+import { Deferred } from '../deferred.js';
+import { describeProgramErrors } from '../waiting.js';
+import type { Injector } from './injector.js';
+
+const INTERVAL_MILLIS = 20;
+const SKIP_MILLIS = 10_000;
+/** Without progress or a fault, at most this much time is skipped. */
+const MAX_SKIPPED_MILLIS = 300_000;
+/** A handler that takes this many real milliseconds probably waits for another consumer, and not for real I/O. */
+const STALL_MILLIS = 1_000;
+/** How much the time counts in which the simulator works, so that a slow machine does not fail a correct program. */
+const SIMULATION_WEIGHT = 0.1;
+
+/** A run has taken too long. */
+export class RunTimeoutError extends Error {}
+
+/** Ends a run that takes too long. Also lets time pass for a program that awaits its own promise instead of a call. */
+export class Watchdog {
+  readonly #expired = new Deferred<never>();
+  readonly #injector: Injector;
+  readonly #timeout: number;
+  readonly #start: { readonly real: number; readonly patience: number };
+  /** The program's progress, and the clocks at its last change. */
+  #seen = { progress: -1, wall: 0, patience: 0 };
+  #isSkipping = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(injector: Injector, timeout: number) {
+    this.#injector = injector;
+    this.#timeout = timeout;
+    this.#start = { real: performance.now(), patience: injector.host.patienceClock };
+    this.#look();
+  }
+
+  get expired(): Promise<never> {
+    return this.#expired.promise;
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+  }
+
+  #look(): void {
+    const { host, progress } = this.#injector;
+    const waited = host.patienceClock - this.#start.patience;
+    const simulated = performance.now() - this.#start.real - waited;
+    if (waited + simulated * SIMULATION_WEIGHT > this.#timeout) return this.#expired.reject(this.#timeoutError());
+    if (progress !== this.#seen.progress) this.#seen = { progress, wall: host.wall, patience: host.patienceClock };
+    else this.#skipIfStuck();
+    this.#timer = setTimeout(() => this.#look(), INTERVAL_MILLIS);
+  }
+
+  #skipIfStuck(): void {
+    const { host } = this.#injector;
+    const { isIdle, disturbedUntil } = host.activity!;
+    const isStuck = isIdle || host.patienceClock - this.#seen.patience > STALL_MILLIS;
+    const hasSkippedEnough = host.wall - Math.max(this.#seen.wall, disturbedUntil) >= MAX_SKIPPED_MILLIS;
+    if (!isStuck || hasSkippedEnough || this.#isSkipping) return;
+    this.#isSkipping = true;
+    void host.sleep(SKIP_MILLIS, isIdle ? 'wait' : 'work').then(() => (this.#isSkipping = false));
+  }
+
+  #timeoutError(): Error {
+    const { host, hasCrashedService } = this.#injector;
+    const problem = `The test has not finished within ${this.#timeout} ms, the option timeout of explore().`;
+    const hint = ' The calls of a crashed service never return. Use service.call() for requests, and its signal for locks.';
+    return new RunTimeoutError(problem + (hasCrashedService ? hint : '') + describeProgramErrors(host));
+  }
+}

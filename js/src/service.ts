@@ -1,0 +1,175 @@
+// `shore.service`: a part of the program that crashes and restarts like a process.
+import type { Handler, RunningConsumer } from './activity.js';
+import { FUNCTION, MILLIS, OBJECT, check } from './arguments.js';
+import { TEST, callUntilStopped, currentCaller, runAs } from './caller.js';
+import { Deferred } from './deferred.js';
+import { ClosedError, ServiceCrashedError, messageOf } from './errors.js';
+import type { ClusterHost } from './host.js';
+import { kafkaOf } from './kafka/kafka.js';
+import type { Session } from './kafka/session.js';
+import type { Service, ServiceContext } from './types.js';
+
+const RESTART_MILLIS = 100;
+/** A service whose `start` has thrown this often in a row is not started again. */
+const MAX_FAILED_STARTS = 10;
+
+/** Starts a service, and starts it again after each crash. */
+export class Supervisor<T = unknown> {
+  /** The groups in which the service has run consumers. */
+  readonly groups = new Set<string>();
+  readonly #host: ClusterHost;
+  readonly #name: string;
+  readonly #start: (context: ServiceContext) => T | Promise<T>;
+  #process!: ServiceProcess;
+  /** Resolves when the current `start` has. */
+  #ready = new Deferred<{ process: ServiceProcess; value: T }>();
+  #isReady = false;
+  /** The rejections of the pending `call`s. */
+  readonly #calls = new Set<(error: Error) => void>();
+  #starts = 0;
+  #failedStarts = 0;
+  #isStopped = false;
+
+  constructor(host: ClusterHost, name: string, start: (context: ServiceContext) => T | Promise<T>) {
+    this.#host = host;
+    this.#name = name;
+    this.#start = start;
+  }
+
+  async run(): Promise<Service<T>> {
+    this.#host.services.set(this.#name, this as Supervisor);
+    const { promise: ready } = this.#ready;
+    this.#startProcess();
+    await ready;
+    const starts = (): number => this.#starts;
+    return {
+      get starts() {
+        return starts();
+      },
+      call: (use) => callUntilStopped(currentCaller(), () => this.#call(use)),
+      crash: () => this.#process.crash(),
+      stop: () => this.#giveUp(new ClosedError(`The service '${this.#name}' is stopped.`)),
+    };
+  }
+
+  /** Whether the service is about to consume in this group again. */
+  isReturningTo(group: string): boolean {
+    const isBack = ({ groupId, process }: RunningConsumer): boolean => groupId === group && process === this.#process;
+    return !this.#isReady && this.groups.has(group) && ![...this.#host.consumers].some(isBack);
+  }
+
+  /** Ends the service with its cluster. Pending calls stay pending, because their test is over. */
+  end(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#host.services.delete(this.#name);
+    this.#process.end();
+  }
+
+  #startProcess(): void {
+    const process = new ServiceProcess(this.#host, this.#name, this.groups, (cause) => this.#crash(process, cause));
+    this.#process = process;
+    this.#starts += 1;
+    if (this.#starts > 1) this.#host.activity?.observer?.restarted(process);
+    const onReady = (value: T): void => {
+      if (process.hasEnded) return;
+      this.#failedStarts = 0;
+      this.#isReady = true;
+      this.#ready.resolve({ process, value });
+    };
+    const onFailure = (error: unknown): void => {
+      if (process.hasEnded) return;
+      this.#host.programErrors.set(`The start of the service '${this.#name}'`, messageOf(error));
+      if (++this.#failedStarts >= MAX_FAILED_STARTS) return this.#giveUp(error as Error);
+      // `explore` has the error in its story.
+      const warning = `kafka-shore: the service '${this.#name}' restarts, because it threw: ${messageOf(error)}`;
+      if (!this.#host.activity?.observer) console.warn(warning);
+      process.crash(`its start threw: ${messageOf(error)}`);
+    };
+    runAs({ process }, async () => this.#start(process.context())).then(onReady, onFailure);
+  }
+
+  #crash(process: ServiceProcess, cause: string | undefined): void {
+    if (process.hasEnded) return;
+    const interrupted = process.end();
+    this.#host.activity?.observer?.crashed(process, interrupted, cause);
+    this.#interruptCalls(new ServiceCrashedError(this.#name));
+    const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
+    pause.then(() => this.#isStopped || this.#startProcess(), () => this.end());
+  }
+
+  #giveUp(error: Error): void {
+    this.end();
+    this.#interruptCalls(error);
+    this.#ready.reject(error);
+  }
+
+  #interruptCalls(error: Error): void {
+    if (this.#isReady) {
+      this.#ready = new Deferred();
+      // There may be no further call.
+      this.#ready.promise.catch(() => undefined);
+    }
+    this.#isReady = false;
+    for (const reject of this.#calls) reject(error);
+    this.#calls.clear();
+  }
+
+  async #call<Result>(use: (value: T) => Result | Promise<Result>): Promise<Result> {
+    check('the argument of call', use, FUNCTION);
+    const { process, value } = await this.#ready.promise;
+    if (process.hasEnded && this.#isStopped) throw new ClosedError(`The service '${this.#name}' is stopped.`);
+    if (process.hasEnded) return this.#call(use);
+    return new Promise((resolve, reject) => {
+      this.#calls.add(reject);
+      const result = runAs({ process }, async () => use(value));
+      void result.then(resolve, reject).then(() => this.#calls.delete(reject));
+    });
+  }
+}
+
+/** One start of a service, until it crashes. It owns the clients that it has created. */
+export class ServiceProcess {
+  readonly name: string;
+  /** Does nothing if the process has ended already. `cause` completes "it crashed, because". */
+  readonly crash: (cause?: string) => void;
+  readonly groups: Set<string>;
+  readonly sessions = new Set<Session>();
+  readonly consumers = new Set<RunningConsumer>();
+  pendingSends = 0;
+  hasEnded = false;
+  readonly #host: ClusterHost;
+  readonly #controller = new AbortController();
+
+  constructor(host: ClusterHost, name: string, groups: Set<string>, crash: (cause?: string) => void) {
+    this.#host = host;
+    this.name = name;
+    this.groups = groups;
+    this.crash = crash;
+  }
+
+  context(): ServiceContext {
+    const asProcess = <T>(run: () => T): T => runAs({ process: this }, run);
+    return {
+      kafka: (config = {}) =>
+        asProcess(() => kafkaOf({ clientId: this.name, ...check('the config', config, OBJECT) }, this.#host)),
+      sleep: async (millis) => this.#host.sleep(check('the time', millis, MILLIS), 'work', this),
+      signal: this.#controller.signal,
+      crash: () => this.crash('it called crash()'),
+    };
+  }
+
+  /** Returns the handlers that it has interrupted. */
+  end(): Handler[] {
+    if (this.hasEnded) return [];
+    this.hasEnded = true;
+    // What the listeners of the signal start belongs to the outside world, and must go on.
+    return runAs(TEST, () => {
+      const interrupted = [...this.consumers].flatMap((consumer) => consumer.kill({ restarts: false }));
+      for (const session of this.sessions) session.abort();
+      this.#host.activity?.forgetStopped();
+      this.#controller.abort(new ServiceCrashedError(this.name));
+      return interrupted;
+    });
+  }
+}
