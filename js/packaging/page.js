@@ -40,6 +40,35 @@ export async function tour({ KafkaShore, StoreLockedError }) {
   expect(noFile.code === 'UNSUPPORTED', 'a browser has no files');
 }
 
+/** A browser cannot follow code across an `await`, and services must not depend on that. */
+async function crashService({ explore, logLevel }) {
+  const events = [];
+  const test = async (shore) => {
+    const shop = shore.kafka({ logLevel: logLevel.NOTHING }).producer();
+    await shop.connect();
+    await shop.send({ topic: 'orders', messages: [{ value: 'tea' }] });
+    await shore.service('billing', async ({ kafka, sleep, signal }) => {
+      signal.addEventListener('abort', () => events.push('aborted'));
+      await sleep(1);
+      const client = kafka({ logLevel: logLevel.NOTHING });
+      const producer = client.producer();
+      await producer.connect();
+      const consumer = client.consumer({ groupId: 'billing' });
+      await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+      const eachMessage = async ({ message }) => {
+        await sleep(10);
+        events.push('sending');
+        await producer.send({ topic: 'invoices', messages: [message] }).finally(() => events.push('sent'));
+      };
+      await consumer.run({ eachMessage });
+    });
+    await shore.waitUntilConsumed('billing');
+  };
+  // The second send waits 30 seconds for its timeout, which the clock has to skip.
+  await explore({ replay: 'seed=1 crash-sending@service-send:1 time-out@send:3' }, test);
+  expect(events.join() === 'sending,aborted,sending,sent,aborted', `the crash ends the first handler: ${events}`);
+}
+
 /** Changes an entry of a closed store. */
 function changeMeta(store, key, value) {
   return new Promise((resolve, reject) => {
@@ -77,6 +106,7 @@ export async function run(api, report = (result) => (document.title = result)) {
   try {
     await tour(api);
     await order(api);
+    await crashService(api);
     report('ok');
   } catch (error) {
     report(String(error?.stack ?? error));

@@ -77,6 +77,8 @@ export class Activity {
   caller: Caller = TEST;
   /** The cluster's time until which the faults of `explore` can keep a correct program from its work. */
   disturbedUntil = 0;
+  /** In `explore`, the cluster's time of the program's last send or handler. */
+  progressAt = Infinity;
   readonly #onChange: () => void;
   readonly #running = new Set<Handler>();
   readonly #calls = new Set<Call>();

@@ -28,7 +28,8 @@ export class Supervisor<T = unknown> {
   readonly #calls = new Set<(error: Error) => void>();
   #starts = 0;
   #failedStarts = 0;
-  #isStopped = false;
+  /** Set when the service has ended for good. */
+  #stopReason: Error | undefined;
 
   constructor(host: ClusterHost, name: string, start: (context: ServiceContext) => T | Promise<T>) {
     this.#host = host;
@@ -48,7 +49,7 @@ export class Supervisor<T = unknown> {
       },
       call: (use) => callUntilStopped(currentCaller(), () => this.#call(use)),
       crash: () => this.#process.crash(),
-      stop: () => this.#giveUp(new ClosedError(`The service '${this.#name}' is stopped.`)),
+      stop: () => this.#giveUp(this.#stoppedError()),
     };
   }
 
@@ -59,9 +60,9 @@ export class Supervisor<T = unknown> {
   }
 
   /** Ends the service with its cluster. Pending calls stay pending, because their test is over. */
-  end(): void {
-    if (this.#isStopped) return;
-    this.#isStopped = true;
+  end(reason: Error = this.#stoppedError()): void {
+    if (this.#stopReason) return;
+    this.#stopReason = reason;
     this.#host.services.delete(this.#name);
     this.#process.end();
   }
@@ -80,7 +81,8 @@ export class Supervisor<T = unknown> {
     const onFailure = (error: unknown): void => {
       if (process.hasEnded) return;
       this.#host.programErrors.set(`The start of the service '${this.#name}'`, messageOf(error));
-      if (++this.#failedStarts >= MAX_FAILED_STARTS) return this.#giveUp(error as Error);
+      const reason = (error ?? new Error(`The start of the service '${this.#name}' threw ${error}.`)) as Error;
+      if (++this.#failedStarts >= MAX_FAILED_STARTS) return this.#giveUp(reason);
       // `explore` has the error in its story.
       const warning = `kafka-shore: the service '${this.#name}' restarts, because it threw: ${messageOf(error)}`;
       if (!this.#host.activity?.observer) console.warn(warning);
@@ -95,13 +97,17 @@ export class Supervisor<T = unknown> {
     this.#host.activity?.observer?.crashed(process, interrupted, cause);
     this.#interruptCalls(new ServiceCrashedError(this.#name));
     const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
-    pause.then(() => this.#isStopped || this.#startProcess(), () => this.end());
+    pause.then(() => this.#stopReason || this.#startProcess(), () => this.end());
   }
 
   #giveUp(error: Error): void {
-    this.end();
+    this.end(error);
     this.#interruptCalls(error);
     this.#ready.reject(error);
+  }
+
+  #stoppedError(): Error {
+    return new ClosedError(`The service '${this.#name}' is stopped.`);
   }
 
   #interruptCalls(error: Error): void {
@@ -117,8 +123,8 @@ export class Supervisor<T = unknown> {
 
   async #call<Result>(use: (value: T) => Result | Promise<Result>): Promise<Result> {
     check('the argument of call', use, FUNCTION);
+    if (this.#stopReason) throw this.#stopReason;
     const { process, value } = await this.#ready.promise;
-    if (process.hasEnded && this.#isStopped) throw new ClosedError(`The service '${this.#name}' is stopped.`);
     if (process.hasEnded) return this.#call(use);
     return new Promise((resolve, reject) => {
       this.#calls.add(reject);

@@ -104,7 +104,10 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
       const done = await inspect(wait.attempt);
       const elapsed = host.wall - start;
       const undisturbed = host.wall - Math.max(start, host.activity?.disturbedUntil ?? 0);
-      if (done || host.patienceClock >= deadline || (maySkip && undisturbed >= MAX_SKIPPED_MILLIS)) return done;
+      // A service with a polling loop keeps the clock skipping, so that the deadline would never come.
+      const stalled = Math.min(undisturbed, host.wall - (host.activity?.progressAt ?? Infinity));
+      const hasSkippedEnough = (maySkip ? undisturbed : stalled) >= MAX_SKIPPED_MILLIS;
+      if (done || host.patienceClock >= deadline || hasSkippedEnough) return done;
       await host.whenRunning();
       const timer = host.startTimer(Math.round(Math.min(Math.max(elapsed / 8, 1), maySkip ? 5_000 : 20)));
       await until(host, deadline, timer.done);

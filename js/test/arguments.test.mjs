@@ -41,6 +41,7 @@ test('our own API', async (context) => {
   const rule = { api: 'DeleteGroups', group: 'g', clientId: 'c', broker: 1, times: 1, probability: 1, skip: 0 };
   await fuzz(shore, [
     ['act', 'heal-disk node=1'], ['broker', 1], ['group', 'g'], ['client', 'c'], ['on', 'log', () => {}], ['off', 'log', () => {}],
+    ['service', 's', 'no start'],
     ['createTopic', 'u', { partitions: 1, replication: 1, configs: { 'retention.ms': 1 } }],
     ['records', 't', { partition: 0, readUncommitted: true }], ['describeProducers', 't', 0], ['leaderOf', 't', 0], ['lag', 'g'],
     ['sleep', 1], ['fastForward', 1], ['restore', { ...(await shore.snapshot()), files: { a: new Uint8Array() }, brokers: 2 }],

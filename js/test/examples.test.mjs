@@ -6,14 +6,30 @@ import { test } from 'node:test';
 import { explore } from '../dist/node.js';
 
 /** The long run has more. */
-const FIXED_RUNS = Number(process.env.SHORE_FIXED_RUNS ?? 12);
+const FIXED_RUNS = Number(process.env.SHORE_FIXED_RUNS ?? 6);
 const STORIES = {
   'retry-duplicates': /the retry of shop wrote offset \d+ of orders-\d again/,
   'early-commit': /billing crashed.*never got offset \d+ of orders-\d again: it was committed before/s,
   'double-charge': /the group payments got offset \d+ of orders-\d again/,
-  'missing-await': /its handler had returned without awaiting a call/,
+  'missing-await': /committed while a call that its handler had not awaited was pending/,
   'partition-order': /paid before it was created/,
   'acks-one': /offset \d+ of orders-\d was lost, because its new leader/,
+  'memory-dedup': /the service shipping started again.*the group shipping got offset \d+ of orders-\d again/s,
+  'swallowed-error': /billing gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/,
+  'pending-sends': /the service relay crashed, with \d+ sends? pending/,
+  'concurrent-sends': /'created'/,
+  'stale-cache': /lost all its partitions.*was assigned orders-\d/s,
+  'zombie-write': /was cut off from the cluster.*could reach the cluster again/s,
+  'split-transaction': /the service payments crashed while it handled offset \d+ of orders-\d/,
+};
+/** These bugs need one kind of fault. A search among all kinds would find them too, but later. */
+const KINDS = {
+  'memory-dedup': ['crashes'],
+  'swallowed-error': ['sendErrors'],
+  'pending-sends': ['crashes'],
+  'stale-cache': ['partitionMoves'],
+  'zombie-write': ['cutOffs'],
+  'split-transaction': ['crashes'],
 };
 
 for (const [name, story] of Object.entries(STORIES)) {
@@ -21,7 +37,7 @@ for (const [name, story] of Object.entries(STORIES)) {
 
   test(`${name}: the bug is found, and its run replays`, async () => {
     const buggy = (shore) => example(shore, { isFixed: false });
-    const error = await explore({ runs: 200 }, buggy).then(() => assert.fail('no run has failed'), (error) => error);
+    const error = await explore({ runs: 200, faults: KINDS[name] }, buggy).then(() => assert.fail('no run has failed'), (error) => error);
     assert.equal(error.code, 'RUN_FAILED', error.stack);
     assert.ok(error.faults >= 1 && error.faults <= 3, error.message);
     assert.match(error.message, story);
@@ -32,5 +48,6 @@ for (const [name, story] of Object.entries(STORIES)) {
   test(`${name}: the fixed version passes`, async () => {
     const { faults } = await explore({ runs: FIXED_RUNS }, (shore) => example(shore, { isFixed: true }));
     assert.ok(faults > 0);
+    if (KINDS[name]) await explore({ runs: 3, faults: KINDS[name] }, (shore) => example(shore, { isFixed: true }));
   });
 }

@@ -17,6 +17,8 @@ test('a failure without faults is reported at once, with its cause and its file'
   const cause = new Error('wrong');
   const error = await explore(() => send(1).then(() => Promise.reject(cause))).catch((error) => error);
   assert.match(error.message, /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/);
+  assert.match(error.message, /cargo xtask serve.*http:\/\/localhost:8080.*Share.*Open a run from a file/s);
+  assert.ok(error.message.endsWith(error.file));
   assert.equal(error.cause, cause);
   assert.deepEqual(new Uint8Array(readFileSync(error.file)), error.recording);
 });
@@ -47,7 +49,7 @@ test('time passes for a test that awaits its own promise, and one that never end
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
     await new Promise((resolve) => consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }));
   };
-  assert.deepEqual(await explore({ replay: 'seed=1 crash@handler:1' }, awaitsHandler), { runs: 1, faults: 1 });
+  assert.deepEqual(await explore({ replay: 'seed=1 crash-after@handler:1' }, awaitsHandler), { runs: 1, faults: 1, skipped: [] });
   await assert.rejects(explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})), /has not finished within 50 ms/);
 });
 
@@ -60,27 +62,69 @@ test('what cannot be recorded or explored is refused', async () => {
   await assert.rejects(explore({ replay: 'seed=1 crash@send:1' }, send), /'crash@send:1' is no part of a run/);
 });
 
-async function consume(shore, eachMessage) {
-  const consumer = shore.kafka({ clientId: 'billing', retry: { retries: 20 } }).consumer({ groupId: 'billing' });
-  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-  await consumer.run({ eachMessage });
+const QUIET = { logLevel: 0, retry: { retries: 20, maxRetryTime: 1_000 } };
+
+async function runConsumer(kafka, config, { fromBeginning = true } = {}) {
+  const consumer = kafka.consumer({ groupId: 'billing' });
+  await consumer.subscribe({ topic: 'orders', fromBeginning });
+  await consumer.run(config);
+  return consumer;
+}
+
+async function consume(shore, eachMessage, config) {
+  await runConsumer(shore.kafka({ clientId: 'billing', ...QUIET }), { eachMessage, ...config });
   await shore.waitUntilConsumed('billing');
 }
 
-test('a crash ends the transaction of its handler', async () => {
-  await explore({ runs: 8, faults: ['crashes'], timeout: 60_000 }, async (shore) => {
+async function connect(producer) {
+  await producer.connect();
+  return producer;
+}
+
+const invoiceFor = ({ value }) => ({ topic: 'invoices', messages: [{ value }] });
+const storyOf = (replay, test) => explore({ replay }, test).then(() => assert.fail('it has passed'), ({ message }) => message);
+
+test('a service that copies records in transactions copies each of them once', async () => {
+  await explore({ runs: 8, faults: ['crashes', 'sendErrors', 'cutOffs'] }, async (shore) => {
     await send(3);
-    const producer = shore.kafka().producer({ transactionalId: 'billing' });
-    await producer.connect();
-    await consume(shore, async ({ topic, partition, message }) => {
-      const transaction = await producer.transaction();
-      await transaction.send({ topic: 'invoices', messages: [{ value: message.offset }] });
-      const topics = [{ topic, partitions: [{ partition, offset: String(Number(message.offset) + 1) }] }];
-      await transaction.sendOffsets({ consumerGroupId: 'billing', topics });
-      await transaction.commit();
+    await shore.service('billing', async ({ kafka }) => {
+      const client = kafka(QUIET);
+      const producer = await connect(client.producer({ transactionalId: 'billing' }));
+      const eachMessage = async ({ topic, partition, message }) => {
+        const transaction = await producer.transaction();
+        try {
+          await transaction.send(invoiceFor({ value: message.offset }));
+          const topics = [{ topic, partitions: [{ partition, offset: String(Number(message.offset) + 1) }] }];
+          await transaction.sendOffsets({ consumerGroupId: 'billing', topics });
+          await transaction.commit();
+        } catch (error) {
+          await transaction.abort();
+          throw error;
+        }
+      };
+      await runConsumer(client, { eachMessage, autoCommit: false });
     });
-    assert.deepEqual((await shore.waitForRecords('invoices', { count: 3 })).map(({ value }) => String(value)), ['0', '1', '2']);
+    await shore.waitUntilConsumed('billing');
+    assert.deepEqual((await shore.records('invoices')).map(({ value }) => String(value)), ['0', '1', '2']);
   });
+});
+
+test('without a service no crash leaves a lock held, and the result says what was skipped', async (context) => {
+  const warn = context.mock.method(console, 'warn', () => undefined);
+  const sendsUnderMutex = async (shore) => {
+    await shore.createTopic('orders', { partitions: 3 });
+    await send(6);
+    const producer = await connect(shore.kafka(QUIET).producer());
+    let released = Promise.resolve();
+    const eachMessage = ({ message }) => (released = released.then(() => producer.send(invoiceFor(message))));
+    await consume(shore, eachMessage, { partitionsConsumedConcurrently: 3 });
+  };
+  const { faults, skipped } = await explore({ runs: 6, faults: ['crashes'] }, sendsUnderMutex);
+  assert.ok(faults > 0);
+  assert.match(skipped.join(), /crashes that interrupt a handler.*'billing' are in no shore\.service\(\)/);
+  assert.ok(warn.mock.calls[0].arguments[0].includes(skipped[0]));
+  // The handlers that wait for the mutex must not hold the clock during the 30 seconds of this timeout.
+  await explore({ replay: 'seed=1 time-out@send:8' }, sendsUnderMutex);
 });
 
 test('the report names the error of a handler that always throws', async () => {
@@ -93,20 +137,89 @@ test('the report names the error of a handler that always throws', async () => {
 test('a crash falls between two calls of a handler', async () => {
   const commitsAfterItsTransaction = async (shore) => {
     await send(1);
-    const [producer, consumer] = [shore.kafka().producer({ transactionalId: 'billing' }), shore.kafka().consumer({ groupId: 'billing' })];
-    await producer.connect();
-    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-    await consumer.run({
-      autoCommit: false,
-      async eachMessage({ topic, partition }) {
-        const transaction = await producer.transaction();
-        await transaction.send({ topic: 'invoices', messages: [{ value: 'a' }] });
-        await transaction.commit();
-        await consumer.commitOffsets([{ topic, partition, offset: '1' }]);
-      },
+    await shore.service('billing', async ({ kafka }) => {
+      const producer = await connect(kafka(QUIET).producer({ transactionalId: 'billing' }));
+      const consumer = await runConsumer(kafka(QUIET), {
+        autoCommit: false,
+        async eachMessage({ topic, partition, message }) {
+          const transaction = await producer.transaction();
+          await transaction.send(invoiceFor(message));
+          await transaction.commit();
+          await consumer.commitOffsets([{ topic, partition, offset: '1' }]);
+        },
+      });
     });
     await shore.waitUntilConsumed('billing');
     assert.equal((await shore.records('invoices')).length, 1);
   };
-  await assert.rejects(explore({ replay: 'seed=1 crash-before@call:4', timeout: 60_000 }, commitsAfterItsTransaction), /2 !== 1/);
+  assert.match(await storyOf('seed=1 crash-before@service-step:8', commitsAfterItsTransaction), /2 !== 1/);
+});
+
+test('the story of a group that has skipped to the latest offset claims no commit', async () => {
+  const story = await storyOf('seed=1 crash@service-step:3+5ms', async (shore) => {
+    await shore.createTopic('orders', { partitions: 1 });
+    let handled = 0;
+    await shore.service('billing', ({ kafka, sleep }) => {
+      const eachMessage = () => sleep(10).then(() => (handled += 1));
+      return runConsumer(kafka(QUIET), { eachMessage }, { fromBeginning: false });
+    });
+    await shore.sleep(1_000);
+    await send(1);
+    await shore.waitUntilConsumed('billing');
+    assert.equal(handled, 1);
+  });
+  assert.match(story, /the handler of offset 0 of orders-0 had not finished/);
+  assert.match(story, /had no committed offset for orders-0, so it started at the latest offset, 1/);
+  assert.doesNotMatch(story, /was committed/);
+});
+
+test('a fault that has hit nothing is neither told nor counted, and its replay fails', async () => {
+  const neverCommits = async (shore) => {
+    await send(1);
+    await new Promise((eachMessage) => runConsumer(shore.kafka(QUIET), { eachMessage, autoCommit: false }));
+  };
+  const replay = 'seed=1 lose-commit-response@handler:1 time-out@send:9';
+  const message = /never fired: lose-commit-response@handler:1, time-out@send:9\./;
+  await assert.rejects(explore({ replay }, neverCommits), { code: 'INVALID_OPTION', message });
+  const story = await storyOf(replay, (shore) => neverCommits(shore).then(() => assert.fail('wrong')));
+  assert.match(story, /without any fault:\nThen the test threw: wrong/);
+});
+
+test('a send error that nothing handles crashes its service, or else fails the run', async () => {
+  const forgetsSend = async (kafka) => {
+    const producer = await connect(kafka({ logLevel: 0 }).producer());
+    await runConsumer(kafka(QUIET), { eachMessage: async ({ message }) => void producer.send(invoiceFor(message)) });
+  };
+  const testOf = (start) => async (shore) => {
+    await send(1);
+    await start(shore);
+    await shore.sleep(20_000);
+    assert.fail('the end');
+  };
+  const inService = testOf((shore) => shore.service('billing', ({ kafka }) => forgetsSend(kafka)));
+  const crash = /the service billing crashed, because nothing handled the error of a call/;
+  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', inService), crash);
+  const inTest = testOf((shore) => forgetsSend((config) => shore.kafka(config)));
+  assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), /a call failed, and nothing handled its error/);
+});
+
+test('a wait outlasts the session of a crashed consumer, however long it is', async () => {
+  await explore({ replay: 'seed=1 crash-after@handler:1', brokers: 1 }, async (shore) => {
+    await send(1);
+    const consumer = shore.kafka(QUIET).consumer({ groupId: 'g', sessionTimeout: 320_000, rebalanceTimeout: 400_000 });
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await consumer.run({ eachMessage: async () => undefined });
+    await shore.waitUntilConsumed('g');
+  });
+});
+
+test('a wait for a lost record times out although a service keeps polling', async () => {
+  const waitsInVain = async (shore) => {
+    await send(1);
+    void shore.service('relay', async ({ sleep }) => {
+      for (;;) await sleep(1_000);
+    });
+    await shore.waitForRecords('orders', { count: 2 });
+  };
+  await assert.rejects(explore({ replay: 'seed=1', brokers: 1 }, waitsInVain), /Timed out waiting for 2 records/);
 });

@@ -427,3 +427,23 @@ test('a loop of awaited sends does not starve the event loop', async (t) => {
   for (let count = 0; count < 100; count += 1) await send(producer, 'again');
   assert.ok(hasYielded);
 });
+
+test('the seed determines where messages without a key start', async () => {
+  const startsOf = async (seed) => {
+    const shore = await KafkaShore.create({ clock: 'auto', seed });
+    await shore.createTopic('visits', { partitions: 5 });
+    const starts = [];
+    for (let count = 0; count < 6; count += 1) {
+      const producer = shore.kafka(noLogging).producer();
+      await producer.connect();
+      const [{ partition }] = await producer.send({ topic: 'visits', messages: [{ value: 'a' }] });
+      starts.push(partition);
+    }
+    await shore.close();
+    return starts;
+  };
+  const first = await startsOf(1);
+  assert.ok(new Set(first).size > 1);
+  assert.deepEqual(await startsOf(1), first);
+  assert.notDeepEqual(await startsOf(2), first);
+});

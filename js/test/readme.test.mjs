@@ -9,7 +9,7 @@ import { Project } from './project.mjs';
 const project = new Project();
 const examples = [...readFileSync(new URL('../README.md', import.meta.url), 'utf8').matchAll(/```js\n(.*?)```/gs)].map(([, code]) => code);
 
-test('there are twelve examples', () => assert.equal(examples.length, 12));
+test('there are thirteen examples', () => assert.equal(examples.length, 13));
 
 for (const [index, code] of examples.entries()) {
   test(`example ${index + 1} runs and ends by itself`, () => {

@@ -21,7 +21,10 @@ if (files.length === 0 && !isWanted('packaging')) throw new Error(`no test file 
 if (files.length > 0) {
   const paths = files.map((file) => join(here, file));
   const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1' };
-  const { status } = spawnSync(process.execPath, ['--test', '--test-reporter=spec', '--test-concurrency=2', '--test-timeout=600000', ...paths], { stdio: 'inherit', env });
+  // The limit also applies to a file as a whole, and the long run has one that takes longer.
+  const minutes = process.env.SHORE_FIXED_RUNS ? 45 : 10;
+  const flags = ['--test', '--test-reporter=spec', '--test-concurrency=2', `--test-timeout=${minutes * 60_000}`];
+  const { status } = spawnSync(process.execPath, [...flags, ...paths], { stdio: 'inherit', env });
   if (status !== 0) process.exit(1);
 }
 if (isWanted('packaging')) await packaging({ all: values['all-projects'] });

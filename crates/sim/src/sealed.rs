@@ -7,7 +7,7 @@ use shore_base::{Duration, Instant};
 
 use crate::action::{Action, Ticket};
 use crate::event::{ActorEvent, Event, EventKind};
-use crate::ledger::{Fate, RecordEntry, Step};
+use crate::ledger::{ABANDONED, Fate, RecordEntry, Step};
 use crate::recording::{Recording, Setup};
 use crate::remote::{Arrival, ProgramId};
 use crate::timeline::{Input, Timeline};
@@ -145,7 +145,13 @@ impl SealedCluster {
                     let Some((at, Step::Failed { error })) = last(|step| matches!(step, Step::Failed { .. })) else {
                         return None;
                     };
-                    (*at, format!("{producer} gave up on a record for {place}: {error}"))
+                    let stored = if entry.fate() == Fate::FailedButStored { ", which a broker has stored" } else { "" };
+                    let text = if **error == *ABANDONED {
+                        format!("{producer} was closed without a result for a record for {place}{stored}")
+                    } else {
+                        format!("{producer} gave up on a record for {place}{stored}: {error}")
+                    };
+                    (*at, text)
                 }
                 _ => return None,
             };

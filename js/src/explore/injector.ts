@@ -36,6 +36,7 @@ export class Injector implements Observer {
     this.host = host;
     this.#faults = faults;
     this.story = new Story(host);
+    host.activity!.progressAt = host.wall;
   }
 
   /** The faults that have had an effect. */
@@ -152,6 +153,7 @@ export class Injector implements Observer {
   #reach(moment: Moment, target: Target): void {
     const number = (this.counts.get(moment) ?? 0) + 1;
     this.counts.set(moment, number);
+    if (moment === 'send' || moment === 'handler') this.host.activity!.progressAt = this.host.wall;
     for (const fault of this.#faults.filter((fault) => fault.moment === moment && fault.number === number)) {
       const type = FAULTS[fault.name]!;
       const strike = new Strike(this, target, `explore-${this.#strikes.size + 1}`);

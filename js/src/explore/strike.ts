@@ -88,6 +88,7 @@ export class Strike {
     const hasHit = this.#addRule(rule);
     this.#tell(`the Produce requests of ${clientId} for ${topic} began to fail with ${error}`, hasHit);
     const end = (): void => {
+      if (!this.reactions.rejecting) return;
       this.reactions = {};
       this.#injector.disturb(0);
       this.#host.removeRule(this.#ruleName);

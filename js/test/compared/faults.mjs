@@ -69,6 +69,26 @@ export const CASES = {
     await Promise.all(sends);
     return [shapeOf(queues[0]), queues.map(({ queueSize }) => queueSize)];
   }),
+  'concurrent sends overtake each other when they retry': async ({ create, newProducer, cluster, read }) => {
+    await create();
+    const producer = await newProducer({ maxInFlightRequests: 5, retry: { initialRetryTime: 200 } });
+    await producer.send(oneMessage);
+    // The backoffs are random, so one round in 120 keeps its order by chance.
+    const rounds = [0, 1, 2, 3].map((round) => [0, 1, 2, 3, 4].map((index) => `${round}-${index}`));
+    for (const values of rounds) {
+      await cluster.act('close-connection api=Produce');
+      await Promise.all(values.map((value) => producer.send({ topic: 't', messages: [{ value }] })));
+    }
+    const stored = (await read(21)).slice(1).map(({ value }) => String(value));
+    return { all: stored.toSorted(), isReordered: stored.join() !== rounds.flat().join() };
+  },
+  'an idempotent producer can send again after it has run out of retries': async ({ create, newProducer, cluster }) => {
+    await create();
+    const producer = await newProducer({ idempotent: true, retry: { retries: 2 } });
+    await producer.send(oneMessage);
+    await cluster.act('fail-request api=Produce error=NOT_ENOUGH_REPLICAS times=3');
+    return [await failure(producer.send(oneMessage)), await producer.send(oneMessage)];
+  },
   'requestTimeout limits how long a client waits': withCutFollower(async ({ newKafka, connect }) => {
     const producer = await connect(newKafka({ requestTimeout: 3_000 }).producer({ retry: { retries: 0 } }));
     const timeouts = collect(producer, 'REQUEST_TIMEOUT');

@@ -68,6 +68,15 @@ export const CASES = {
     const partitionMetadata = [-1, 1, -1].map((leader, partitionId) => ({ partitionId, leader }));
     return [1, 2, 3].map(() => choose({ topic: 't', partitionMetadata, message: { value: 'a' } }));
   },
+  'new producers start messages without a key at different partitions': async ({ create, newProducer }) => {
+    await create(2);
+    const partitions = new Set();
+    for (let count = 0; count < 40 && partitions.size < 2; count += 1) {
+      const [{ partition }] = await (await newProducer()).send(oneMessage);
+      partitions.add(partition);
+    }
+    return partitions.size;
+  },
   'a custom partitioner gets the metadata and chooses': async ({ create, newProducer }) => {
     await create(3);
     const calls = [];

@@ -25,8 +25,8 @@ pub struct ProducerConfig {
     pub retries: u32,
     /// Overrides the client's retry backoff for batches.
     pub batch_backoff: Option<Backoff>,
-    /// As in kafkajs, each batch waits only for its own backoff, so later batches overtake it. Has no effect with
-    /// `idempotence`.
+    /// As in kafkajs, the retries of a batch do not affect later batches. Without `idempotence`, these overtake it
+    /// during its backoff. With `idempotence`, they do not fail because it has run out of retries.
     pub has_independent_retries: bool,
     /// `max.block.ms`: how long a record may wait for its topic's metadata.
     pub max_block: Duration,

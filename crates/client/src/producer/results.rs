@@ -82,6 +82,9 @@ impl Producer {
                 // After the last retry it is unknown whether the sequence number was used.
                 let is_rejected = self.queue(tp).batches[index].attempts <= self.config.retries;
                 if let Some(batch) = self.queue(tp).batches.remove(index) {
+                    if !is_rejected && self.config.has_independent_retries && self.transactions.is_none() {
+                        self.queue(tp).mark_unresolved(&batch);
+                    }
                     self.fail(tp, batch, ClientError::from_code(code), is_rejected);
                 }
             }

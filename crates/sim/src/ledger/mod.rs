@@ -38,6 +38,9 @@ use crate::actor::ActorId;
 use crate::event::{ActorEvent, Event, EventKind};
 use crate::world::World;
 
+/// The error of a record whose producer is gone.
+pub(crate) const ABANDONED: &str = "its process ended before it had a result";
+
 #[derive(Clone, Default)]
 pub struct Ledger {
     records: Records,

@@ -260,7 +260,7 @@ impl Ledger {
         let numbers: Vec<u64> = client.sends.unfinished.iter().map(|(number, _)| number as u64).collect();
         let unsent: Vec<RecordId> =
             client.sends.unsent.values().flatten().flat_map(|batch| batch.records.iter().copied()).collect();
-        self.enter_failure(now, actor, &numbers, "its process ended before it had a result");
+        self.enter_failure(now, actor, &numbers, super::ABANDONED);
         self.end_transit(now, &unsent);
     }
 
