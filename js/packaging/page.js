@@ -50,7 +50,7 @@ async function crashService({ explore, logLevel }) {
     await shore.service('billing', async ({ kafka, sleep, signal }) => {
       signal.addEventListener('abort', () => events.push('aborted'));
       await sleep(1);
-      const client = kafka({ logLevel: logLevel.NOTHING });
+      const client = kafka({ logLevel: logLevel.NOTHING, requestTimeout: 20_000 });
       const producer = client.producer();
       await producer.connect();
       const consumer = client.consumer({ groupId: 'billing' });
@@ -64,7 +64,7 @@ async function crashService({ explore, logLevel }) {
     });
     await shore.waitUntilConsumed('billing');
   };
-  // The second send waits 30 seconds for its timeout, which the clock has to skip.
+  // The second send waits 20 seconds for its timeout, which the clock has to skip.
   await explore({ replay: 'seed=1 crash-sending@service-send:1 time-out@send:3' }, test);
   expect(events.join() === 'sending,aborted,sending,sent,aborted', `the crash ends the first handler: ${events}`);
 }

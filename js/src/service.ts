@@ -65,6 +65,7 @@ export class Supervisor<T = unknown> {
     this.#stopReason = reason;
     this.#host.services.delete(this.#name);
     this.#process.end();
+    this.#process.release();
   }
 
   #startProcess(): void {
@@ -96,6 +97,9 @@ export class Supervisor<T = unknown> {
     const interrupted = process.end();
     this.#host.activity?.observer?.crashed(process, interrupted, cause);
     this.#interruptCalls(new ServiceCrashedError(this.#name));
+    // The process can still be in the middle of a statement. What it does up to its next call happens before the
+    // release, or it could take a lock that nobody frees.
+    void this.#host.startTimer(0).done.then(() => process.release());
     const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
     pause.then(() => this.#stopReason || this.#startProcess(), () => this.end());
   }
@@ -144,6 +148,7 @@ export class ServiceProcess {
   readonly consumers = new Set<RunningConsumer>();
   pendingSends = 0;
   hasEnded = false;
+  readonly ended = new Deferred();
   readonly #host: ClusterHost;
   readonly #controller = new AbortController();
 
@@ -169,13 +174,17 @@ export class ServiceProcess {
   end(): Handler[] {
     if (this.hasEnded) return [];
     this.hasEnded = true;
-    // What the listeners of the signal start belongs to the outside world, and must go on.
+    this.ended.resolve();
     return runAs(TEST, () => {
       const interrupted = [...this.consumers].flatMap((consumer) => consumer.kill({ restarts: false }));
       for (const session of this.sessions) session.abort();
       this.#host.activity?.forgetStopped();
-      this.#controller.abort(new ServiceCrashedError(this.name));
       return interrupted;
     });
+  }
+
+  /** Aborts the signal. What its listeners start belongs to the outside world, and goes on. */
+  release(): void {
+    runAs(TEST, () => this.#controller.abort(new ServiceCrashedError(this.name)));
   }
 }

@@ -223,3 +223,33 @@ test('a wait for a lost record times out although a service keeps polling', asyn
   };
   await assert.rejects(explore({ replay: 'seed=1', brokers: 1 }, waitsInVain), /Timed out waiting for 2 records/);
 });
+
+test('the signal aborts only after the crashed code has come to a halt', async () => {
+  await explore({ replay: 'seed=1 crash-before@service-step:2' }, async (shore) => {
+    let isLocked = false;
+    const service = await shore.service('shop', async ({ kafka, signal }) => {
+      assert.ok(!isLocked);
+      signal.addEventListener('abort', () => (isLocked = false));
+      const producer = await connect(kafka(QUIET).producer());
+      const sent = producer.send(invoiceFor({ value: 'a' }));
+      isLocked = true;
+      await sent;
+      isLocked = false;
+    });
+    assert.equal(service.starts, 2);
+  });
+});
+
+test('a crash loses a pending send, and the story says so', async () => {
+  const story = await storyOf('seed=1 crash-sending@service-send:1', async (shore) => {
+    const outbox = ['a'];
+    await shore.createTopic('invoices');
+    await shore.service('relay', async ({ kafka }) => {
+      const producer = await connect(kafka(QUIET).producer());
+      for (const value of outbox.splice(0)) await producer.send(invoiceFor({ value }));
+    });
+    assert.equal((await shore.records('invoices')).length, 1);
+  });
+  assert.match(story, /the service relay crashed, with 1 send pending/);
+  assert.match(story, /relay was closed without a result for a record for invoices-0\n/);
+});

@@ -62,6 +62,7 @@ test('a crashed handler does not continue, and its consumer is silent', async (c
   await shore.waitUntilConsumed('billing', { timeout: 60_000 });
   // As a forgotten timer would.
   consumers[0].resume([{ topic: 'orders' }]);
+  await consumers[0].disconnect();
   assert.deepEqual(events, ['handled by 2']);
 });
 

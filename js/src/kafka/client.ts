@@ -5,6 +5,7 @@ import { Session, type Context, type Listener } from './session.js';
 const SYNCHRONOUS_METHODS = ['on', 'logger', 'isIdempotent', 'pause', 'resume', 'paused', 'seek'];
 /** If a service called these on a client from outside, that client would survive its crashes. */
 const OWNER_METHODS = ['connect', 'run'];
+const CLOSING_METHODS = ['disconnect', 'stop'];
 
 /** The base of producers, consumers and admin clients. */
 export abstract class Client<Names extends EventNames> {
@@ -38,6 +39,7 @@ export abstract class Client<Names extends EventNames> {
     const methodOf = (name: string) => {
       const method = (client as any)[name].bind(client);
       if (SYNCHRONOUS_METHODS.includes(name)) return method;
+      if (CLOSING_METHODS.includes(name)) return () => client.session.trackClosing(method);
       const needsOwner = OWNER_METHODS.includes(name);
       return (...args: unknown[]) => client.session.track(() => method(...args), needsOwner);
     };

@@ -103,6 +103,13 @@ export class Session {
     return host ? host.track(call, 'work', this.context.process) : call();
   }
 
+  /** Tests shut their services down at the end. That must succeed even if a crash has got there first. */
+  trackClosing(close: () => Promise<void>): Promise<void> {
+    const { process } = this.context;
+    if (!process || !this.#host) return this.track(close);
+    return this.#host.track(async () => (process.hasEnded ? undefined : Promise.race([close(), process.ended.promise])));
+  }
+
   /** Who makes the current call. Valid until that call first awaits. */
   get caller(): Caller {
     return this.#host?.activity?.caller ?? TEST;

@@ -75,6 +75,20 @@ export const DIFFERENCES = {
     ours: ['1'],
     theirs: ['0'],
   },
+  'concurrent sends of an idempotent producer that retry': {
+    async run({ create, newProducer, cluster, read }) {
+      await create();
+      const producer = await newProducer({ idempotent: true, retry: { initialRetryTime: 200 } });
+      const send = (value) => producer.send({ topic: 't', messages: [{ value }] });
+      await send('first');
+      // In kafkajs, a send that waits for the broker overtakes the one that has failed.
+      await cluster.act('fail-request api=Produce error=NOT_ENOUGH_REPLICAS');
+      await Promise.all([send('a'), send('b')]);
+      return (await read(3)).slice(1).map(({ value }) => String(value));
+    },
+    ours: ['a', 'b'],
+    theirs: ['b', 'a'],
+  },
   'a commit after a send of the transaction has failed': {
     async run({ create, newProducer, fill }) {
       await create();
