@@ -49,7 +49,8 @@ test('time passes for a test that awaits its own promise, and one that never end
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
     await new Promise((resolve) => consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }));
   };
-  assert.deepEqual(await explore({ replay: 'seed=1 crash-after@handler:1' }, awaitsHandler), { runs: 1, faults: 1, skipped: [] });
+  const result = await explore({ replay: 'seed=1 crash-after@handler:1' }, awaitsHandler);
+  assert.deepEqual(result, { runs: 1, faults: 1, skipped: [] });
   await assert.rejects(explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})), /has not finished within 50 ms/);
 });
 
@@ -82,7 +83,8 @@ async function connect(producer) {
 }
 
 const invoiceFor = ({ value }) => ({ topic: 'invoices', messages: [{ value }] });
-const storyOf = (replay, test) => explore({ replay }, test).then(() => assert.fail('it has passed'), ({ message }) => message);
+const storyOf = (replay, test) =>
+  explore({ replay }, test).then(() => assert.fail('it has passed'), ({ message }) => message);
 
 test('a service that copies records in transactions copies each of them once', async () => {
   await explore({ runs: 8, faults: ['crashes', 'sendErrors', 'cutOffs'] }, async (shore) => {
@@ -200,7 +202,8 @@ test('a send error that nothing handles crashes its service, or else fails the r
   const crash = /the service billing crashed, because nothing handled the error of a call/;
   assert.match(await storyOf('seed=1 refuse-sends@service-send:1', inService), crash);
   const inTest = testOf((shore) => forgetsSend((config) => shore.kafka(config)));
-  assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), /a call failed, and nothing handled its error/);
+  const failure = /a call failed, and nothing handled its error/;
+  assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
 });
 
 test('a wait outlasts the session of a crashed consumer, however long it is', async () => {

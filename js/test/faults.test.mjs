@@ -113,6 +113,21 @@ test('a crash stops the handler at its next call, and the record is delivered ag
   assert.throws(() => shore.client('biling').crash(), /no connected client has the clientId 'biling'; there are: shop, billing/);
 });
 
+test('a crash ends the transaction of its handler', async (context) => {
+  const { shore, send, consume, kafkaOf } = await start(context);
+  const producer = kafkaOf('bank').producer({ transactionalId: 'bank' });
+  await producer.connect();
+  await send();
+  await consume(async (_, number) => {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'invoices', messages: [{ value: `${number}` }] });
+    if (number === 1) shore.client('billing').crash();
+    await transaction.commit();
+  });
+  const invoices = await shore.waitForRecords('invoices', PATIENT);
+  assert.deepEqual(invoices.map(({ value }) => String(value)), ['2']);
+});
+
 test('a rebalance on request makes the members join again', async (context) => {
   const { shore, consume } = await start(context);
   const { consumer } = await consume();

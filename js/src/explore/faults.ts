@@ -107,7 +107,11 @@ export const FAULTS: Readonly<Record<string, FaultType>> = {
     begin: (strike) => strike.failSends('NOT_ENOUGH_REPLICAS_AFTER_APPEND', { isApplied: true }),
   },
   rebalance: { kind: 'rebalances', moments: ['handler'], begin: (strike) => strike.rebalance() },
-  'move-partitions': { kind: 'partitionMoves', moments: ['shared-handler'], begin: (strike) => strike.movePartitions() },
+  'move-partitions': {
+    kind: 'partitionMoves',
+    moments: ['shared-handler'],
+    begin: (strike) => strike.movePartitions(),
+  },
   'cut-off': { kind: 'cutOffs', moments: ['handler'], begin: (strike) => strike.cutOff() },
   crash: {
     kind: 'crashes',

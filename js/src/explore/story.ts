@@ -96,7 +96,9 @@ export class Story {
   #describe({ at, group, delivery, wasRunning, wasCommitted }: Interruption): Line {
     const what = describeDelivery(delivery);
     if (wasCommitted) {
-      const when = wasRunning ? 'before its handler had finished' : 'while a call that its handler had not awaited was pending';
+      const when = wasRunning
+        ? 'before its handler had finished'
+        : 'while a call that its handler had not awaited was pending';
       return { at, text: `the group ${group} never got ${what} again: it was committed ${when}` };
     }
     const state = wasRunning ? 'had not finished' : 'had returned without awaiting a call';
@@ -118,8 +120,8 @@ export class Story {
 
 export function describeDelivery(delivery: Delivery): string {
   const { offsets } = delivery;
-  const records = offsets.length > 1 ? `the batch from offset ${offsets[0]} to ${offsets.at(-1)}` : `offset ${offsets[0]}`;
-  return `${records} of ${nameOf(delivery)}`;
+  if (offsets.length === 1) return `offset ${offsets[0]} of ${nameOf(delivery)}`;
+  return `the batch from offset ${offsets[0]} to ${offsets.at(-1)} of ${nameOf(delivery)}`;
 }
 
 export function nameOf({ topic, partition }: TopicPartition): string {

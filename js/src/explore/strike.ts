@@ -149,7 +149,8 @@ export class Strike {
       this.reactions = {};
       this.#injector.cutOff.delete(victim);
       const reconnected = [...isolated].filter((client) => this.#actOnClient('reconnect', client));
-      if (reconnected.length > 0) this.#injector.story.add(`${describeConsumer(consumer!)} could reach the cluster again`);
+      if (reconnected.length === 0) return;
+      this.#injector.story.add(`${describeConsumer(consumer!)} could reach the cluster again`);
     });
   }
 

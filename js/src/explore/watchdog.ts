@@ -10,6 +10,8 @@ const MAX_SKIPPED_MILLIS = 300_000;
 const STALL_MILLIS = 1_000;
 /** How much the time counts in which the simulator works, so that a slow machine does not fail a correct program. */
 const SIMULATION_WEIGHT = 0.1;
+const CRASH_HINT =
+  ' The calls of a crashed service never return. Use service.call() for requests, and its signal for locks.';
 
 /** A run has taken too long. */
 export class RunTimeoutError extends Error {}
@@ -63,7 +65,6 @@ export class Watchdog {
   #timeoutError(): Error {
     const { host, hasCrashedService } = this.#injector;
     const problem = `The test has not finished within ${this.#timeout} ms, the option timeout of explore().`;
-    const hint = ' The calls of a crashed service never return. Use service.call() for requests, and its signal for locks.';
-    return new RunTimeoutError(problem + (hasCrashedService ? hint : '') + describeProgramErrors(host));
+    return new RunTimeoutError(problem + (hasCrashedService ? CRASH_HINT : '') + describeProgramErrors(host));
   }
 }

@@ -107,7 +107,9 @@ export class Session {
   trackClosing(close: () => Promise<void>): Promise<void> {
     const { process } = this.context;
     if (!process || !this.#host) return this.track(close);
-    return this.#host.track(async () => (process.hasEnded ? undefined : Promise.race([close(), process.ended.promise])));
+    return this.#host.track(async () => {
+      if (!process.hasEnded) await Promise.race([close(), process.ended.promise]);
+    });
   }
 
   /** Who makes the current call. Valid until that call first awaits. */
