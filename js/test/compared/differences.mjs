@@ -1,5 +1,6 @@
 // The names of these cases are rows of the README, which has the reasons.
 
+import { areRetriesReordered } from './faults.mjs';
 import { collect, failure, until } from './sides.mjs';
 
 const nameOfError = (promise) => promise.catch(({ name }) => name);
@@ -76,18 +77,9 @@ export const DIFFERENCES = {
     theirs: ['0'],
   },
   'concurrent sends of an idempotent producer that retry': {
-    async run({ create, newProducer, cluster, read }) {
-      await create();
-      const producer = await newProducer({ idempotent: true, retry: { initialRetryTime: 200 } });
-      const send = (value) => producer.send({ topic: 't', messages: [{ value }] });
-      await send('first');
-      // In kafkajs, a send that waits for the broker overtakes the one that has failed.
-      await cluster.act('fail-request api=Produce error=NOT_ENOUGH_REPLICAS');
-      await Promise.all([send('a'), send('b')]);
-      return (await read(3)).slice(1).map(({ value }) => String(value));
-    },
-    ours: ['a', 'b'],
-    theirs: ['b', 'a'],
+    run: (side) => areRetriesReordered(side, { idempotent: true }),
+    ours: false,
+    theirs: true,
   },
   'a commit after a send of the transaction has failed': {
     async run({ create, newProducer, fill }) {

@@ -13,6 +13,20 @@ const withCutFollower = (run) =>
     return run(side);
   });
 
+/** Closes the connection under five concurrent sends. The backoffs are random, so one round could keep its order. */
+export async function areRetriesReordered({ create, newProducer, cluster, read }, options) {
+  await create();
+  const producer = await newProducer({ maxInFlightRequests: 5, retry: { initialRetryTime: 200 }, ...options });
+  await producer.send(oneMessage);
+  const rounds = [0, 1, 2, 3].map((round) => [0, 1, 2, 3, 4].map((index) => `${round}-${index}`));
+  for (const values of rounds) {
+    await cluster.act('close-connection api=Produce');
+    await Promise.all(values.map((value) => producer.send({ topic: 't', messages: [{ value }] })));
+  }
+  const stored = (await read(21)).slice(1).map(({ value }) => String(value));
+  return stored.join() !== rounds.flat().join();
+}
+
 export const CASES = {
   'connect fails after its retries if no broker runs': async ({ cluster, newKafka, connect }) => {
     await cluster.act('kill-node node=1');
@@ -69,19 +83,7 @@ export const CASES = {
     await Promise.all(sends);
     return [shapeOf(queues[0]), queues.map(({ queueSize }) => queueSize)];
   }),
-  'concurrent sends overtake each other when they retry': async ({ create, newProducer, cluster, read }) => {
-    await create();
-    const producer = await newProducer({ maxInFlightRequests: 5, retry: { initialRetryTime: 200 } });
-    await producer.send(oneMessage);
-    // The backoffs are random, so one round in 120 keeps its order by chance.
-    const rounds = [0, 1, 2, 3].map((round) => [0, 1, 2, 3, 4].map((index) => `${round}-${index}`));
-    for (const values of rounds) {
-      await cluster.act('close-connection api=Produce');
-      await Promise.all(values.map((value) => producer.send({ topic: 't', messages: [{ value }] })));
-    }
-    const stored = (await read(21)).slice(1).map(({ value }) => String(value));
-    return { all: stored.toSorted(), isReordered: stored.join() !== rounds.flat().join() };
-  },
+  'concurrent sends overtake each other when they retry': (side) => areRetriesReordered(side, {}),
   'an idempotent producer can send again after it has run out of retries': async ({ create, newProducer, cluster }) => {
     await create();
     const producer = await newProducer({ idempotent: true, retry: { retries: 2 } });
