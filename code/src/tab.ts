@@ -1,4 +1,5 @@
 // The contents of the Code tab. www/code_loader.js calls the exported functions.
+import { askForText, askToConfirm } from './dialog.js';
 import { element, icon } from './dom.js';
 import { Program } from './program.js';
 import type { Run } from './run.js';
@@ -58,7 +59,7 @@ class Tab {
     this.#initial = initial;
     const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
     const rename = element('button', { className: 'button slim plain', onclick: () => this.#renameShown() }, 'Rename');
-    const onclick = () => confirm('Replace your changes with the original programs?') && this.reset();
+    const onclick = () => this.#restore();
     const files = isLesson ? [element('button', { className: 'button slim plain', onclick }, 'Restore')] : [this.#menu(), rename, remove];
     const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
@@ -111,9 +112,14 @@ class Tab {
     return program;
   }
 
-  #renameShown(): void {
+  async #restore(): Promise<void> {
+    if (await askToConfirm('Restore the original programs?', 'This replaces your changes.', 'Restore')) this.reset();
+  }
+
+  async #renameShown(): Promise<void> {
     const program = this.#shown;
-    const name = prompt('File name', program.name)?.trim().split('/').at(-1);
+    const path = await askForText(`Rename ${program.name}`, 'File name', program.name, 'Rename');
+    const name = path?.trim().split('/').at(-1);
     if (!name || name === program.name) return;
     const source = program.editor.source;
     this.#remove(program);
@@ -121,10 +127,10 @@ class Tab {
     this.#save();
   }
 
-  #deleteShown(): void {
+  async #deleteShown(): Promise<void> {
     const program = this.#shown;
     const isEdited = !Object.values(SAMPLE_SOURCES).includes(program.editor.source);
-    if (isEdited && !confirm(`Delete ${program.name} with your changes?`)) return;
+    if (isEdited && !(await askToConfirm(`Delete ${program.name}?`, 'This deletes your changes.', 'Delete'))) return;
     this.#remove(program);
     this.#save();
     this.#showFirst();

@@ -20,7 +20,7 @@ use super::keys::listen_for_shortcuts;
 use super::learn::{LessonColumn, saved};
 use super::motion::Motion;
 use super::not_running::NotRunning;
-use super::notices::{Announcer, Banners, Toast};
+use super::notices::{Announcer, Banners, Toast, replay_progress};
 use super::panel::Panel;
 use super::site::Route;
 use super::stage::Stage;
@@ -126,12 +126,14 @@ pub fn Page(props: &PageProps) -> Html {
         Tab::Terminal => Some("with-terminal"),
         _ => None,
     };
+    let replay = lesson.is_none().then(|| replay_progress(&ui, screen));
     html! {
         <ContextProvider<Ui> context={ui}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} is_ready={screen.is_ready()} worker_state={app.worker_state.clone()} is_temporary={props.start != Start::Stored}
                     storage={lesson.is_none().then(|| screen.storage.clone())} />
                 <Banners running={app.worker_state == WorkerState::Running} storage={screen.storage.clone()} crash={app.crash.clone()} />
+                { replay }
                 if matches!(app.worker_state, WorkerState::Starting | WorkerState::Running) {
                     <main class={classes!("work", lesson.is_some().then_some("in-lesson"), topics_view.map(|_| "with-topics"), drawer_class)} tabindex="-1">
                         if let Some(name) = topics_view {

@@ -54,7 +54,7 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
 }
 
 /// The rows of the stage: the partition headers, and below them the brokers with their replicas.
-const ROW: &str = ".matrix > .heads, .matrix > .broker";
+const ROW: &str = ".matrix > .heads, .matrix .broker";
 const CELLS: &str = ".quorum .button, .topic.counts h3 .button, .head .index, .broker-head h3 .button, .replica:not(.none):not(.counts)";
 
 /// Returns the cell beside, above or below the one with this element.
@@ -67,14 +67,16 @@ fn next_cell(from: &Element, key: &str) -> Option<HtmlElement> {
         let area = element.get_bounding_client_rect();
         area.left() + area.width() / 2.0
     };
+    let rows = query_all(&row.closest(".matrix").ok()??, ROW);
+    let row_index = rows.iter().position(|other| other.is_same_node(Some(&row)))?;
     let row = match key {
         "ArrowLeft" => return index.checked_sub(1).map(|index| cells.swap_remove(index)),
         "ArrowRight" => return cells.into_iter().nth(index + 1),
-        "ArrowUp" => row.previous_element_sibling()?,
-        _ => row.next_element_sibling()?,
+        "ArrowUp" => rows.get(row_index.checked_sub(1)?)?,
+        _ => rows.get(row_index + 1)?,
     };
     let from = center(cells.get(index)?);
-    query_all(&row, CELLS).into_iter().min_by_key(|cell| (center(cell) - from).abs() as i64)
+    query_all(row, CELLS).into_iter().min_by_key(|cell| (center(cell) - from).abs() as i64)
 }
 
 fn click_if_found(find: impl FnOnce() -> Option<HtmlElement>) {

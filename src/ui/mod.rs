@@ -15,6 +15,7 @@ mod measure;
 mod motion;
 mod not_running;
 mod notices;
+mod other_tabs;
 mod panel;
 mod record_text;
 mod site;

@@ -32,6 +32,11 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
     });
     let reload = html! { <button class="button primary" onclick={reload}>{ "Reload" }</button> };
     let try_again = html! { <button class="button primary" onclick={restart(Start::Stored)}>{ "Try again" }</button> };
+    let take_over = {
+        let link = ui.link.clone();
+        let onclick = Callback::from(move |_| link.take_over());
+        html! { <button class="button primary" {onclick}>{ "Take over" }</button> }
+    };
     let in_memory = html! { <button class="button" onclick={restart(Start::InMemory)}>{ "Start in memory" }</button> };
     let save_or_reset = save_or_reset(&ui);
     let format_reason = |reason: &Rc<str>| Some(format!("Reason: {reason}"));
@@ -52,9 +57,15 @@ pub fn NotRunning(props: &NotRunningProps) -> Html {
         ),
         WorkerState::StartFailed(StartError::Locked { since_millis }) => (
             "The cluster is open in another tab",
-            "Only one tab or window at a time can run it. Close the other one, then try again.",
+            "Only one tab at a time can run it. If you take it over, it stops there and continues here.",
             since_millis.map(|millis| format!("Open there since {}", text::timestamp(millis))),
-            try_again,
+            take_over,
+        ),
+        WorkerState::TakenOver => (
+            "The cluster has moved to another tab",
+            "It continues there with all its records. You can close this tab, or take the cluster back.",
+            None,
+            take_over,
         ),
         WorkerState::StartFailed(StartError::NewerVersion { reason }) => (
             "This cluster needs a newer version of the page",

@@ -3,10 +3,12 @@
 use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
+use shore_sim::{Action, ClockAction};
 use shore_view::event::EventEntry;
 use shore_view::message::Command;
-use shore_view::model::Storage;
+use shore_view::model::{Screen, Storage};
 use shore_view::state::{Crash, Dialog, Msg, Notice};
+use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
@@ -62,6 +64,22 @@ pub fn Banners(props: &BannersProps) -> Html {
                 </div>
             }
         </>
+    }
+}
+
+/// The progress of a shared run that is catching up.
+pub fn replay_progress(ui: &Ui, screen: &Screen) -> Html {
+    let Some(end) = screen.tasks.replay_end_micros else { return Html::default() };
+    let now = screen.clock.now_micros.min(end);
+    html! {
+        <div class="banner banner-info replay">
+            <p>
+                <b>{ "Replaying the shared run: " }</b>
+                { format!("{} of {}", text::clock_in_seconds(now), text::clock_in_seconds(end)) }
+            </p>
+            <progress aria-label="Replay of the shared run" max={end.to_string()} value={now.to_string()}></progress>
+            <button class="button" onclick={ui.on_command(Action::Clock(ClockAction::Pause))}>{ "Stop here" }</button>
+        </div>
     }
 }
 

@@ -12,6 +12,7 @@ use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
 
 use super::browser;
 use super::drawer::code;
+use super::other_tabs::{OtherTabs, TabMessage};
 
 /// After this many crashes the cluster is not started again until the visitor asks for it.
 const MAX_RESTARTS: u32 = 3;
@@ -28,6 +29,9 @@ pub struct WorkerLink {
     restarts: Cell<u32>,
     next_id: Cell<u32>,
     on_message: RefCell<Box<dyn Fn(Msg)>>,
+    other_tabs: Option<OtherTabs>,
+    /// The visitor has asked for the cluster of another tab.
+    is_taking_over: Cell<bool>,
 }
 
 struct RunningWorker {
@@ -48,13 +52,22 @@ impl WorkerLink {
         if let Some(suspended) = SUSPENDED.with_borrow_mut(|link| link.take_if(|_| *start == Start::Stored)) {
             return suspended;
         }
-        Rc::new_cyclic(|weak_self| Self {
+        Rc::new_cyclic(|weak_self: &Weak<Self>| Self {
             weak_self: weak_self.clone(),
             store: store.into(),
             worker: RefCell::new(None),
             restarts: Cell::new(0),
             next_id: Cell::new(1),
             on_message: RefCell::new(Box::new(|_| {})),
+            other_tabs: OtherTabs::listen(store, {
+                let link = weak_self.clone();
+                move |message| {
+                    if let Some(link) = link.upgrade() {
+                        link.handle_other_tab(message);
+                    }
+                }
+            }),
+            is_taking_over: Cell::new(false),
         })
     }
 
@@ -72,6 +85,7 @@ impl WorkerLink {
     /// The page no longer shows this cluster. The Sandbox is suspended, and any other cluster ends.
     pub fn leave(&self) {
         *self.on_message.borrow_mut() = Box::new(|_| {});
+        self.is_taking_over.set(false);
         let is_sandbox =
             |running: &RunningWorker| running.is_open && matches!(running.start, Start::Stored | Start::InMemory);
         if self.worker.borrow().as_ref().is_some_and(is_sandbox) {
@@ -87,6 +101,36 @@ impl WorkerLink {
     pub fn restart(&self, start: Start) {
         self.deliver(Msg::WorkerState(WorkerState::Starting));
         self.spawn(start);
+    }
+
+    /// Asks the tab that has the stored cluster to stop it, and starts it here.
+    pub fn take_over(&self) {
+        self.is_taking_over.set(true);
+        self.tell_other_tabs(TabMessage::TakeOver);
+        // That tab may have been closed, so do not wait for its reply.
+        self.restart(Start::Stored);
+    }
+
+    fn handle_other_tab(&self, message: TabMessage) {
+        let is_owner = self.worker.borrow().as_ref().is_some_and(|it| it.is_open && it.start == Start::Stored);
+        match message {
+            // Everything that the visitor has seen is stored, so the worker can end at any time.
+            TabMessage::TakeOver if is_owner => {
+                self.stop();
+                self.deliver(Msg::SetDialog(None));
+                self.deliver(Msg::WorkerState(WorkerState::TakenOver));
+                self.tell_other_tabs(TabMessage::Released);
+            }
+            // A busy owner can reply after the first attempt has given up.
+            TabMessage::Released if self.is_taking_over.take() && !is_owner => self.restart(Start::Stored),
+            TabMessage::TakeOver | TabMessage::Released => {}
+        }
+    }
+
+    fn tell_other_tabs(&self, message: TabMessage) {
+        if let Some(other_tabs) = &self.other_tabs {
+            other_tabs.send(message);
+        }
     }
 
     /// Sends a command. Returns the id that its response will have.
@@ -179,6 +223,7 @@ impl WorkerLink {
                 if let Some(running) = self.worker.borrow_mut().as_mut() {
                     running.is_open = true;
                 }
+                self.is_taking_over.set(false);
                 code::set_cluster(self.worker.borrow().as_ref().map(|running| &running.worker));
                 self.deliver(Msg::FromWorker(FromWorker::Opened));
             }

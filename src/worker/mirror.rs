@@ -3,26 +3,33 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use bytes::Bytes;
 use shore_base::NodeId;
 use shore_broker::node_directory;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
 use shore_sim::{Action, World};
+use shore_view::message::{decode, encode};
+use shore_view::restore;
 use shore_web::store::Store;
 
-/// The actions that set the racks and add the clients, one per line. Kept beside the cluster's files.
+/// The actions that set the racks and the faults and add the clients, one per line. Kept beside the cluster's files.
 const CLIENTS: &str = "clients";
+const SHELL_FILES: &str = "shell files";
+
+type ShellFiles = BTreeMap<String, Bytes>;
 
 pub struct Mirror {
     store: Rc<Store>,
     stored: Content,
 }
 
-/// The files of all nodes, and the clients.
+/// The files of all nodes, the clients, and the files of the terminals.
 #[derive(Clone, Default)]
 struct Content {
     disks: BTreeMap<NodeId, MemoryStore>,
     clients: String,
+    shell_files: ShellFiles,
 }
 
 /// The changes that have not been written to the store yet.
@@ -30,6 +37,7 @@ pub struct Changes {
     ops: Vec<StoreOp>,
     content: Content,
     has_new_clients: bool,
+    has_new_shell_files: bool,
 }
 
 impl Mirror {
@@ -52,6 +60,10 @@ impl Mirror {
         }
         let clients = store.get_note(CLIENTS).await?.unwrap_or_default();
         stored.clients = String::from_utf8_lossy(&clients).into_owned();
+        let shell_files = store.get_note(SHELL_FILES).await?.unwrap_or_default();
+        let shell_files: Vec<(String, &[u8])> = decode(&shell_files).unwrap_or_default();
+        stored.shell_files =
+            shell_files.into_iter().map(|(path, bytes)| (path, Bytes::copy_from_slice(bytes))).collect();
         Ok(Self { store, stored })
     }
 
@@ -64,7 +76,11 @@ impl Mirror {
         self.stored.disks.get(&node).cloned().unwrap_or_default()
     }
 
-    /// The actions that set the stored racks and add the stored clients. Skips actions that this release cannot parse.
+    pub fn shell_files(&self) -> ShellFiles {
+        self.stored.shell_files.clone()
+    }
+
+    /// The actions that restore the racks, the faults and the clients. Skips actions that this release cannot parse.
     pub fn actions(&self) -> Vec<Action> {
         self.stored.clients.lines().filter_map(|line| line.parse().ok()).collect()
     }
@@ -77,11 +93,13 @@ impl Mirror {
             ops.extend(files.changes_since(&self.disk(node)));
             disks.insert(node, files.clone());
         }
-        let clients: String =
-            world.rack_actions().iter().chain(&world.client_actions()).map(|action| format!("{action}\n")).collect();
+        let clients: String = restore::actions(world).iter().map(|action| format!("{action}\n")).collect();
         let has_new_clients = clients != self.stored.clients;
-        let changes = Changes { ops, content: Content { disks, clients }, has_new_clients };
-        (has_new_clients || !changes.ops.is_empty()).then_some(changes)
+        let shell_files = world.shell().files().clone();
+        let has_new_shell_files = !identities(&shell_files).eq(identities(&self.stored.shell_files));
+        let content = Content { disks, clients, shell_files };
+        let changes = Changes { ops, content, has_new_clients, has_new_shell_files };
+        (has_new_clients || has_new_shell_files || !changes.ops.is_empty()).then_some(changes)
     }
 
     pub fn mark_written(&mut self, changes: Changes) {
@@ -89,10 +107,19 @@ impl Mirror {
     }
 }
 
+/// Shared bytes never change, so their addresses tell whether files differ without reading them.
+fn identities(files: &ShellFiles) -> impl Iterator<Item = (&String, *const u8, usize)> {
+    files.iter().map(|(path, bytes)| (path, bytes.as_ptr(), bytes.len()))
+}
+
 impl Changes {
     pub async fn write(&mut self, store: &Store) -> Result<(), StoreError> {
         if self.has_new_clients {
             store.put_note(CLIENTS, self.content.clients.as_bytes()).await?;
+        }
+        if self.has_new_shell_files {
+            let files: Vec<_> = self.content.shell_files.iter().map(|(path, bytes)| (path, &bytes[..])).collect();
+            store.put_note(SHELL_FILES, &encode(&files)).await?;
         }
         if self.ops.is_empty() {
             return Ok(());

@@ -1,12 +1,10 @@
 //! Responds to the page's queries for data that is too large for the regular updates.
 
-use std::rc::Rc;
-
 use bytes::Bytes;
 use shore_broker::node_directory;
 use shore_sim::World;
 use shore_sim::recording::Recording;
-use shore_view::message::{Details, FromWorker, Query, RecordRef, Share};
+use shore_view::message::{Details, FromWorker, MetricsQuery, Query, RecordRef, Share};
 use shore_view::nodes::Nodes;
 use shore_view::observer::{Observer, ledger};
 use shore_view::records::{self, RecoveredLogs};
@@ -35,9 +33,13 @@ pub fn respond(
     Sources { world, last_world, observer, recovered, record }: Sources<'_>,
 ) -> FromWorker {
     let nodes = || observer.capture(world, true).0;
-    let charts = |topic: &Option<Rc<str>>, max_points| {
-        let seconds = 0..last_world.now().as_micros() / 1_000_000;
-        metrics::charts(ledger(last_world).metrics(), seconds, topic.as_deref(), max_points)
+    let charts = |query: &MetricsQuery, max_points| {
+        let end = last_world.now().as_micros() / 1_000_000;
+        let window =
+            query.range_seconds.map(|length| metrics::window(length, world.now().as_micros() / 1_000_000, end));
+        let seconds = window.as_ref().map_or(0..end, |window| window.start..window.end.min(end));
+        let charts = metrics::charts(ledger(last_world).metrics(), seconds, query.topic.as_deref(), max_points);
+        metrics::Charts { window, ..charts }
     };
     let details = match query {
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
@@ -51,10 +53,10 @@ pub fn respond(
             Details::History(record.clone(), id.and_then(|id| sent::history(id, ledger(world), &observer.nodes(world))))
         }
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
-        Query::Metrics { topic } => Details::Metrics(charts(topic, CHART_POINTS)),
-        Query::MetricsFile { topic } => {
-            let name = format!("metrics-{}.csv", topic.as_deref().unwrap_or("all-topics"));
-            return FromWorker::Exported { name: name.into(), bytes: charts(topic, u64::MAX).to_csv().into() };
+        Query::Metrics(query) => Details::Metrics(charts(query, CHART_POINTS)),
+        Query::MetricsFile(query) => {
+            let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
+            return FromWorker::Exported { name: name.into(), bytes: charts(query, u64::MAX).to_csv().into() };
         }
         Query::Share => {
             let screen = observer.capture(world, true).1;

@@ -7,9 +7,10 @@ use shore_sim::Speed;
 use shore_sim::World;
 use shore_view::exchanges::SentExchanges;
 use shore_view::history::History;
+use shore_view::key_hues;
 use shore_view::message::FromWorker;
-use shore_view::model::{Screen, Storage};
-use shore_view::observer::Observer;
+use shore_view::model::{Screen, Storage, Tasks};
+use shore_view::observer::{Observer, ledger};
 use shore_web::browser::now_micros;
 
 use super::port;
@@ -25,6 +26,7 @@ pub struct ScreenUpdates {
     /// The page shows the partitions of internal topics.
     pub show_internal: bool,
     pub storage: Storage,
+    pub tasks: Tasks,
     /// The screen that was last sent to the page.
     sent: Screen,
     exchanges: SentExchanges,
@@ -41,6 +43,7 @@ impl ScreenUpdates {
             is_scheduled: false,
             show_internal: false,
             storage,
+            tasks: Tasks::default(),
             sent: Screen::default(),
             exchanges: SentExchanges::default(),
             shows_node_requests: false,
@@ -76,10 +79,12 @@ impl ScreenUpdates {
         next.clock.percent = speed.0;
         next.storage = Rc::new(self.storage.clone());
         next.history = history;
+        next.tasks = Rc::new(self.tasks.clone());
+        key_hues::add_to_screen(&mut next, ledger(world));
         next.terminals = world.shell().views().into_iter().map(Rc::new).collect();
         let mut delta = self.sent.delta_to(&next);
         delta.has_jumped = std::mem::take(&mut self.has_jumped);
-        delta.exchanges = self.exchanges.take(&observer.exchanges, self.shows_node_requests);
+        delta.exchanges = self.exchanges.take(&observer.exchanges, ledger(world), self.shows_node_requests);
         delta.events = observer.events.take_changes(&mut self.event_revision);
         self.sent = next;
         self.sent_at_micros = now_micros();

@@ -11,7 +11,7 @@ use shore_sim::timeline::{CHECK_INTERVAL, Watcher};
 use shore_sim::{Action, Disk, DiskFault, DiskModel, Event, NodeAction, RACK_CONFIG, ScriptLine, World, parse_script};
 use shore_view::message::StartError;
 use shore_view::observer::Observer;
-use shore_view::{demo, share};
+use shore_view::{demo, restore, share};
 use shore_web::browser::entropy;
 use shore_web::host::stored_layout;
 use shore_web::store::{CLUSTER_ID, OpenError, Store};
@@ -128,7 +128,7 @@ pub fn start_setup(setup: Setup) -> Result<Started, String> {
     Ok(Started { world, observer, progress: None, setup: Some(setup) })
 }
 
-/// Starts the nodes on their stored files, and then the clients.
+/// Starts the nodes on their stored files, and then restores the faults and the clients.
 fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result<Started, String> {
     let mut world = World::new(entropy());
     world.keep_ledger();
@@ -146,11 +146,10 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
         world.boot(config, disk);
     }
     world.start(&[], |_, _| {})?;
-    let observer = Observer::for_existing_cluster(&world);
-    for action in actions {
-        if let Err(reason) = world.act(action) {
-            gloo::console::warn!(reason);
-        }
+    world.restore_shell_files(mirror.shell_files());
+    let (observer, errors) = restore::resume(&mut world, actions);
+    for reason in errors {
+        gloo::console::warn!(reason);
     }
     Ok(Started { world, observer, progress: None, setup: None })
 }

@@ -6,6 +6,7 @@ use shore_broker::view::LogView;
 use shore_log::BatchHeader;
 use shore_wire::batch::{BatchView, ControlKind};
 
+use crate::key_hues::KeyHues;
 use crate::model::{Batch, BatchState};
 
 /// A marker is a single small record.
@@ -20,6 +21,7 @@ pub fn batch(header: &BatchHeader, log: &LogView) -> Batch {
         records: header.count.max(0) as u32,
         bytes: header.size,
         producer_id: header.producer_id,
+        hues: KeyHues::default(),
         state: match (header.is_transactional(), header.is_control()) {
             (true, true) if is_abort() => BatchState::AbortMarker,
             (true, true) => BatchState::CommitMarker,
@@ -42,6 +44,7 @@ pub fn stored_batch(view: &BatchView<'_>) -> Batch {
         records: view.count().max(0) as u32,
         bytes: view.size() as u32,
         producer_id: view.producer_id(),
+        hues: KeyHues::default(),
         state: match (view.is_transactional(), view.is_control()) {
             (true, true) if is_commit() => BatchState::CommitMarker,
             (true, true) => BatchState::AbortMarker,
@@ -79,7 +82,7 @@ mod tests {
     use super::*;
 
     fn batch_at(base_offset: i64, producer_id: i64, state: BatchState) -> Batch {
-        Batch { base_offset, last_offset: base_offset, records: 1, bytes: 70, producer_id, state }
+        Batch { base_offset, last_offset: base_offset, records: 1, bytes: 70, producer_id, state, ..Batch::default() }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shore_sim::{Acks, Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec, RecordSpec};
+use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec, RecordSpec};
 
 /// `None` if no tool does what the action does.
 pub fn equivalent(action: &Action) -> Option<String> {
@@ -102,12 +102,24 @@ fn produce(producer: &ProducerSpec) -> String {
         .option("record-size", 20)
         .option("throughput", producer.rate.in_1000_seconds() as f64 / 1_000.0)
         .property("acks", producer.acks.code())
-        .property("enable.idempotence", producer.idempotence && producer.acks == Acks::All)
+        .property("enable.idempotence", producer.is_idempotent())
         .property("linger.ms", producer.linger.as_millis());
+    let defaults = delivery_settings(&ProducerSpec::new("", ""));
+    let changed = delivery_settings(producer).into_iter().filter(|setting| !defaults.contains(setting));
+    let command = changed.fold(command, |command, (name, value)| command.property(name, value));
     match &producer.transactions {
         Some(transactions) => command.option("transactional-id", &transactions.id).0,
         None => command.0,
     }
+}
+
+fn delivery_settings(producer: &ProducerSpec) -> [(&'static str, u128); 4] {
+    [
+        ("request.timeout.ms", producer.request_timeout.as_millis()),
+        ("delivery.timeout.ms", producer.delivery_timeout.as_millis()),
+        ("retries", producer.retries.into()),
+        ("max.in.flight.requests.per.connection", producer.max_in_flight.into()),
+    ]
 }
 
 fn consume(consumer: &ConsumerSpec) -> String {

@@ -11,7 +11,7 @@ use shore_wire::messages::*;
 
 use crate::fields::{self, Field};
 use crate::message::{BatchDetails, FrameDetails, RecordDetails};
-use crate::text;
+use crate::{key_hues, text};
 
 /// The page shows this many bytes of a frame or a batch.
 const MAX_SHOWN_BYTES: usize = 2_048;
@@ -71,6 +71,8 @@ pub struct RecordSet {
     pub partition: i32,
     pub bytes: u32,
     pub records: u64,
+    /// The keys of the first records.
+    pub keys: Vec<Vec<u8>>,
 }
 
 /// Newer request versions identify topics by id.
@@ -175,7 +177,27 @@ pub fn topic_names(version: i16, frame: &Bytes) -> Vec<([u8; 16], Rc<str>)> {
 fn record_set(topic: &TopicRef, partition: i32, records: Option<&Bytes>) -> Option<RecordSet> {
     let records = records.filter(|records| !records.is_empty())?;
     let counts = batch::batches(records).filter_map(Result::ok).map(|batch| batch.count().max(0) as u64);
-    Some(RecordSet { topic: topic.clone(), partition, bytes: records.len() as u32, records: counts.sum() })
+    Some(RecordSet {
+        topic: topic.clone(),
+        partition,
+        bytes: records.len() as u32,
+        records: counts.sum(),
+        keys: first_keys(records),
+    })
+}
+
+/// Each update of the page summarizes hundreds of requests, so large batches are not decompressed for their keys.
+const MAX_BYTES_FOR_KEYS: usize = 16 * 1024;
+
+fn first_keys(batches: &Bytes) -> Vec<Vec<u8>> {
+    let mut keys = Vec::new();
+    for batch in batch::batches(batches).map_while(Result::ok).take(key_hues::MAX_RECORDS) {
+        if let Ok(records) = batch.records(MAX_BYTES_FOR_KEYS) {
+            let first = records.iter().map_while(Result::ok).take(key_hues::MAX_RECORDS);
+            keys.extend(first.filter_map(|record| record.key.map(<[u8]>::to_vec)));
+        }
+    }
+    keys
 }
 
 fn first_error(codes: impl Iterator<Item = i16>) -> Option<Rc<str>> {

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Uuid};
+use shore_sim::ledger::Ledger;
 use shore_sim::{Event, EventKind, World};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, response_correlation_id};
@@ -12,6 +13,7 @@ use shore_wire::frame::{decode_request_head, response_correlation_id};
 use crate::decode::{
     RecordSet, Summary, TopicRef, request_details, response_details, summarize_request, summarize_response, topic_names,
 };
+use crate::key_hues::KeyHues;
 use crate::message::{Details, ExchangeDetails};
 use crate::model::{Exchange, NoResponse, Response};
 use crate::state::LOG_LENGTH;
@@ -154,7 +156,7 @@ impl Exchanges {
         }
     }
 
-    fn decode(&self, recorded: &Recorded) -> Option<Exchange> {
+    fn decode(&self, recorded: &Recorded, ledger: &Ledger) -> Option<Exchange> {
         let (head, body) = decode_request_head(&recorded.request).ok()?;
         let request = summarize_request(head.api_key, head.api_version, &body);
         let response = recorded.response.as_ref();
@@ -178,6 +180,7 @@ impl Exchanges {
             request_bytes: recorded.request.len() as u32,
             summary: self.summary_text(summary),
             record_bytes: summary.record_sets.iter().map(|set| set.bytes).sum(),
+            hues: self.hues(summary, ledger),
             no_response: if request.has_no_acks { Some(NoResponse::NoAcks) } else { recorded.no_response },
             response: response.as_ref().map(|(at, frame, summary)| Response {
                 micros: at.since(recorded.sent_at).as_micros() as u64,
@@ -185,6 +188,14 @@ impl Exchanges {
                 error: summary.error.clone(),
             }),
         })
+    }
+
+    fn hues(&self, summary: &Summary, ledger: &Ledger) -> KeyHues {
+        let hues = summary.record_sets.iter().flat_map(|set| {
+            let topic = self.topic_name(&set.topic);
+            set.keys.iter().map(move |key| ledger.key_hue(&topic, key))
+        });
+        hues.collect()
     }
 
     fn summary_text(&self, summary: &Summary) -> Rc<str> {
@@ -243,7 +254,7 @@ pub struct SentExchanges {
 
 impl SentExchanges {
     /// Takes the exchanges that are new to the page or have changed, oldest first.
-    pub fn take(&mut self, exchanges: &Exchanges, with_nodes: bool) -> Vec<Exchange> {
+    pub fn take(&mut self, exchanges: &Exchanges, ledger: &Ledger, with_nodes: bool) -> Vec<Exchange> {
         let of_nodes = exchanges.of_nodes.recorded.iter().filter(|_| with_nodes);
         let mut all: Vec<&Recorded> = exchanges.of_clients.recorded.iter().chain(of_nodes).collect();
         all.sort_by_key(|recorded| recorded.id);
@@ -251,7 +262,8 @@ impl SentExchanges {
             Some(has_ended) => recorded.response.is_some() || *has_ended != recorded.no_response.is_some(),
             None => recorded.id > self.last_id,
         };
-        let updates = all.iter().filter(has_changed).filter_map(|recorded| exchanges.decode(recorded)).collect();
+        let updates =
+            all.iter().filter(has_changed).filter_map(|recorded| exchanges.decode(recorded, ledger)).collect();
         let open = all.iter().filter(|recorded| recorded.response.is_none());
         self.open = open.map(|recorded| (recorded.id, recorded.no_response.is_some())).collect();
         self.last_id = exchanges.last_id;
@@ -283,7 +295,7 @@ mod tests {
         world.advance(world.now() + time);
         let events = world.events();
         observer.observe(world, &events);
-        log.take(&observer.exchanges, false)
+        log.take(&observer.exchanges, crate::observer::ledger(world), false)
     }
 
     #[test]

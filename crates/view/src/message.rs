@@ -143,7 +143,9 @@ pub enum Command {
     /// Rewinds to just before the last event.
     StepBack,
     /// Seeks to a point in the history, and pauses there.
-    GoTo { micros: u64 },
+    GoTo {
+        micros: u64,
+    },
     /// Returns to the live end.
     GoToEnd,
     /// Starts a new branch at the point in time that is shown.
@@ -156,6 +158,11 @@ pub enum Command {
     ShowBranch(u32),
     /// Adds a broker to the cluster.
     AddBroker,
+    /// Restarts the brokers one after the other.
+    RollingRestart,
+    /// Divides the brokers among these racks, with a rolling restart. No names remove the racks.
+    AssignRacks(Vec<String>),
+    CancelRollingRestart,
     /// Replaces the stored sandbox with this in-memory cluster.
     SaveToSandbox,
     /// Exports the store as an archive.
@@ -206,14 +213,17 @@ pub enum Query {
     Sent(SentQuery),
     History(RecordRef),
     Tape(TapeQuery),
-    /// The metrics of the whole branch, for one topic or for all.
-    Metrics {
-        topic: Option<Rc<str>>,
-    },
+    Metrics(MetricsQuery),
     /// The same at the full resolution. The reply is [`FromWorker::Exported`].
-    MetricsFile {
-        topic: Option<Rc<str>>,
-    },
+    MetricsFile(MetricsQuery),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MetricsQuery {
+    /// `None` for all topics.
+    pub topic: Option<Rc<str>>,
+    /// `None` for the whole branch.
+    pub range_seconds: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

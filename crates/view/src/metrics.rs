@@ -15,6 +15,8 @@ pub struct Charts {
     pub first_second: u64,
     pub seconds_per_point: u64,
     pub charts: Vec<Chart>,
+    /// The seconds on the axis. `None` for the whole run, which has the axis of the time bar.
+    pub window: Option<Range<u64>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,6 +45,23 @@ pub struct Series {
     pub points: Vec<Option<f32>>,
 }
 
+/// The time ranges that a visitor can choose, in seconds.
+pub const RANGES: [(Option<u64>, &str); 5] = [
+    (None, "Whole run"),
+    (Some(60), "1 minute"),
+    (Some(300), "5 minutes"),
+    (Some(900), "15 minutes"),
+    (Some(3_600), "1 hour"),
+];
+
+/// The last `length` seconds of a run. After a rewind, the window moves back by whole lengths until it contains the
+/// second that is shown, so that a click within the window does not move it.
+pub fn window(length: u64, shown: u64, end: u64) -> Range<u64> {
+    let pages_back = end.saturating_sub(shown + 1) / length.max(1);
+    let start = end.saturating_sub((pages_back + 1) * length);
+    start..start + length
+}
+
 /// The figures of a topic, or of all, in at most `max_points` points. Leaves out the last point if it is incomplete.
 pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_points: u64) -> Charts {
     // Powers of two keep the old points in place while the history grows.
@@ -56,14 +75,15 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
         column: column.into(),
         points: points.iter().map(value).collect(),
     };
-    let percentiles = |column: &str, histogram: fn(&Traffic) -> &Histogram| {
+    let percentiles = |column: &str, histogram: &dyn Fn(&Traffic) -> Option<&Histogram>| {
         let of = |percent: u64| {
-            let millis = |point: &Traffic| Some(histogram(point).percentile(percent)?.as_micros() as f32 / 1_000.0);
+            let millis = |point: &Traffic| Some(histogram(point)?.percentile(percent)?.as_micros() as f32 / 1_000.0);
             series(&format!("p{percent}"), &format!("{column}_p{percent}_ms"), &millis)
         };
         vec![of(50), of(99)]
     };
     let mut groups: Vec<&Rc<str>> = points.iter().flat_map(|point| &point.lags).map(|(group, _)| group).collect();
+    groups.extend(points.iter().flat_map(|point| &point.end_to_end_latencies).map(|(group, _)| group));
     groups.sort_unstable();
     groups.dedup();
     let lag = |group: &Rc<str>| {
@@ -83,22 +103,25 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
         unit,
         series,
     };
-    let charts = vec![
+    let latency = |group: &&Rc<str>| {
+        let series = percentiles(&format!("end_to_end_latency_{group}"), &|point| {
+            point.end_to_end_latencies.iter().find(|(name, _)| name == *group).map(|(_, latency)| latency)
+        });
+        let title = format!("End-to-end latency of {group}");
+        chart("end-to-end-latency", &title, "From send to consumer, log scale", Unit::Millis, series)
+    };
+    let mut charts = vec![
         chart("throughput", "Throughput", "Records per second", Unit::Count, throughput),
         chart(
             "produce-latency",
             "Produce latency",
             "From send to acknowledgement, log scale",
             Unit::Millis,
-            percentiles("produce_latency", |point| &point.produce_latency),
+            percentiles("produce_latency", &|point| Some(&point.produce_latency)),
         ),
-        chart(
-            "end-to-end-latency",
-            "End-to-end latency",
-            "From send to consumer, log scale",
-            Unit::Millis,
-            percentiles("end_to_end_latency", |point| &point.end_to_end_latency),
-        ),
+    ];
+    charts.extend(groups.iter().map(latency));
+    charts.extend([
         chart("lag", "Consumer lag", "Records, by group", Unit::Count, groups.into_iter().map(lag).collect()),
         chart(
             "under-replicated",
@@ -107,8 +130,8 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             Unit::Count,
             vec![under_replicated],
         ),
-    ];
-    Charts { first_second, seconds_per_point: step, charts }
+    ]);
+    Charts { first_second, seconds_per_point: step, charts, window: None }
 }
 
 impl Charts {
@@ -178,6 +201,19 @@ impl Chart {
             Unit::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),
             Unit::Count => text::format_number(value.round() as i64),
             Unit::Millis => text::duration((value * 1_000.0).round() as u64),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_window_follows_the_end_and_contains_the_shown_second() {
+        let cases = [(20, 20, 0..60), (200, 200, 140..200), (140, 200, 140..200), (139, 200, 80..140), (5, 200, 0..60)];
+        for (shown, end, expected) in cases {
+            assert_eq!(window(60, shown, end), expected, "{shown} of {end}");
         }
     }
 }

@@ -9,6 +9,7 @@ use shore_wire::api::ApiKey;
 
 use crate::event::{EventEntry, Subject};
 use crate::history::History;
+use crate::key_hues::KeyHues;
 use crate::rebalance::Rebalance;
 use crate::sent::{Counts, RecordText, SentRecord};
 use crate::text;
@@ -29,6 +30,16 @@ pub struct Screen {
     pub terminals: Vec<Rc<TerminalView>>,
     pub storage: Rc<Storage>,
     pub history: Rc<History>,
+    pub tasks: Rc<Tasks>,
+}
+
+/// What the worker is doing for the visitor, if it takes a while.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tasks {
+    /// The time at which a shared run ends, while it is being replayed.
+    pub replay_end_micros: Option<u64>,
+    /// What a rolling restart is waiting for.
+    pub rolling_restart: Option<Rc<str>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -236,6 +247,7 @@ pub struct Batch {
     /// -1 if the producer is not idempotent.
     pub producer_id: i64,
     pub state: BatchState,
+    pub hues: KeyHues,
 }
 
 /// The state of a batch's transaction.
@@ -314,6 +326,8 @@ pub struct Group {
     pub since_millis: Option<i64>,
     pub members: Vec<Rc<Member>>,
     pub committed: Vec<Committed>,
+    /// The number of records that the group has handled more than once.
+    pub handled_twice: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -343,7 +357,7 @@ pub struct Member {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Silence {
-    /// The time since the crash. `None` if the process ended with a reload of the page.
+    /// The time since the crash. `None` if the process has ended in another way.
     pub seconds: Option<u64>,
     pub session_timeout_seconds: u64,
 }
@@ -461,6 +475,7 @@ pub struct Exchange {
     pub summary: Rc<str>,
     /// The size of the records in the request or the response.
     pub record_bytes: u32,
+    pub hues: KeyHues,
 }
 
 impl Exchange {
@@ -519,6 +534,7 @@ pub struct Delta {
     pub terminals: Option<ListDelta<TerminalView>>,
     pub storage: Option<Rc<Storage>>,
     pub history: Option<Rc<History>>,
+    pub tasks: Option<Rc<Tasks>>,
     /// The cluster has jumped in time. The page must replace its requests and events with those in this delta.
     pub has_jumped: bool,
     /// New exchanges, and earlier ones that have received their response.
@@ -658,6 +674,7 @@ impl Screen {
             terminals: ListDelta::between(&self.terminals, &next.terminals),
             storage: (self.storage != next.storage).then(|| next.storage.clone()),
             history: (self.history != next.history).then(|| next.history.clone()),
+            tasks: (self.tasks != next.tasks).then(|| next.tasks.clone()),
             has_jumped: false,
             exchanges: Vec::new(),
             events: Vec::new(),
@@ -695,6 +712,9 @@ impl Screen {
         }
         if let Some(history) = delta.history {
             self.history = history;
+        }
+        if let Some(tasks) = delta.tasks {
+            self.tasks = tasks;
         }
     }
 

@@ -10,7 +10,7 @@ use shore_sim::ledger::Ledger;
 use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};
 
-use crate::event::{EventEntry, EventLog, Kind, Subject, changes, describe, describe_action, describe_loss};
+use crate::event::{EventEntry, EventLog, Kind, Repeats, Subject, changes, describe, describe_action, describe_loss};
 use crate::exchanges::Exchanges;
 use crate::model::Screen;
 use crate::nodes::Nodes;
@@ -28,6 +28,7 @@ pub struct Observer {
     truncations: Vec<EventEntry>,
     /// The number of records of each loss, as far as it is an event.
     losses: BTreeMap<u64, u64>,
+    repeats: Repeats,
     down_since: BTreeMap<NodeId, Instant>,
     rebalances: Rebalances,
     errors: Errors,
@@ -63,6 +64,7 @@ impl Watcher for Observer {
             self.events.add(world.now(), change);
         }
         self.add_losses(world);
+        self.repeats.report(world.now(), &screen.groups, &mut self.events);
         self.truncations.drain(..).for_each(|entry| self.events.add(world.now(), entry));
         self.nodes = nodes;
         self.screen = screen;

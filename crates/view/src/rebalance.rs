@@ -81,6 +81,11 @@ impl Rebalance {
         downtimes.fold((0, 0), |(count, longest), downtime| (count + 1, longest.max(downtime)))
     }
 
+    /// Whether the rebalance is over, and no partition was stopped for as long as a second.
+    pub fn was_brief(&self) -> bool {
+        self.end_micros.is_some_and(|end| self.interruptions(end).1 < 1_000_000)
+    }
+
     /// The partitions that a member has revoked in this rebalance, with their new consumers.
     fn revoked<'a>(&'a self, consumer: &'a str) -> impl Iterator<Item = (&'a Lane, Option<&'a Span>)> {
         self.lanes.iter().filter_map(move |lane| {

@@ -1,6 +1,6 @@
 //! Builds a [`Screen`] from a snapshot of the world and the views of its nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
@@ -51,6 +51,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
         rebalances: Vec::new(),
         storage: Rc::default(),
         history: Rc::default(),
+        tasks: Rc::default(),
     }
 }
 
@@ -244,10 +245,14 @@ fn transactions_of(snapshot: &TransactionsSnapshot) -> Transactions {
     }
 }
 
+/// The state of a group between two coordinators.
+pub const NO_COORDINATOR: &str = "Waiting for a coordinator";
+
 /// Combines the coordinator's groups with the state of the simulated consumers. Consumers that have not joined yet are
 /// included.
 fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Errors) -> Vec<Rc<Group>> {
     let mut groups: Vec<Group> = nodes.groups().into_iter().map(|view| group(view, snapshot)).collect();
+    let coordinated: BTreeSet<Rc<str>> = groups.iter().map(|group| group.id.clone()).collect();
     for actor in &snapshot.actors {
         let (ActorState::Consumer { group: id, .. } | ActorState::Processor { group: id, .. }) = &actor.state else {
             continue;
@@ -262,6 +267,11 @@ fn groups(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Errors) 
         }
     }
     for group in &mut groups {
+        group.handled_twice = ledger.group_counts(&group.id).handled_twice;
+        let has_joined = group.members.iter().any(|member| !member.member_id.is_empty());
+        if has_joined && !coordinated.contains(&group.id) {
+            group.state = NO_COORDINATOR.into();
+        }
         for member in &mut group.members {
             if let Some(error) = member.actor.as_deref().and_then(|name| errors.get(name).cloned()) {
                 Rc::make_mut(member).last_error = Some(error);
@@ -305,6 +315,7 @@ fn group(view: &GroupView, snapshot: &Snapshot) -> Group {
         generation: view.generation,
         since_millis: view.since.map(|at| at.as_millis()),
         members: members.collect(),
+        handled_twice: 0,
         committed: view
             .offsets
             .iter()

@@ -14,13 +14,11 @@ const FAULT_DELAY: Duration = Duration::from_secs(5);
 const RESTART_TIME: Duration = Duration::from_secs(10);
 
 pub fn script(world: &World, screen: &Screen) -> String {
-    let nodes = world.snapshot().nodes;
     let topics = screen.topics.iter().filter(|topic| !topic.internal).map(|topic| create_topic_action(topic));
     let racks = world.rack_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
     let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
-    let faults = nodes.iter().flat_map(|node| faults(node, &nodes));
-    let faults = faults.map(|action| ScriptLine { at: start + FAULT_DELAY, action });
+    let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
     format!("# {} bytes\n{script}", script.len())
 }
@@ -38,6 +36,12 @@ fn create_topic_action(topic: &Topic) -> Action {
         replication: topic.partitions.first().map_or(-1, |partition| partition.replicas.len() as i16),
         config: topic.configs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
     })
+}
+
+/// The actions that give another cluster the same faults of links, disks and nodes.
+pub fn fault_actions(world: &World) -> Vec<Action> {
+    let nodes = world.snapshot().nodes;
+    nodes.iter().flat_map(|node| faults(node, &nodes)).collect()
 }
 
 fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {

@@ -8,7 +8,7 @@ use shore_lesson::LessonText;
 use crate::api::Kind;
 use crate::event::{Category, EventEntry, Subject};
 use crate::learner::Notes;
-use crate::message::{Config, Details, FromWorker, LessonProgress, RecordRef, Share, StartError};
+use crate::message::{Config, Details, FromWorker, LessonProgress, MetricsQuery, RecordRef, Share, StartError};
 use crate::metrics::Charts;
 use crate::model::{Exchange, Screen};
 use crate::record_tape::RecordTape;
@@ -111,6 +111,8 @@ pub enum WorkerState {
     NotLoaded,
     /// The worker crashed too often. Its replacement runs no cluster, and can only export or delete the store.
     CrashLoop,
+    /// Another tab has taken over the stored cluster.
+    TakenOver,
 }
 
 /// The content of the panel.
@@ -261,6 +263,8 @@ pub enum Dialog {
     Send {
         topic: Option<Rc<str>>,
     },
+    AssignRacks,
+    RollingRestart,
     RunUntil,
     Share,
     SaveToSandbox,
@@ -299,6 +303,8 @@ pub struct Filter {
     /// For records and metrics. `None` is all topics.
     pub topic: Option<Rc<str>>,
     pub fate: FateFilter,
+    /// For metrics. `None` is the whole run.
+    pub range_seconds: Option<u64>,
     /// For events. `None` is all of them.
     pub category: Option<Category>,
     /// For requests.
@@ -309,6 +315,10 @@ pub struct Filter {
 }
 
 impl Filter {
+    pub fn metrics_query(&self) -> MetricsQuery {
+        MetricsQuery { topic: self.topic.clone(), range_seconds: self.range_seconds }
+    }
+
     pub fn shows(&self, kind: Kind) -> bool {
         !self.hidden_kinds.contains(&kind)
     }

@@ -1,15 +1,18 @@
 //! What the page says about lost, duplicated and compacted records, for clusters that are driven by scripts.
 
-use shore_base::{Duration, Uuid};
+use shore_base::{Duration, NodeId, Uuid};
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::shell::LineKind;
 use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, Disk, DiskModel, TerminalAction, World};
+use shore_view::exchanges::SentExchanges;
+use shore_view::model::{NodeState, Screen};
 use shore_view::observer::{Observer, ledger};
 use shore_view::record_tape::{self, Cell, TapeQuery};
 use shore_view::records::RecoveredLogs;
+use shore_view::rolling_restart::RollingRestart;
 use shore_view::sent::{self, FateFilter, SentQuery};
-use shore_view::{command_line, metrics};
+use shore_view::{command_line, key_hues, metrics, racks, restore};
 
 const ISOLATED_LEADER: &[(&str, u64)] = &[
     ("create-topic name=t partitions=1 replication=3", 1),
@@ -150,8 +153,185 @@ fn metrics_add_up_to_the_records() {
     let charts = metrics::charts(ledger(cluster.0.world()).metrics(), seconds, Some("t"), 400);
     let values = |chart: usize| charts.charts[chart].series[0].points.iter().flatten().copied();
     assert_eq!(values(0).sum::<f32>(), 10.0);
-    assert_eq!((values(4).fold(0.0, f32::max), values(4).next_back()), (1.0, Some(0.0)));
+    assert_eq!((values(3).fold(0.0, f32::max), values(3).next_back()), (1.0, Some(0.0)));
     assert_eq!(charts.to_csv().lines().count(), charts.point_count() + 1);
+}
+
+#[test]
+fn each_group_has_its_own_latency() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-consumer group=quick topics=t", 0),
+        ("add-consumer group=slow topics=t pace=1", 5),
+        ("add-producer topic=t rate=5", 10),
+    ];
+    let cluster = Cluster::run(1, &script);
+    let charts = metrics::charts(ledger(cluster.0.world()).metrics(), 0..20, None, 400).charts;
+    let peak_millis = |group: &str| {
+        let chart = charts.iter().find(|chart| *chart.title == format!("End-to-end latency of {group}"));
+        chart.and_then(|chart| chart.series[1].peak()).expect("a chart with samples")
+    };
+    assert!(peak_millis("quick") < 100.0 && peak_millis("slow") > 3_000.0);
+}
+
+#[test]
+fn a_producer_gives_up_after_its_delivery_timeout() {
+    for (settings, outcomes) in [("", &[][..]), ("request-timeout=1s delivery-timeout=2s", &["1 failed"])] {
+        let producer = format!("add-producer name=shop topic=t rate=0.5 limit=2 {settings}");
+        let script = [("create-topic name=t partitions=1", 1), (&producer, 1), ("kill-node node=1", 10)];
+        assert_eq!(Cluster::run(1, &script).outcomes(), outcomes, "{settings}");
+    }
+}
+
+#[test]
+fn a_producer_without_retries_fails_after_a_lost_response() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer name=shop topic=t rate=0.5 limit=2 idempotence=false retries=0 in-flight=9", 1),
+        ("drop-connections from=shop responses=1", 10),
+    ];
+    assert_eq!(Cluster::run(1, &script).outcomes(), ["1 failed"]);
+}
+
+#[test]
+fn contradictory_producer_settings_are_refused() {
+    let mut cluster = Cluster::run(1, &[]);
+    for (settings, error) in [
+        ("in-flight=6", "at most 5 requests in flight"),
+        ("in-flight=0", "at least 1 request in flight"),
+        ("retries=0", "idempotence needs retries"),
+        ("request-timeout=0s", "above 0"),
+        ("delivery-timeout=5s", "plus the request timeout"),
+    ] {
+        let action = format!("add-producer topic=t {settings}").parse().unwrap();
+        assert!(cluster.0.input(Input::Act(action)).is_err_and(|reason| reason.contains(error)), "{settings}");
+    }
+}
+
+#[test]
+fn a_key_has_one_hue_in_all_topics_batches_and_requests() {
+    let script = [
+        ("create-topic name=t partitions=1 replication=3", 1),
+        ("create-topic name=u partitions=1 replication=3", 1),
+        ("add-consumer group=g topics=u", 5),
+        ("send topic=t key=alice value=x", 1),
+        ("send topic=t key=bob value=x", 1),
+        ("send topic=u key=bob value=x", 1),
+        ("send topic=u key=carol value=x", 1),
+    ];
+    let cluster = Cluster::run(3, &script);
+    let ledger = ledger(cluster.0.world());
+    let mut screen = cluster.screen();
+    key_hues::add_to_screen(&mut screen, ledger);
+    let in_log =
+        |topic| Vec::from_iter(screen.partition(topic, 0).unwrap().batches.iter().flat_map(|it| it.hues.iter()));
+    assert_eq!([in_log("t"), in_log("u")], [[0, 1], [1, 2]]);
+    let exchanges = SentExchanges::default().take(&cluster.0.watcher().exchanges, ledger, false);
+    let in_flight = |api| Vec::from_iter(exchanges.iter().filter(|it| it.api_key == api).flat_map(|it| it.hues.iter()));
+    assert_eq!(in_flight(0), [0, 1, 1, 2], "Produce");
+    assert_eq!(in_flight(1), [1, 2], "Fetch");
+}
+
+#[test]
+fn records_that_are_handled_twice_have_a_counter_a_filter_and_an_event() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer topic=t rate=10 limit=5", 0),
+        ("add-consumer name=a group=billing topics=t", 0),
+        ("add-consumer group=audit topics=t", 10),
+        ("seek actor=a topic=t partition=0 offset=3", 10),
+        ("seek actor=a topic=t partition=0 offset=2", 2),
+    ];
+    let cluster = Cluster::run(1, &script);
+    assert_eq!(Vec::from_iter(cluster.screen().groups.iter().map(|group| group.handled_twice)), [0, 3]);
+    let query = SentQuery { filter: FateFilter::HandledTwice, limit: 9, ..SentQuery::default() };
+    let page = sent::page(&query, ledger(cluster.0.world()), &cluster.0.watcher().nodes(cluster.0.world()));
+    assert_eq!(query.filter.count(&page.counts), 3);
+    assert_eq!(Vec::from_iter(page.rows.iter().map(|row| row.outcome().0)), ["Handled twice by billing"; 3]);
+    assert_eq!(cluster.events("twice"), ["billing: Handled 2 records twice", "billing: Handled 1 record twice"]);
+}
+
+#[test]
+fn a_rolling_restart_assigns_racks_without_an_outage_or_a_dead_group() {
+    let script = [
+        ("create-topic name=t partitions=3 replication=3 config.min.insync.replicas=2", 1),
+        ("add-producer topic=t rate=5", 0),
+        ("add-consumer group=billing topics=t", 6),
+    ];
+    let mut cluster = Cluster::run(3, &script);
+    let mut restart = RollingRestart::default();
+    restart.begin(racks::divide(&[1, 2, 3], &["a".into(), "b".into()]).unwrap()).unwrap();
+    while restart.is_active() {
+        let screen = cluster.screen();
+        assert!(screen.clock.now_micros < 120_000_000, "{:?}", restart.status());
+        for partition in &screen.topic("t").unwrap().partitions {
+            assert!(partition.replicas.iter().filter(|replica| replica.is_in_sync).count() >= 2);
+        }
+        assert!(!["Dead", "Empty"].contains(&&*screen.groups[0].state));
+        for action in restart.advance(&screen) {
+            cluster.0.input(Input::Act(action)).expect("a valid action");
+        }
+        cluster.0.advance(cluster.0.world().now() + Duration::from_millis(100));
+    }
+    assert_eq!(
+        Vec::from_iter(racks::of(&cluster.screen()).iter().map(|rack| rack.broker_ids(false))),
+        [&[1, 2][..], &[3]]
+    );
+    assert_eq!(cluster.events("Started").len(), 3);
+    assert!(!cluster.events("unloaded the group").is_empty());
+    assert_eq!(cluster.events("Dead"), [""; 0]);
+}
+
+#[test]
+fn a_reload_keeps_faults_and_shows_each_consumer_once() {
+    let script = [
+        ("create-topic name=t partitions=3 replication=3", 1),
+        ("add-consumer name=a group=billing topics=t", 0),
+        ("add-consumer name=b group=billing topics=t", 6),
+        ("slow-disk node=1 latency=5ms", 0),
+        ("kill-node node=103", 0),
+        ("kill-node node=2", 12),
+    ];
+    let mut cluster = Cluster::run(3, &script).reload(3);
+    for _ in 0..8 {
+        let screen = cluster.screen();
+        assert_eq!(Vec::from_iter(screen.groups[0].members.iter().map(|member| &**member.name())), ["a", "b"]);
+        assert_eq!(screen.node(2).unwrap().state, NodeState::Down);
+        assert!(screen.topic("t").unwrap().partitions.iter().all(|partition| [1, 3].contains(&partition.leader)));
+        cluster.0.advance(cluster.0.world().now() + Duration::from_secs(1));
+    }
+    assert_eq!(&*cluster.screen().groups[0].state, "Stable");
+}
+
+#[test]
+fn a_cluster_that_was_down_keeps_its_topics_and_can_be_started() {
+    for (brokers, nodes) in [(1, &[1][..]), (3, &[1, 2, 3]), (3, &[101, 102, 2])] {
+        let kills: Vec<String> = nodes.iter().map(|node| format!("kill-node node={node}")).collect();
+        let mut script = vec![("create-topic name=t partitions=1", 1), ("add-producer topic=t rate=2", 2)];
+        script.extend(kills.iter().map(|kill| (kill.as_str(), 1)));
+        let mut cluster = Cluster::run(brokers, &script).reload(brokers);
+        let end = |cluster: &Cluster| cluster.screen().partition("t", 0).expect("the topic is shown").log_end;
+        let before = end(&cluster);
+        assert!(before > 0);
+        for node in nodes {
+            cluster.0.input(Input::Act(format!("start-node node={node}").parse().unwrap())).expect("the node is down");
+        }
+        cluster.0.advance(cluster.0.world().now() + Duration::from_secs(20));
+        assert!(end(&cluster) > before + 30, "{nodes:?}");
+    }
+}
+
+fn start_nodes(brokers: i32, disk: impl Fn(NodeId) -> Disk) -> World {
+    let mut world = World::new(1);
+    world.keep_ledger();
+    let layout = Layout::new(brokers);
+    let base = base_config(Uuid([1; 16]), brokers as usize, 1);
+    for config in fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers) {
+        let disk = disk(config.node_id);
+        world.boot(config, disk);
+    }
+    world.start(&[], |_, _| {}).expect("the nodes start");
+    world
 }
 
 struct Cluster(Timeline<Observer>);
@@ -159,19 +339,33 @@ struct Cluster(Timeline<Observer>);
 impl Cluster {
     /// Each action is followed by some seconds.
     fn run(brokers: i32, script: &[(&str, u64)]) -> Self {
-        let (mut world, layout) = (World::new(1), Layout::new(brokers));
-        world.keep_ledger();
-        let base = base_config(Uuid([1; 16]), brokers as usize, 1);
-        for config in fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers) {
-            world.boot(config, Disk::Model(DiskModel::default()));
-        }
-        world.start(&[], |_, _| {}).expect("the nodes start");
+        let world = start_nodes(brokers, |_| Disk::Model(DiskModel::default()));
         let mut timeline = Timeline::new(world, Observer::default(), u64::MAX, || 0);
         for (action, seconds) in script {
             timeline.input(Input::Act(action.parse().expect("an action"))).expect("a valid action");
             timeline.advance(timeline.world().now() + Duration::from_secs(*seconds));
         }
         Self(timeline)
+    }
+
+    /// Starts the nodes again on their files, as the page does.
+    fn reload(&self, brokers: i32) -> Self {
+        let old = self.0.world();
+        let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
+        let mut world = start_nodes(brokers, disk);
+        let (observer, errors) = restore::resume(&mut world, restore::actions(old));
+        assert_eq!(errors, [""; 0]);
+        assert_eq!(restore::actions(&world), restore::actions(old));
+        Self(Timeline::new(world, observer, u64::MAX, || 0))
+    }
+
+    fn screen(&self) -> Screen {
+        self.0.watcher().capture(self.0.world(), true).1
+    }
+
+    /// The events that contain this text.
+    fn events(&self, part: &str) -> Vec<String> {
+        self.0.watcher().events.iter().map(|event| event.announcement()).filter(|text| text.contains(part)).collect()
     }
 
     fn outcomes(&self) -> Vec<String> {

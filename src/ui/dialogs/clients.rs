@@ -25,7 +25,9 @@ pub fn AddProducer(props: &TopicsProps) -> Html {
         use_preset(
             |action| if let Action::Add(ClientSpec::Producer(spec)) = action { Some(spec.clone()) } else { None },
         );
-    let defaults = (*preset).clone().unwrap_or(ProducerSpec { rate: Rate::per_second(2), ..ProducerSpec::new("", "") });
+    // With more keys, the records would have no colours.
+    let usual = ProducerSpec { rate: Rate::per_second(2), keys: 12, ..ProducerSpec::new("", "") };
+    let defaults = (*preset).clone().unwrap_or(usual);
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
@@ -86,8 +88,45 @@ fn other_producer_fields(spec: &ProducerSpec) -> Html {
                 </label>
             </div>
             { select_field("compression", "Compression", &codecs, spec.compression.name()) }
+            { delivery_fields(spec) }
         </>
     }
+}
+
+fn delivery_fields(spec: &ProducerSpec) -> Html {
+    let millis = |timeout: Duration| timeout.as_millis().to_string();
+    let retries = if spec.retries < unlimited_retries() { spec.retries.to_string() } else { String::new() };
+    html! {
+        <>
+            <div class="pair">
+                <label class="field"><span>{ "Request timeout (ms)" }</span>
+                    <Input kind="number" name="request-timeout" min="1" max="3600000"
+                        value={millis(spec.request_timeout)} />
+                </label>
+                <label class="field"><span>{ "Delivery timeout (ms)" }</span>
+                    <Input kind="number" name="delivery-timeout" min="1" max="3600000"
+                        value={millis(spec.delivery_timeout)} />
+                </label>
+            </div>
+            <div class="pair">
+                <label class="field"><span>{ "Retries" }</span>
+                    <Input kind="number" name="retries" min="0" max="1000000" placeholder="unlimited" value={retries} />
+                </label>
+                <label class="field"><span>{ "Requests in flight" }</span>
+                    <Input kind="number" name="in-flight" min="1" max="1000" value={spec.max_in_flight.to_string()} />
+                </label>
+            </div>
+            <p class="small muted">
+                { "A request without a response is retried after the request timeout. " }
+                { "A record fails when its retries or its delivery timeout run out." }
+            </p>
+        </>
+    }
+}
+
+/// Kafka's default, with which only the delivery timeout ends the retries.
+fn unlimited_retries() -> u32 {
+    ProducerSpec::new("", "").retries
 }
 
 const ON: &str = "on";
@@ -109,6 +148,10 @@ fn read_producer(form: &Form, old: &ProducerSpec) -> ProducerSpec {
         idempotence: form.text("idempotence") == ON,
         batch_bytes: form.text("batch").parse().unwrap_or(old.batch_bytes),
         linger: form.text("linger").parse().map_or(old.linger, Duration::from_millis),
+        request_timeout: form.text("request-timeout").parse().map_or(old.request_timeout, Duration::from_millis),
+        delivery_timeout: form.text("delivery-timeout").parse().map_or(old.delivery_timeout, Duration::from_millis),
+        retries: form.text("retries").parse().unwrap_or(unlimited_retries()),
+        max_in_flight: form.text("in-flight").parse().unwrap_or(old.max_in_flight),
         compression: Codec::ALL
             .into_iter()
             .find(|codec| codec.name() == form.text("compression"))

@@ -1,5 +1,6 @@
 //! Dialogs.
 
+mod brokers;
 mod clients;
 mod configs;
 mod frame;
@@ -16,6 +17,7 @@ use shore_view::message::{Command, Config};
 use shore_view::state::{App, Dialog, SentCommand};
 use yew::prelude::*;
 
+use self::brokers::AssignRacks;
 use self::clients::{AddConsumer, AddProcessor, AddProducer, ClientSettings, ResetOffsets};
 use self::frame::{Confirm, Frame};
 use self::help::Help;
@@ -100,6 +102,10 @@ pub fn dialogs(app: &App) -> Html {
             <Confirm title="Reset the cluster?" text="This deletes all topics, records, groups and clients, and starts a new cluster."
                 action="Reset" command={Command::Reset} />
         },
+        Dialog::AssignRacks => {
+            html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
+        }
+        Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
         Dialog::SaveToSandbox => html! {
             <Confirm title="Open this cluster in the sandbox?"

@@ -75,12 +75,15 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
             overrides.set(rows(next_number(&overrides), preset));
         })
     };
+    // The broker has the last word, but the visitor should not have to submit to see the problem.
+    let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-".contains(character);
+    let is_invalid = name.trim().len() > 249 || !name.trim().chars().all(is_allowed);
     html! {
         <Frame title="New topic" action="Create" wide=true {onsubmit}>
             <div class="name-and-numbers">
                 <label class="field"><span>{ "Name" }</span>
                     <input type="text" name="name" required=true autocomplete="off" spellcheck="false" placeholder="payments" value={(*name).clone()} oninput={set_name}
-                        pattern=r"\s*[A-Za-z0-9._\-]{1,249}\s*" title="Up to 249 letters, digits, dots, underscores and hyphens" />
+                        aria-invalid={is_invalid.to_string()} aria-describedby="topic-name-rule" />
                 </label>
                 <label class="field"><span>{ "Partitions" }</span>
                     <Input kind="number" name="partitions" value={partitions.to_string()} />
@@ -89,6 +92,9 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                     <Input kind="number" name="replicas" value={props.brokers.clamp(1, 3).to_string()} />
                 </label>
             </div>
+            <p id="topic-name-rule" class={classes!("small", if is_invalid { "failing" } else { "muted" })}>
+                { "A name has up to 249 ASCII letters, digits, dots, underscores and hyphens." }
+            </p>
             <label class="field"><span>{ "Preset" }</span>
                 <select onchange={apply_preset}>{ for PRESETS.iter().enumerate().map(|(index, (name, _))| html! { <option selected={index == 0}>{ *name }</option> }) }</select>
             </label>

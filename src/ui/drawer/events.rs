@@ -81,7 +81,12 @@ fn EventRow(props: &EventRowProps) -> Html {
         Subject::Transaction(id) => Selection::Transaction { id: id.clone() },
     };
     let is_loss = matches!(event.kind, Kind::RecordsLost { .. });
-    let show_records = Msg::ShowRecords { fate: FateFilter::Lost, topic: selection.topic().cloned() };
+    let fate = match event.kind {
+        Kind::RecordsLost { .. } => Some(FateFilter::Lost),
+        Kind::HandledTwice { .. } => Some(FateFilter::HandledTwice),
+        _ => None,
+    };
+    let show_records = fate.map(|fate| Msg::ShowRecords { fate, topic: selection.topic().cloned() });
     html! {
         <tr class={classes!(is_loss.then_some("loss"), props.is_linked.then_some("selected"))} onclick={ui.on_select(selection)}>
             <td class="mono muted">{ text::clock(event.at_micros) }</td>
@@ -93,7 +98,7 @@ fn EventRow(props: &EventRowProps) -> Html {
             </td>
             <td class="event-text">
                 { event_text(event) }
-                if is_loss {
+                if let Some(show_records) = show_records {
                     { " " }{ link(&ui, "Show the records", show_records) }
                 }
                 <span class="cause narrow-only">{ event.cause.as_ref().map(|cause| because(&ui, cause)) }</span>

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use shore_view::api::Kind;
 use shore_view::event::Category;
 use shore_view::message::Query;
+use shore_view::metrics::RANGES;
 use shore_view::sent::FateFilter;
 use shore_view::state::{Filter, Msg, Tab};
 use shore_view::text;
@@ -61,11 +62,18 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
             }
         }
         Tab::Metrics => {
-            let (link, topic) = (ui.link.clone(), filter.topic.clone());
+            let link = ui.link.clone();
+            let query = filter.metrics_query();
             let save = Callback::from(move |_| {
-                link.query(Query::MetricsFile { topic: topic.clone() });
+                link.query(Query::MetricsFile(query.clone()));
             });
-            html! { <>{ topic_choice(ui, props) }<button class="button slim save" onclick={save}>{ "Save as CSV" }</button></> }
+            html! {
+                <>
+                    { topic_choice(ui, props) }
+                    { range_choice(ui, filter) }
+                    <button class="button slim save" onclick={save}>{ "Save as CSV" }</button>
+                </>
+            }
         }
         Tab::Requests => html! {
             <>
@@ -87,6 +95,23 @@ fn search(ui: &Ui, filter: &Filter, placeholder: &'static str, label: &'static s
         ui.send(Msg::SetFilter(Filter { text, ..old.clone() }));
     });
     html! { <input type="search" {placeholder} aria-label={label} value={filter.text.to_string()} {oninput} /> }
+}
+
+fn range_choice(ui: &Ui, filter: &Filter) -> Html {
+    let ui = ui.clone();
+    let old = filter.clone();
+    let onchange = Callback::from(move |event: Event| {
+        let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
+        let range_seconds = RANGES.get(index as usize).and_then(|(seconds, _)| *seconds);
+        ui.send(Msg::SetFilter(Filter { range_seconds, ..old.clone() }));
+    });
+    html! {
+        <select aria-label="Shown period" {onchange}>
+            { for RANGES.map(|(seconds, label)| html! {
+                <option selected={seconds == filter.range_seconds}>{ label }</option>
+            }) }
+        </select>
+    }
 }
 
 fn topic_choice(ui: &Ui, props: &HeadProps) -> Html {

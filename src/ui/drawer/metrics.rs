@@ -1,10 +1,10 @@
-//! The Metrics tab: charts on the axis of the time bar, with one cursor through all of them.
+//! The Metrics tab: charts of the whole run or of a time range, with one cursor through all of them.
 
 use std::fmt::Write;
 use std::rc::Rc;
 
 use shore_view::history::History;
-use shore_view::message::{Command, Query};
+use shore_view::message::{Command, MetricsQuery, Query};
 use shore_view::metrics::{Chart, Charts, Series};
 use shore_view::text;
 use web_sys::Element;
@@ -21,7 +21,7 @@ const LESSON_LEAD_MICROS: u64 = 30_000_000;
 #[derive(PartialEq, Properties)]
 pub struct MetricsProps {
     pub charts: Option<Rc<Charts>>,
-    pub topic: Option<Rc<str>>,
+    pub query: MetricsQuery,
     pub history: Rc<History>,
     /// The point in time that is shown. `None` at the live end.
     pub shown_micros: Option<u64>,
@@ -32,13 +32,19 @@ pub struct MetricsProps {
 pub fn MetricCharts(props: &MetricsProps) -> Html {
     let ui = use_ui();
     let guide = ui.guide.clone();
-    use_query(Query::Metrics { topic: props.topic.clone() }, props.refresh);
+    use_query(Query::Metrics(props.query.clone()), props.refresh);
     let (overlay, hovered) = (use_node_ref(), use_state_eq(|| None::<u64>));
     let history = &props.history;
     // A lesson cannot be rewound into its start script, but the charts show what has happened there.
     let lead = if guide.is_lesson { LESSON_LEAD_MICROS } else { 0 };
-    let (begin, end) = (history.begin_micros.saturating_sub(lead), history.end_micros);
-    let length = history.bar_end(end) - begin;
+    let charts = props.charts.clone().unwrap_or_default();
+    let end = history.end_micros;
+    let axis = match &charts.window {
+        Some(seconds) => seconds.start * 1_000_000..seconds.end * 1_000_000,
+        None => history.begin_micros.saturating_sub(lead)..history.bar_end(end),
+    };
+    let begin = axis.start;
+    let length = axis.end - axis.start;
     let percent = move |micros: u64| (micros as f64 - begin as f64) * 100.0 / length as f64;
     let time_at = {
         let overlay = overlay.clone();
@@ -62,7 +68,6 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
             ui.command(Command::GoTo { micros: micros.max(earliest) });
         }
     });
-    let charts = props.charts.clone().unwrap_or_default();
     let cursor = hovered.or(props.shown_micros);
     let point = charts.point_at(cursor.unwrap_or(u64::MAX));
     // All charts scale with their box, so a growing axis does not redraw their lines.

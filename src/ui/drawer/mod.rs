@@ -66,7 +66,8 @@ pub fn drawer(app: &App, lesson: Option<AttrValue>, welcome: Html) -> Html {
                         linked={app.linked_event} />
                 },
                 Tab::Metrics => html! {
-                    <MetricCharts charts={app.charts.clone()} topic={app.filter.topic.clone()} history={app.screen.history.clone()}
+                    <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
+                        history={app.screen.history.clone()}
                         shown_micros={(!app.screen.history.is_live).then_some(app.screen.clock.now_micros)}
                         refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
                 },

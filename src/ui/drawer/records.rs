@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_view::message::Query;
-use shore_view::sent::{FateFilter, RecordId, SentPage, SentQuery, SentRecord, describe_fate};
+use shore_view::sent::{FateFilter, RecordId, SentPage, SentQuery, SentRecord};
 use shore_view::state::{Filter, Selection};
 use shore_view::text;
 use yew::prelude::*;
@@ -72,7 +72,7 @@ struct RowProps {
 fn SentRow(props: &RowProps) -> Html {
     let ui = use_ui();
     let record = &props.record;
-    let (outcome, tone) = describe_fate(record.fate);
+    let (outcome, tone) = record.outcome();
     html! {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={ui.on_select(Selection::Sent { id: record.id })}>
             <td class="mono muted">{ text::clock(record.sent_micros) }</td>

@@ -13,6 +13,7 @@ pub mod saved;
 
 use std::rc::Rc;
 
+use gloo::utils::window;
 use shore_lesson::Course;
 use shore_view::message::Start;
 use yew::prelude::*;
@@ -44,6 +45,12 @@ const OWN_LESSON: char = '~';
 
 #[component]
 pub fn Learn(props: &LearnProps) -> Html {
+    // The browser keeps the scroll position of the index, from which the other views are opened.
+    use_effect_with(props.view.clone(), |view| {
+        if *view != LearnView::Index {
+            window().scroll_to_with_x_and_y(0.0, 0.0);
+        }
+    });
     let content = match (use_course(true), &props.view) {
         (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
         (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },

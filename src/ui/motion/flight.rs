@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use shore_view::api::Kind;
+use shore_view::key_hues::KeyHues;
 use web_sys::{CanvasRenderingContext2d, DomRect};
 
-use super::{Anchors, FLIGHT_MILLIS, REPLICATION_MILLIS};
+use super::{Anchors, Colors, FLIGHT_MILLIS, REPLICATION_MILLIS};
 
 pub struct Flight {
     /// The names of the elements at both ends. The path changes when they move.
@@ -17,6 +18,7 @@ pub struct Flight {
     pub kind: Kind,
     /// 0 for a request or response without records.
     pub record_bytes: u32,
+    pub hues: KeyHues,
     pub is_response: bool,
     /// Records on their way from a leader to a follower.
     pub is_replication: bool,
@@ -126,7 +128,8 @@ const REPLICA_END: f64 = 33.0;
 impl Flight {
     pub fn new(from: Rc<str>, to: Rc<str>, start: f64, kind: Kind) -> Self {
         let path = Path::default();
-        Self { from, to, path, start, kind, record_bytes: 0, is_response: false, is_replication: false }
+        let hues = KeyHues::default();
+        Self { from, to, path, start, kind, hues, record_bytes: 0, is_response: false, is_replication: false }
     }
 
     pub fn millis(&self) -> f64 {
@@ -141,8 +144,9 @@ impl Flight {
         true
     }
 
-    /// Draws records as a bar, other requests as a dot, other responses as a ring. `progress` goes from 0 to 1.
-    pub fn draw(&self, context: &CanvasRenderingContext2d, color: &str, progress: f64) {
+    /// Draws records as a box, other requests as a dot, other responses as a ring. `progress` goes from 0 to 1.
+    pub fn draw(&self, context: &CanvasRenderingContext2d, colors: &Colors, progress: f64) {
+        let Some(color) = colors.kinds.get(&self.kind) else { return };
         let curve = self.path.curve();
         let [from, control_from, control_to, to] = curve;
         context.set_stroke_style_str(color);
@@ -160,11 +164,7 @@ impl Flight {
         context.set_global_alpha((progress.min(1.0 - progress) * 9.0).clamp(0.3, 1.0));
         context.begin_path();
         if self.record_bytes > 0 || self.is_replication {
-            let shortest = if self.is_replication { 14.0 } else { 9.0 };
-            let length = (f64::from(self.record_bytes).sqrt() * 1.1).clamp(shortest, 30.0);
-            let (width, height) = if self.path.is_horizontal { (length, 8.0) } else { (8.0, length) };
-            let _ = context.round_rect_with_f64(at.x - width / 2.0, at.y - height / 2.0, width, height, 3.0);
-            context.fill();
+            self.draw_records(context, colors, at);
         } else if self.is_response {
             let _ = context.arc(at.x, at.y, 3.0, 0.0, std::f64::consts::TAU);
             context.set_line_width(1.6);
@@ -174,7 +174,32 @@ impl Flight {
             context.fill();
         }
     }
+
+    /// A square for each key with a colour. Other records are one box, which grows with their size.
+    fn draw_records(&self, context: &CanvasRenderingContext2d, colors: &Colors, at: Point) {
+        let side = if self.is_replication { REPLICATED_SIDE } else { RECORD_SIDE };
+        let draw_box = |left: f64, width: f64| {
+            context.begin_path();
+            let _ = context.round_rect_with_f64(left, at.y - side / 2.0, width, side, 3.5);
+            context.fill();
+            context.stroke();
+        };
+        context.set_stroke_style_str(&colors.outline);
+        if self.hues.is_empty() {
+            let width = (f64::from(self.record_bytes).sqrt() * 1.1).clamp(side, 2.0 * side);
+            return draw_box(at.x - width / 2.0, width);
+        }
+        let left = at.x - side * self.hues.iter().count() as f64 / 2.0;
+        for (index, color) in self.hues.iter().filter_map(|hue| colors.hues.get(usize::from(hue))).enumerate() {
+            context.set_fill_style_str(color);
+            draw_box(left + side * index as f64, side);
+        }
+    }
 }
+
+/// The size of a record in flight, in pixels.
+const RECORD_SIDE: f64 = 18.0;
+const REPLICATED_SIDE: f64 = 13.0;
 
 fn bezier([a, b, c, d]: [Point; 4], t: f64) -> Point {
     let s = 1.0 - t;

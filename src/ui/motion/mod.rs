@@ -11,7 +11,9 @@ use std::rc::Rc;
 use gloo::events::{EventListener, EventListenerOptions};
 use gloo::render::{AnimationFrame, request_animation_frame};
 use gloo::utils::window;
+use shore_sim::ledger::HUES;
 use shore_view::api::Kind;
+use shore_view::key_hues::KeyHues;
 use shore_view::model::{Clock, Delta, Exchange, Partition, TopicChange};
 use shore_view::text;
 use wasm_bindgen::prelude::*;
@@ -50,8 +52,9 @@ struct Inner {
     requests: RefCell<BTreeMap<u64, f64>>,
     /// The end of each follower's log, by the name of its element.
     follower_ends: RefCell<BTreeMap<Rc<str>, i64>>,
-    /// The colour of each kind of request, and when they were read from the style sheet.
-    colors: RefCell<(f64, BTreeMap<Kind, String>)>,
+    /// The hues of each partition's newest batch, by the name of its leader's element.
+    newest_hues: RefCell<BTreeMap<Rc<str>, KeyHues>>,
+    colors: RefCell<Colors>,
     /// The visible part of the stage, in the coordinates of the stage.
     visible: Cell<Rect>,
     /// The page was scrolled: `visible` is out of date.
@@ -59,6 +62,15 @@ struct Inner {
     /// The pending request for an animation frame.
     frame: RefCell<Option<AnimationFrame>>,
     layout_watch: RefCell<Option<LayoutWatch>>,
+}
+
+/// The colours of the style sheet.
+#[derive(Default)]
+struct Colors {
+    read_at_millis: f64,
+    kinds: BTreeMap<Kind, String>,
+    hues: Vec<String>,
+    outline: String,
 }
 
 /// The cluster's time at the last update. Between updates it advances with the time of the browser.
@@ -105,6 +117,7 @@ impl Motion {
             flights: RefCell::default(),
             requests: RefCell::default(),
             follower_ends: RefCell::default(),
+            newest_hues: RefCell::default(),
             colors: RefCell::default(),
             visible: Cell::default(),
             was_scrolled: Cell::new(true),
@@ -158,10 +171,11 @@ impl Motion {
         {
             let now = time.now();
             exchanges.iter().for_each(|exchange| self.start_flights(exchange, &anchors, now));
-            replications.into_iter().for_each(|(leader, follower)| {
-                let flight = Flight { is_replication: true, ..Flight::new(leader, follower, now, Kind::Fetch) };
+            for (leader, follower) in replications {
+                let hues = self.0.newest_hues.borrow().get(&leader).copied().unwrap_or_default();
+                let flight = Flight { is_replication: true, hues, ..Flight::new(leader, follower, now, Kind::Fetch) };
                 self.add_flight(flight, &anchors);
-            });
+            }
             self.0.requests.borrow_mut().retain(|_, start| now - *start < REQUEST_EXPIRY_MILLIS);
             self.redraw();
         }
@@ -210,6 +224,9 @@ impl Motion {
         for (topic, partitions) in topics {
             for partition in partitions {
                 let name = |broker: i32| replica_anchor(topic, partition.index, broker);
+                if let Some(batch) = partition.batches.last() {
+                    self.0.newest_hues.borrow_mut().insert(name(partition.leader), batch.hues);
+                }
                 for replica in partition.replicas.iter().filter(|replica| replica.broker != partition.leader) {
                     let (follower, end) = (name(replica.broker), replica.log_end.unwrap_or(0));
                     if follower_ends.insert(follower.clone(), end).is_some_and(|before| before < end) {
@@ -229,13 +246,16 @@ impl Motion {
         let records = |has_records: bool| if has_records { exchange.record_bytes } else { 0 };
         let sent = *requests.entry(exchange.id).or_insert_with(|| {
             let request = Flight::new(client.clone(), broker.clone(), now, kind);
-            self.add_flight(Flight { record_bytes: records(kind == Kind::Produce), ..request }, anchors);
+            self.add_flight(
+                Flight { record_bytes: records(kind == Kind::Produce), hues: exchange.hues, ..request },
+                anchors,
+            );
             now
         });
         if exchange.response.is_some() {
             let response = Flight::new(broker, client, now.max(sent + FLIGHT_MILLIS), kind);
             let record_bytes = records(kind == Kind::Fetch);
-            self.add_flight(Flight { record_bytes, is_response: true, ..response }, anchors);
+            self.add_flight(Flight { record_bytes, hues: exchange.hues, is_response: true, ..response }, anchors);
             requests.remove(&exchange.id);
         }
     }
@@ -271,13 +291,9 @@ impl Motion {
             return;
         }
         self.update_colors(&canvas);
-        let colors = &self.0.colors.borrow().1;
-        for flight in self.0.flights.borrow().iter() {
-            if now >= flight.start
-                && let Some(color) = colors.get(&flight.kind)
-            {
-                flight.draw(&context, color, (now - flight.start) / flight.millis());
-            }
+        let colors = self.0.colors.borrow();
+        for flight in self.0.flights.borrow().iter().filter(|flight| now >= flight.start) {
+            flight.draw(&context, &colors, (now - flight.start) / flight.millis());
         }
     }
 
@@ -285,17 +301,20 @@ impl Motion {
     fn update_colors(&self, canvas: &HtmlCanvasElement) {
         let mut colors = self.0.colors.borrow_mut();
         let now = browser::now_millis();
-        if now - colors.0 < 1_000.0 && !colors.1.is_empty() {
+        if now - colors.read_at_millis < 1_000.0 && !colors.kinds.is_empty() {
             return;
         }
-        colors.0 = now;
-        for kind in Kind::ALL {
-            canvas.set_class_name(&format!("motion kind-{}", kind.slug()));
+        let read = |class: &str| {
+            canvas.set_class_name(&format!("motion {class}"));
             let style = window().get_computed_style(canvas).ok().flatten();
-            if let Some(color) = style.and_then(|style| style.get_property_value("color").ok()) {
-                colors.1.insert(kind, color);
-            }
-        }
+            style.and_then(|style| style.get_property_value("color").ok()).unwrap_or_default()
+        };
+        *colors = Colors {
+            read_at_millis: now,
+            kinds: Kind::ALL.into_iter().map(|kind| (kind, read(&format!("kind-{}", kind.slug())))).collect(),
+            hues: (0..HUES).map(|hue| read(&format!("hue-{hue}"))).collect(),
+            outline: read("muted"),
+        };
         canvas.set_class_name("motion");
     }
 }

@@ -21,6 +21,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
         ("Assignor", if group.protocol.is_empty() { "none yet".into() } else { group.protocol.to_string() }),
         ("Rebalances", if group.cooperative { "cooperative" } else { "eager" }.into()),
     ];
+    rows.push(("Records handled twice", text::format_number(group.handled_twice as i64)));
     if let Some(since) = group.since_millis {
         rows.push(("In this state since", text::timestamp(since)));
     }

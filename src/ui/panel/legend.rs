@@ -30,6 +30,10 @@ pub fn Legend() -> Html {
                 <h3>{ "Partitions" }</h3>
                 <ul class="legend">
                     <li><span class="batch">{ "42" }</span><span>{ "Record batch with its first offset, newest on the right" }</span></li>
+                    <li>
+                        <span class="batch keyed">{ "42" }</span>
+                        <span>{ "A key has one colour everywhere, if its topic has at most 12 keys" }</span>
+                    </li>
                     <li><span class="batch uncommitted">{ "43" }</span><span>{ "Above the high watermark: consumers cannot read it yet" }</span></li>
                     <li><span class="batch txn-open">{ "44" }</span><span>{ "In an open transaction: " }<code>{ "read_committed" }</code>{ " consumers wait" }</span></li>
                     <li><span class="batch txn-aborted">{ "45" }</span><span>{ "Aborted: " }<code>{ "read_committed" }</code>{ " consumers skip it" }</span></li>
@@ -53,7 +57,10 @@ pub fn Legend() -> Html {
                         <li><i class={format!("swatch kind-{}", kind.slug())}></i><span><b>{ kind.label() }</b>{ ": " }{ *purpose }</span></li>
                     }) }
                 </ul>
-                <p class="small muted">{ "A bar carries records: from or to a client, or from a leader to a follower. A dot is a request, a ring is a response." }</p>
+                <p class="small muted">
+                    { "A box carries records in the colours of their keys: from or to a client, or to a follower. " }
+                    { "A dot is a request, a ring is a response." }
+                </p>
             </section>
         </>
     }

@@ -1,11 +1,13 @@
 //! A broker or controller.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use shore_base::NodeId;
 use shore_sim::{Action, NodeAction};
 use shore_view::event::{EventEntry, Subject};
 use shore_view::model::{Node, NodeState};
+use shore_view::racks::{self, Rack};
 use shore_view::state::App;
 use shore_view::text;
 use web_sys::HtmlSelectElement;
@@ -14,6 +16,7 @@ use yew::prelude::*;
 use super::{Sheet, events, facts};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::faults::{FaultMenus, FaultProps};
+use crate::ui::stage::rack::on_all;
 
 pub fn node(app: &App, id: i32) -> Html {
     let Some(node) = app.screen.node(id) else { return Html::default() };
@@ -43,11 +46,9 @@ pub fn node(app: &App, id: i32) -> Html {
     }
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
-    let is_member =
-        |other: &&Rc<Node>| other.rack.is_some() && other.rack == node.rack && other.state != NodeState::Down;
-    let rack_members: Vec<i32> = app.screen.brokers().filter(is_member).map(|other| other.id).collect();
+    let racks = racks::of(&app.screen);
     let faults = FaultProps::new(node, &app.screen, false);
-    html! { <NodePanel node={node.clone()} {rows} {events} {faults} {rack_members} /> }
+    html! { <NodePanel node={node.clone()} {rows} {events} {faults} {racks} /> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -56,8 +57,7 @@ struct NodeProps {
     rows: Vec<(&'static str, String)>,
     events: Vec<Rc<EventEntry>>,
     faults: FaultProps,
-    /// The running brokers in the rack of this one.
-    rack_members: Vec<i32>,
+    racks: Vec<Rack>,
 }
 
 #[component]
@@ -102,22 +102,28 @@ fn rack(ui: &Ui, props: &NodeProps) -> Html {
             ui.command(Action::Node(id, NodeAction::SetRack { rack }));
         })
     };
-    let kill = {
-        let (ui, members) = (ui.clone(), props.rack_members.clone());
-        Callback::from(move |_| members.iter().for_each(|&id| ui.command(Action::Node(NodeId(id), NodeAction::Kill))))
-    };
-    let racks = RACKS.into_iter().chain(current.filter(|rack| !RACKS.contains(rack)));
+    let racks: BTreeSet<&str> = props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(RACKS).collect();
+    let own = props.racks.iter().find(|rack| rack.name == props.node.rack);
+    let [up, down] = [false, true].map(|are_down| own.map(|rack| rack.broker_ids(are_down)).unwrap_or_default());
     html! {
         <>
             <label class="field"><span>{ "Rack" }</span>
                 <select {onchange}>
                     <option value="" selected={current.is_none()}>{ "none" }</option>
-                    <>{ for racks.map(|rack| html! { <option selected={current == Some(rack)}>{ rack }</option> }) }</>
+                    <>{ for racks.into_iter().map(|rack| html! {
+                        <option key={rack} selected={current == Some(rack)}>{ rack }</option>
+                    }) }</>
                 </select>
                 <small>{ "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }</small>
             </label>
-            if let Some(rack) = current.filter(|_| !props.rack_members.is_empty()) {
-                <div class="actions"><button data-anchor="control:kill-rack" class="button danger" onclick={kill}>{ format!("Kill rack {rack}") }</button></div>
+            if let Some(rack) = current {
+                <div class="actions">
+                    <button data-anchor="control:kill-rack" class="button danger" hidden={up.is_empty()}
+                        onclick={on_all(ui, &up, NodeAction::Kill)}>{ format!("Kill rack {rack}") }</button>
+                    <button class="button" hidden={down.is_empty()} onclick={on_all(ui, &down, NodeAction::Start)}>
+                        { format!("Start rack {rack}") }
+                    </button>
+                </div>
             }
         </>
     }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
+use shore_sim::{Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
 use shore_view::model::Producer;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
@@ -30,7 +30,7 @@ fn lose_response(client: &str) -> Action {
     Action::Link(LinkAction::DropConnections { from, to: None, responses: 1 })
 }
 
-fn settings(spec: &ProducerSpec) -> [(&'static str, String); 4] {
+fn settings(spec: &ProducerSpec) -> [(&'static str, String); 8] {
     let keys = match spec.keys {
         0 => "none".to_owned(),
         keys => text::format_number(keys.into()),
@@ -39,12 +39,17 @@ fn settings(spec: &ProducerSpec) -> [(&'static str, String); 4] {
         0 => format!("up to {}, sent at once", text::size(spec.batch_bytes.into())),
         millis => format!("up to {}, sent after {millis} ms", text::size(spec.batch_bytes.into())),
     };
-    let is_idempotent = spec.idempotence && spec.acks == Acks::All;
+    let is_unlimited = spec.retries >= ProducerSpec::new("", "").retries;
+    let retries = if is_unlimited { "until the delivery timeout".to_owned() } else { spec.retries.to_string() };
     [
         ("Keys", keys),
         ("Acks", spec.acks.to_string()),
-        ("Idempotent", if is_idempotent { "yes" } else { "no" }.to_owned()),
+        ("Idempotent", if spec.is_idempotent() { "yes" } else { "no" }.to_owned()),
         ("Batches", batches),
+        ("Request timeout", text::duration(spec.request_timeout.as_micros() as u64)),
+        ("Delivery timeout", text::duration(spec.delivery_timeout.as_micros() as u64)),
+        ("Retries", retries),
+        ("Requests in flight", format!("up to {}", spec.max_in_flight)),
     ]
 }
 

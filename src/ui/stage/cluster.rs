@@ -6,9 +6,10 @@ use std::rc::Rc;
 use shore_base::NodeId;
 use shore_lesson::Control;
 use shore_sim::{Action, AdminAction, NodeAction};
-use shore_view::columns::{self, Columns, Detail};
+use shore_view::columns::{self, Columns, Demand, Detail, Priority};
 use shore_view::message::Command;
 use shore_view::model::{Assigned, Group, Node, NodeState, Partition, Screen, Topic};
+use shore_view::racks::{self, Rack};
 use shore_view::record_tape::Cell;
 use shore_view::replica::{describe, health, health_summary, replication};
 use shore_view::state::{Dialog, Msg, Selection, Tapes};
@@ -18,6 +19,7 @@ use shore_view::{overview, text};
 use yew::prelude::*;
 
 use super::partition_row::PartitionRow;
+use super::rack::RackHead;
 use super::replica::{ConsumerPosition, ReplicaCell, TAPE_EDGE};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
@@ -33,6 +35,7 @@ const MAX_SPACIOUS_BROKERS: usize = 4;
 /// The space before each topic, and after each partition.
 const TOPIC_GAP: f64 = 10.0;
 const PARTITION_GAP: f64 = 16.0;
+const NARROW_PARTITION_GAP: f64 = 7.0;
 /// Below this stage width, a broker's partitions are stacked vertically, each between its name and its status.
 const STACK_BELOW_WIDTH: f64 = 440.0;
 const STACKED_TEXT_WIDTH: f64 = 196.0;
@@ -69,7 +72,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let brokers = screen.brokers().count();
     let has_many_brokers = brokers > MAX_SPACIOUS_BROKERS;
     let name_width = if has_many_brokers { DENSE_NAME_WIDTH } else { NAME_WIDTH };
-    let layouts = lay_out(&topics, props, width, name_width, is_stacked);
+    let layouts = lay_out(&demands(&ui, &topics, props), &topics, props, width, name_width, is_stacked);
     let is_busy = use_is_busy(screen);
     let running = screen.brokers().filter(|node| node.state == NodeState::Running).count();
     let has_rows = has_partition_rows(screen);
@@ -79,6 +82,10 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let style = layouts.iter().fold(format!("grid-template-columns:{name_width}px"), |style, layout| {
         format!("{style} {TOPIC_GAP}px repeat({},{}px)", layout.columns.count, layout.columns.width)
     });
+    let columns_width = layouts.iter().map(|it| TOPIC_GAP + it.columns.width * it.columns.count as f64).sum::<f64>();
+    let is_too_wide = !has_rows && !is_stacked && name_width + columns_width > width;
+    // Narrow columns have no room for the status of their partitions.
+    let needs_summary = has_many_brokers || layouts.iter().any(|layout| layout.columns.detail < Detail::Full);
     html! {
         <section class="cluster" aria-label="Brokers">
             <header>
@@ -86,7 +93,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                 if props.running {
                     <span class="small muted">{ format!("{running} of {brokers} running") }</span>
                 }
-                if has_many_brokers && !problems.is_empty() {
+                if needs_summary && !has_rows && !problems.is_empty() {
                     <span class={classes!("small", "problems", worst.slug())}>{ problems }</span>
                 }
                 <div class="group push">
@@ -100,7 +107,15 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                     }
                 </div>
             </header>
-            <div ref={matrix}>
+            if let Some(status) = &screen.tasks.rolling_restart {
+                <p class="rolling-restart small" role="status">
+                    <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
+                    <button class="button plain slim" onclick={ui.on_command(Command::CancelRollingRestart)}>
+                        { "Cancel" }
+                    </button>
+                </p>
+            }
+            <div ref={matrix} class={classes!(is_too_wide.then_some("scrolls"))}>
                 if has_rows {
                     <>{ for screen.brokers().map(|node| single_broker(&ui, props, node, &topics, width)) }</>
                 } else {
@@ -113,7 +128,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                                     columns={layout.columns.count} selected={selected_partition(&props.selection, &layout.topic.name)} />
                             }) }
                         </div>
-                        { for screen.brokers().map(|node| broker(&ui, props, node, &layouts, is_busy)) }
+                        <>{ for racks::of(screen).iter().map(|it| rack(&ui, props, it, &layouts, is_busy)) }</>
                         if !is_stacked {
                             <div class="watermarks" aria-hidden="true">{ for layouts.iter().flat_map(high_watermarks) }</div>
                         }
@@ -130,6 +145,14 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                 <p class="empty-state" role="status">{ not_running_message(screen) }</p>
             } else if topics.is_empty() {
                 <p class="empty-state">{ "No topics yet. Create one to see its partitions here." }</p>
+            }
+            if !ui.guide.is_lesson && brokers > 1 {
+                <div class="group all-brokers">
+                    <button class="button slim" onclick={ui.on_open(Dialog::AssignRacks)}>{ "Assign racks" }</button>
+                    <button class="button slim" onclick={ui.on_open(Dialog::RollingRestart)}>
+                        { "Rolling restart" }
+                    </button>
+                </div>
             }
             if !internal.is_empty() && ui.guide.shows(Control::InternalTopics) {
                 <InternalTopics topics={internal} shown={props.show_internal} />
@@ -165,28 +188,45 @@ fn not_running_message(screen: &Screen) -> &'static str {
     }
 }
 
+fn demands(ui: &Ui, topics: &[Rc<Topic>], props: &ClusterProps) -> Vec<Demand> {
+    let selected = props.selection.as_ref().and_then(Selection::topic);
+    let demand = |topic: &Rc<Topic>| Demand {
+        partitions: topic.partitions.len(),
+        name_chars: topic.name.len(),
+        priority: match selected {
+            Some(name) if *name == topic.name => Priority::Selected,
+            // Each topic of a lesson is evidence, also an empty one.
+            _ if ui.guide.is_limited => Priority::Active,
+            _ => Priority::of(topic, &props.screen),
+        },
+    };
+    topics.iter().map(demand).collect()
+}
+
 /// Divides the width among the topics, and lays out the batches of each partition once for all of its replicas.
 fn lay_out<'a>(
+    demands: &[Demand],
     topics: &'a [Rc<Topic>],
     props: &ClusterProps,
     width: f64,
     name_width: f64,
     is_stacked: bool,
 ) -> Vec<TopicLayout<'a>> {
-    let partitions: Vec<usize> = topics.iter().map(|topic| topic.partitions.len()).collect();
-    let selected = props.selection.as_ref().and_then(Selection::topic);
-    let selected_index = topics.iter().position(|topic| Some(&topic.name) == selected);
     let columns = if is_stacked {
-        columns::stack(&partitions, selected_index, (width - STACKED_TEXT_WIDTH).max(40.0))
+        columns::stack(demands, (width - STACKED_TEXT_WIDTH).max(40.0))
     } else {
         let available = width - name_width - TOPIC_GAP * topics.len() as f64;
-        columns::lay_out(&partitions, selected_index, available, props.screen.brokers().count() > MAX_SPACIOUS_BROKERS)
+        columns::lay_out(demands, available, props.screen.brokers().count() > MAX_SPACIOUS_BROKERS)
     };
     let mut line = 2;
     let layouts = topics.iter().zip(columns).map(|(topic, columns)| {
         let first = line + 1;
         line = first + columns.count;
-        let gap = if is_stacked { 0.0 } else { PARTITION_GAP };
+        let gap = match columns.detail {
+            _ if is_stacked => 0.0,
+            Detail::Batches => NARROW_PARTITION_GAP,
+            _ => PARTITION_GAP,
+        };
         let tape = |partition: &Rc<Partition>| {
             let scale = if columns.detail == Detail::Full { 1.0 } else { 0.4 };
             Rc::new(tape::lay_out(partition, (columns.width - gap - 2.0 * TAPE_EDGE).max(0.0), scale))
@@ -235,12 +275,15 @@ fn TopicHead(props: &TopicHeadProps) -> Html {
     let topic = &props.topic;
     let partitions = if props.detail == Detail::Counts { &[][..] } else { &topic.partitions };
     let replication = replication(topic).filter(|_| props.detail > Detail::Marks);
+    let select = ui.on_select(Selection::Topic { name: topic.name.clone() });
     html! {
         <section class={classes!("topic", props.detail.slug())} data-anchor={format!("topic:{}", topic.name)} aria-label={format!("Topic {}", topic.name)}
             style={format!("grid-column:{}/span {}", props.line, props.columns)}>
             <header>
                 <h3>
-                    <button class="button plain slim" onclick={ui.on_select(Selection::Topic { name: topic.name.clone() })}>{ topic.name.clone() }</button>
+                    <button class="button plain slim" title={topic.name.clone()} onclick={select}>
+                        { topic.name.clone() }
+                    </button>
                 </h3>
                 if let Some(replication) = replication {
                     <span class="small muted">{ replication }</span>
@@ -352,6 +395,20 @@ fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
     })
 }
 
+/// A box around the brokers of a rack. Brokers without a rack have no box.
+fn rack(ui: &Ui, props: &ClusterProps, rack: &Rack, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
+    let brokers = rack.brokers.iter().map(|node| broker(ui, props, node, layouts, is_busy));
+    let Some(name) = &rack.name else { return html! { <key="">{ for brokers }</> } };
+    let down_seconds = rack.down_seconds(props.screen.clock.now_micros);
+    html! {
+        <section key={format!("rack {name}")} class={classes!("rack", down_seconds.map(|_| "down"))}
+            aria-label={format!("Rack {name}")}>
+            <RackHead name={name.clone()} up={rack.broker_ids(false)} down={rack.broker_ids(true)} {down_seconds} />
+            <>{ for brokers }</>
+        </section>
+    }
+}
+
 /// A broker with its replicas.
 fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
     let content = html! {
@@ -379,7 +436,9 @@ fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, conte
         NodeState::Stopping => ("busy", "stopping".to_owned()),
         NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
     };
-    let rack = node.rack.as_ref().map(|rack| format!("rack {rack}")).unwrap_or_default();
+    // In the matrix, a box shows the rack.
+    let rack = node.rack.as_ref().filter(|_| has_partition_rows(&props.screen));
+    let rack = rack.map(|rack| format!("rack {rack}")).unwrap_or_default();
     let status_text = text::join_non_empty([&text::join_non_empty([&state, &node.faults.text()]), &rack]);
     let is_down = node.state == NodeState::Down;
     let is_selected = props.selection == Some(Selection::Node { id: node.id });

@@ -4,7 +4,8 @@ use std::rc::Rc;
 
 use shore_view::model::{Assigned, Group, Member, Ownership};
 use shore_view::rebalance::Rebalance;
-use shore_view::state::Selection;
+use shore_view::sent::FateFilter;
+use shore_view::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -33,13 +34,17 @@ pub fn GroupCard(props: &GroupProps) -> Html {
         "Stable" => ("on", "stable"),
         "PreparingRebalance" | "CompletingRebalance" => ("busy", "rebalancing"),
         "Empty" => ("off", "empty"),
-        _ => ("off", "dead"),
+        _ => ("busy", "no coordinator"),
     };
     let is_unfolded = use_state_eq(|| false);
     let members = if props.is_foldable && !*is_unfolded { &[][..] } else { &group.members };
     let toggle = {
         let is_unfolded = is_unfolded.clone();
         Callback::from(move |_| is_unfolded.set(!*is_unfolded))
+    };
+    let show_repeated = {
+        let ui = ui.clone();
+        Callback::from(move |_| ui.send(Msg::ShowRecords { fate: FateFilter::HandledTwice, topic: None }))
     };
     html! {
         <section class="group-card" data-anchor={format!("group:{}", group.id)} aria-label={format!("Group {}", group.id)}>
@@ -49,6 +54,11 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 </button>
                 <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
             </header>
+            if group.handled_twice > 0 && !ui.guide.is_limited {
+                <button class="fate small tone-warning" title="Show these records" onclick={show_repeated}>
+                    { format!("{} handled twice", text::format_number(group.handled_twice as i64)) }
+                </button>
+            }
             if props.is_foldable && !group.members.is_empty() {
                 <button class="button plain slim fold" aria-expanded={is_unfolded.to_string()} onclick={toggle}>
                     { icon(CHEVRON) }{ text::count(group.members.len(), "member") }{ total_lag(&group.members) }
@@ -65,7 +75,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <p class={classes!("small", (props.lag > 0).then_some("failing"))}>{ format!("lag {}", text::format_number(props.lag)) }</p>
             }
             if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable) {
-                { rebalance::strip(rebalance, group, *now) }
+                { rebalance::strip(rebalance, group, *now, &ui.guide) }
             }
         </section>
     }

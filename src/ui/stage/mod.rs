@@ -5,6 +5,7 @@ mod groups;
 mod overview;
 mod partition_row;
 mod producers;
+pub mod rack;
 pub mod rebalance;
 mod replica;
 mod send_form;

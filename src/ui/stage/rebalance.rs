@@ -37,8 +37,20 @@ fn last(screen: &Screen, predicate: impl Fn(&Rebalance) -> bool) -> Option<&Rc<R
     screen.rebalances.iter().filter(|rebalance| predicate(rebalance)).max_by_key(|rebalance| rebalance.id)
 }
 
-/// The small version on the stage.
-pub fn strip(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
+/// The small version on the stage. A brief rebalance is folded into one line, unless a lesson is about it.
+pub fn strip(rebalance: &Rebalance, group: &Group, now: u64, guide: &Guide) -> Html {
+    let figure = small_figure(rebalance, group, now);
+    if guide.is_limited || !rebalance.was_brief() {
+        return figure;
+    }
+    let summary = match rebalance.interruptions(now) {
+        (0, _) => "Rebalanced, no pause".to_owned(),
+        (_, longest) => format!("Rebalanced, {} pause", text::duration(longest)),
+    };
+    html! { <details class="brief-rebalance"><summary class="small muted">{ summary }</summary>{ figure }</details> }
+}
+
+fn small_figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
         <figure class="rebalance strip" data-anchor={format!("rebalance:{}", group.id)} aria-label={label(rebalance, now)}>
             <figcaption class="small"><b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }</figcaption>

@@ -98,7 +98,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     html! {
         <div {class} {style} data-anchor={anchor} role="group" aria-label={label} tabindex="-1" {onkeydown} {onclick}>
             <p class="caption">
-                <code class="name">{ name.clone() }</code>
+                <code class="name"><span>{ props.topic.clone() }</span>{ format!("-{}", partition.index) }</code>
                 <span title={status_text.clone()}>{ if is_abnormal || props.detail == Detail::Full { status_text.clone() } else { String::new() } }</span>
                 if props.detail == Detail::Full {
                     <code class="end">{ text::format_number(end) }</code>
@@ -107,7 +107,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
             if is_leader {
                 <div class="tape" role="toolbar" aria-label={format!("Batches of {name}")} onkeydown={Callback::from(move_focus)}>
                     if partition.log_end == partition.log_start {
-                        <span class="empty-log">{ if partition.log_end == 0 { "empty".into() } else { format!("empty, next offset {}", partition.log_end) } }</span>
+                        <span class="empty-log" title={format!("Next offset {}", partition.log_end)}>{ "empty" }</span>
                     } else if partition.batches.is_empty() {
                         // Every replica has restarted since the last batch.
                         <span class="empty-log">{ "on disk" }</span>
@@ -156,7 +156,8 @@ fn FollowerBatches(props: &FollowerBatchesProps) -> Html {
     html! {
         <div class="track" ref={track} style={track_style(tape)}>
             { for tape.blocks.iter().filter(|block| is_replicated(block)).map(|block| html! {
-                <i key={block.batch.base_offset} class={classes!("replicated", is_lost(block).then_some("lost"))} style={block_style(block)}></i>
+                <i key={block.batch.base_offset} style={block_style(block)}
+                    class={classes!("replicated", keyed(block), is_lost(block).then_some("lost"))}></i>
             }) }
         </div>
     }
@@ -167,7 +168,19 @@ fn track_style(tape: &Tape) -> String {
 }
 
 fn block_style(block: &Block) -> String {
-    format!("left:{:.1}px;width:{:.1}px", block.x, block.width)
+    let position = format!("left:{:.1}px;width:{:.1}px", block.x, block.width);
+    let hues: Vec<u8> = block.batch.hues.iter().collect();
+    if hues.is_empty() {
+        return position;
+    }
+    let stripe = |(index, hue): (usize, &u8)| format!("var(--hue-{hue}) 0 {}%", (index + 1) * 100 / hues.len());
+    let stripes: Vec<String> = hues.iter().enumerate().map(stripe).collect();
+    format!("{position};--keys:linear-gradient(90deg,{})", stripes.join(","))
+}
+
+/// The class of a batch that has the colours of its keys.
+fn keyed(block: &Block) -> Option<&'static str> {
+    (!block.batch.hues.is_empty()).then_some("keyed")
 }
 
 #[derive(PartialEq, Properties)]
@@ -229,7 +242,8 @@ fn batch(ui: &Ui, props: &BatchesProps, block: &Block, is_newest: bool, is_new: 
     let label = format!("{}, {records}, {}{transaction}", offsets(batch), text::size(u64::from(batch.bytes)));
     html! {
         <button key={batch.base_offset} tabindex={if is_newest { "0" } else { "-1" }}
-            class={classes!("batch", is_new.then_some("fresh"), class, (!block.is_readable).then_some("uncommitted"), is_selected.then_some("selected"))}
+            class={classes!("batch", keyed(block), class, is_new.then_some("fresh"),
+                (!block.is_readable).then_some("uncommitted"), is_selected.then_some("selected"))}
             style={block_style(block)}
             title={label.clone()} aria-label={label} onclick={ui.on_select(selection)}>
             { match batch.state {

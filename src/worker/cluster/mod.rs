@@ -10,6 +10,7 @@ mod commands;
 mod lesson;
 mod programs;
 mod replay;
+mod rolling_restart;
 mod space;
 mod watcher;
 
@@ -28,9 +29,10 @@ use shore_sim::timeline::{Input, Position, Timeline};
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
 use shore_view::history::{Branch, History, Marks, throughput};
 use shore_view::message::{Command, FromWorker, Query};
-use shore_view::model::Storage;
+use shore_view::model::{Storage, Tasks};
 use shore_view::observer::ledger;
 use shore_view::records::RecoveredLogs;
+use shore_view::rolling_restart::RollingRestart;
 use shore_web::browser::now_micros;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
@@ -101,6 +103,7 @@ struct Inner {
     /// For queries about brokers that are down.
     recovered: RecoveredLogs,
     lesson: LessonRun,
+    rolling_restart: RollingRestart,
     /// The generation of the newest timer. Timers of older generations do nothing.
     timer_generation: u64,
     is_stopped: bool,
@@ -125,8 +128,7 @@ impl Cluster {
         let is_restored = started.setup.is_none() && write_error.is_none();
         let cluster = Self::new(opened, started);
         if is_restored {
-            let notice =
-                "Restored the topics, records and clients. The history and the faults of the last visit are gone.";
+            let notice = "Restored the cluster, but not its history, request faults or running commands.";
             cluster.0.borrow_mut().respond(0, Ok(notice.to_owned()));
         }
         // Starting has taken more virtual time than real time.
@@ -177,6 +179,7 @@ impl Cluster {
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
             lesson: LessonRun::default(),
+            rolling_restart: RollingRestart::default(),
             timer_generation: 0,
             is_stopped: false,
         })))
@@ -370,6 +373,7 @@ impl Inner {
             let events = self.timeline.advance(slice_end);
             self.handle_events(&events, is_live);
             self.follow_lesson();
+            self.continue_rolling_restart();
             if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
@@ -437,6 +441,10 @@ impl Inner {
             self.history = Rc::new(self.summarize_history());
         }
         self.screen.storage.used = self.screen.storage.used.max(self.mirror.store().bytes());
+        self.screen.tasks = Tasks {
+            replay_end_micros: self.replay.as_ref().map(|recording| recording.end().as_micros()),
+            rolling_restart: self.rolling_restart.status().filter(|_| self.timeline.is_live()).map(Into::into),
+        };
         let PageWatcher { observer, .. } = self.timeline.watcher();
         self.screen.send(self.timeline.world(), observer, self.history.clone(), self.speed, self.is_paused);
     }

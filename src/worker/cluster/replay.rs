@@ -25,7 +25,6 @@ impl Cluster {
         let cluster = Self::new(start::open_in_memory(reason).await, start::start_setup(recording.setup.clone())?);
         let mut inner = cluster.0.borrow_mut();
         inner.replay = Some(recording);
-        inner.respond(0, Ok("Replaying the shared run. The figures are not final yet.".to_owned()));
         inner.is_paused = false;
         drop(inner);
         Ok(cluster)

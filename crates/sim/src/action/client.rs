@@ -155,6 +155,7 @@ fn check_spec(client: &ClientSpec) -> Result<(), String> {
         ClientSpec::Processor(spec) if spec.from == spec.to => {
             Err(format!("a processor cannot write to {}, the topic that it reads", spec.to))
         }
+        ClientSpec::Producer(spec) => spec.check(),
         _ => Ok(()),
     }
 }

@@ -1,7 +1,7 @@
 //! The clients that can be added to a cluster.
 
 use core::time::Duration;
-use shore_client::{Acks, Assignor, Isolation, OffsetReset};
+use shore_client::{Acks, Assignor, Isolation, OffsetReset, ProducerConfig};
 use shore_wire::compress::Codec;
 
 use super::syntax::{Fields, Line, ParseActionError};
@@ -33,6 +33,13 @@ pub struct ProducerSpec {
     pub linger: Duration,
     pub batch_bytes: u32,
     pub compression: Codec,
+    /// `request.timeout.ms`
+    pub request_timeout: Duration,
+    /// `delivery.timeout.ms`
+    pub delivery_timeout: Duration,
+    pub retries: u32,
+    /// `max.in.flight.requests.per.connection`
+    pub max_in_flight: u32,
     /// Needs idempotence and `acks=all`.
     pub transactions: Option<TransactionSpec>,
 }
@@ -198,6 +205,7 @@ impl From<ProcessorSpec> for ClientSpec {
 impl ProducerSpec {
     /// One order a second. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, topic: impl Into<String>) -> Self {
+        let defaults = ProducerConfig::default();
         Self {
             name: name.into(),
             topic: topic.into(),
@@ -210,8 +218,35 @@ impl ProducerSpec {
             linger: Duration::from_millis(5),
             batch_bytes: 16_384,
             compression: Codec::None,
+            request_timeout: defaults.client.request_timeout,
+            delivery_timeout: defaults.delivery_timeout,
+            retries: defaults.retries,
+            max_in_flight: defaults.max_in_flight,
             transactions: None,
         }
+    }
+
+    /// Idempotence is always off unless all in-sync replicas acknowledge.
+    pub fn is_idempotent(&self) -> bool {
+        self.idempotence && self.acks == Acks::All
+    }
+
+    /// Refuses the combinations that Kafka's producer refuses.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let problem = if self.max_in_flight == 0 {
+            "a producer needs at least 1 request in flight"
+        } else if self.is_idempotent() && self.max_in_flight > 5 {
+            "idempotence allows at most 5 requests in flight; use fewer, or turn idempotence off"
+        } else if self.is_idempotent() && self.retries == 0 {
+            "idempotence needs retries; allow at least 1, or turn idempotence off"
+        } else if self.request_timeout.is_zero() {
+            "the request timeout must be above 0"
+        } else if self.delivery_timeout < self.linger.saturating_add(self.request_timeout) {
+            "the delivery timeout must be at least the linger time plus the request timeout"
+        } else {
+            return Ok(());
+        };
+        Err(problem.to_owned())
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
@@ -225,6 +260,10 @@ impl ProducerSpec {
         fields.set("linger", &mut spec.linger)?;
         fields.set("batch", &mut spec.batch_bytes)?;
         fields.set("compression", &mut spec.compression)?;
+        fields.set("request-timeout", &mut spec.request_timeout)?;
+        fields.set("delivery-timeout", &mut spec.delivery_timeout)?;
+        fields.set("retries", &mut spec.retries)?;
+        fields.set("in-flight", &mut spec.max_in_flight)?;
         if let Some(id) = fields.get::<String>("transactional-id")? {
             spec.transactions = Some(TransactionSpec::new(id).read(fields)?);
         }
@@ -232,6 +271,8 @@ impl ProducerSpec {
     }
 
     fn write(&self, line: Line) -> Line {
+        // Few producers change the last settings, and links stay shorter without them.
+        let defaults = Self::new("", "");
         let line = line
             .field("name", &self.name)
             .field("topic", &self.topic)
@@ -243,7 +284,11 @@ impl ProducerSpec {
             .field("idempotence", &self.idempotence)
             .field("linger", &self.linger)
             .field("batch", &self.batch_bytes)
-            .field("compression", &self.compression);
+            .field("compression", &self.compression)
+            .field("request-timeout", &unless_default(self.request_timeout, defaults.request_timeout))
+            .field("delivery-timeout", &unless_default(self.delivery_timeout, defaults.delivery_timeout))
+            .field("retries", &unless_default(self.retries, defaults.retries))
+            .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight));
         match &self.transactions {
             Some(transactions) => transactions.write(line),
             None => line,
@@ -380,6 +425,10 @@ impl ClientSpec {
             _ => Self::Processor(ProcessorSpec::read(fields)?),
         })
     }
+}
+
+fn unless_default<T: PartialEq>(value: T, default: T) -> Option<T> {
+    (value != default).then_some(value)
 }
 
 fn read_name(fields: &mut Fields) -> Result<String, ParseActionError> {

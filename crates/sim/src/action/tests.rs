@@ -83,6 +83,10 @@ fn random_producer(random: &mut Random) -> Action {
         linger: random_duration(random),
         batch_bytes: random.next_u32(),
         compression: one_of(random, &Codec::ALL),
+        request_timeout: random_duration(random),
+        delivery_timeout: random_duration(random),
+        retries: random.next_u32(),
+        max_in_flight: random.next_u32(),
         transactions: random.percent(50).then(|| random_transactions(random)),
         ..ProducerSpec::new("shop", "orders")
     })

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use core::time::Duration;
 use shore_base::{Instant, Random};
 use shore_client::{
-    Acks, ClientConfig, ClientError, Output, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId,
+    ClientConfig, ClientError, Output, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId,
     TransactionCall,
 };
 
@@ -44,10 +44,13 @@ const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
 impl ProducerActor {
     pub fn new(client: ClientConfig, spec: ProducerSpec, first_record: u64, now: Instant) -> Self {
         let (seed, random) = (client.seed, Random::stream(client.seed, "records"));
-        let idempotence = spec.idempotence && spec.acks == Acks::All;
+        let idempotence = spec.is_idempotent();
         let transactions = spec.transactions.clone().filter(|_| idempotence);
         let producer = Producer::new(ProducerConfig {
-            client,
+            client: ClientConfig { request_timeout: spec.request_timeout, ..client },
+            delivery_timeout: spec.delivery_timeout,
+            retries: spec.retries,
+            max_in_flight: spec.max_in_flight,
             acks: spec.acks,
             idempotence,
             linger: spec.linger,

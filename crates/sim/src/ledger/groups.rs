@@ -23,11 +23,14 @@ pub struct GroupCounts {
     pub handled: u64,
     /// How often it has handled a record again.
     pub repeated: u64,
+    /// The records that it has handled more than once, each counted once.
+    pub handled_twice: u64,
 }
 
 #[derive(Clone, Default)]
 struct Progress {
     handled: OffsetSet,
+    handled_twice: OffsetSet,
     /// The records whose consumer crashed during its work, and that nobody has handled since.
     interrupted: OffsetSet,
 }
@@ -132,6 +135,8 @@ impl Ledger {
             consumption.busy_until = consumption.busy_until.max(now) + time_per_record;
             if is_repeated {
                 group.counts.repeated += 1;
+                group.counts.handled_twice += u64::from(!progress.handled_twice.contains(offset));
+                progress.handled_twice.insert(offset..offset.saturating_add(1));
             } else {
                 group.counts.handled += 1;
                 progress.handled.insert(offset..offset.saturating_add(1));
@@ -146,8 +151,10 @@ impl Ledger {
             consumption.last.push_back(record);
             let Some(id) = log.and_then(|log| log.record_at(offset)) else { continue };
             self.records.update(id, |entry| {
-                if !is_repeated {
-                    traffic.end_to_end_latency.add(now.since(entry.sent_at));
+                if is_repeated {
+                    entry.is_handled_twice = true;
+                } else {
+                    traffic.add_end_to_end_latency(&group_name, now.since(entry.sent_at));
                 }
                 entry.add_step(
                     now,
@@ -180,6 +187,7 @@ impl Ledger {
         let key = (topic.into(), partition);
         for progress in self.groups.values_mut().filter_map(|group| group.partitions.get_mut(&key)) {
             progress.handled.remove(offsets.clone());
+            progress.handled_twice.remove(offsets.clone());
         }
     }
 }

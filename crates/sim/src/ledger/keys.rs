@@ -1,9 +1,12 @@
-//! The colours of a topic's keys. They depend on the order of the records, so they must rewind with the world.
+//! The colours of keys. They depend on the order of the records, so they must rewind with the world.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use super::Preview;
 
 pub const HUES: u8 = 6;
-/// With more keys, colours would confuse more than they help.
+/// With more keys in a topic, colours would confuse more than they help.
 const MAX_KEYS: usize = 12;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,29 +17,54 @@ pub enum KeyHue {
     Unknown,
 }
 
+/// The keys of each topic. A key has the same hue in all topics.
 #[derive(Clone, Default)]
-pub(super) struct Keys {
-    /// Each key with its first partition and its hue, in the order of their first appearance.
-    keys: Vec<(Preview, i32, u8)>,
+pub(super) struct Keys(BTreeMap<Rc<str>, Vec<Key>>);
+
+#[derive(Clone)]
+struct Key {
+    preview: Preview,
+    /// The partition of its first record.
+    partition: i32,
+    hue: u8,
 }
 
 impl Keys {
-    pub fn hue(&self, key: &[u8]) -> KeyHue {
-        let found = self.keys.iter().find(|(known, ..)| known.is_of(key)).filter(|_| self.keys.len() <= MAX_KEYS);
-        found.map_or(KeyHue::Unknown, |(.., hue)| KeyHue::Known(*hue))
+    pub fn hue(&self, topic: &str, key: &[u8]) -> KeyHue {
+        let keys = self.of(topic);
+        let found = keys.iter().find(|known| known.preview.is_of(key)).filter(|_| keys.len() <= MAX_KEYS);
+        found.map_or(KeyHue::Unknown, |known| KeyHue::Known(known.hue))
     }
 
-    pub fn is_new(&self, key: &Preview) -> bool {
-        self.keys.len() <= MAX_KEYS && self.keys.iter().all(|(known, ..)| known != key)
+    pub fn has_hues(&self, topic: &str) -> bool {
+        (1..=MAX_KEYS).contains(&self.of(topic).len())
+    }
+
+    pub fn is_new(&self, topic: &str, key: &Preview) -> bool {
+        let keys = self.of(topic);
+        keys.len() <= MAX_KEYS && keys.iter().all(|known| known.preview != *key)
     }
 
     /// The first keys get the hues in order. Later ones reuse the hue that is least used in their partition.
-    pub fn add(&mut self, key: Preview, partition: i32) {
+    pub fn add(&mut self, topic: &str, preview: Preview, partition: i32) {
+        let all = || self.0.values().flatten();
         let uses = |hue: &u8| {
-            let users = self.keys.iter().filter(|(.., other)| other == hue);
-            (users.clone().filter(|(_, other, _)| *other == partition).count(), users.count())
+            let in_topic = self.of(topic).iter().filter(|key| key.hue == *hue);
+            let in_partition = in_topic.clone().filter(|key| key.partition == partition);
+            (in_partition.count(), in_topic.count(), all().filter(|key| key.hue == *hue).count())
         };
-        let hue = (0..HUES).min_by_key(uses).expect("there are hues");
-        self.keys.push((key, partition, hue));
+        let hue = match all().find(|key| key.preview == preview) {
+            Some(in_other_topic) => in_other_topic.hue,
+            None => (0..HUES).min_by_key(uses).expect("there are hues"),
+        };
+        self.0.entry(topic.into()).or_default().push(Key { preview, partition, hue });
+    }
+
+    pub fn remove_topic(&mut self, topic: &str) {
+        self.0.remove(topic);
+    }
+
+    fn of(&self, topic: &str) -> &[Key] {
+        self.0.get(topic).map_or(&[], Vec::as_slice)
     }
 }

@@ -30,8 +30,8 @@ pub struct Traffic {
     pub handled: u64,
     /// From the send to the acknowledgement.
     pub produce_latency: Histogram,
-    /// From the send to the first delivery to each group.
-    pub end_to_end_latency: Histogram,
+    /// From the send to the first delivery, by group.
+    pub end_to_end_latencies: Vec<(Rc<str>, Histogram)>,
     /// The highest lag of each group.
     pub lags: Vec<(Rc<str>, i64)>,
     /// The highest number of under-replicated partitions.
@@ -124,12 +124,18 @@ impl Metrics {
 }
 
 impl Traffic {
+    pub(super) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
+        entry(&mut self.end_to_end_latencies, group).add(latency);
+    }
+
     /// Gauges add up over topics, but not over time, so `combine` decides.
     fn merge(&mut self, other: &Self, combine: fn(i64, i64) -> i64) {
         self.written += other.written;
         self.handled += other.handled;
         self.produce_latency.merge(&other.produce_latency);
-        self.end_to_end_latency.merge(&other.end_to_end_latency);
+        for (group, latency) in &other.end_to_end_latencies {
+            entry(&mut self.end_to_end_latencies, group).merge(latency);
+        }
         for (group, lag) in &other.lags {
             let own = entry(&mut self.lags, group);
             *own = combine(*own, *lag);

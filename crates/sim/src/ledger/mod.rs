@@ -47,6 +47,7 @@ pub struct Ledger {
     topics: BTreeMap<Rc<str>, TopicLedger>,
     /// The ids of the topics that were deleted last. A broker that is behind can still become a leader of one.
     deleted_topics: VecDeque<Uuid>,
+    keys: Rc<Keys>,
     groups: BTreeMap<Rc<str>, GroupLedger>,
     clients: BTreeMap<ActorId, Client>,
     /// The connections on which producers have sent records.
@@ -63,7 +64,6 @@ pub struct Ledger {
 #[derive(Clone, Default)]
 struct TopicLedger {
     partitions: BTreeMap<i32, PartitionLedger>,
-    keys: Rc<Keys>,
 }
 
 #[derive(Clone)]
@@ -145,7 +145,12 @@ impl Ledger {
     }
 
     pub fn key_hue(&self, topic: &str, key: &[u8]) -> KeyHue {
-        self.topics.get(topic).map_or(KeyHue::Unknown, |topic| topic.keys.hue(key))
+        self.keys.hue(topic, key)
+    }
+
+    /// Whether any key of a topic has a hue.
+    pub fn has_key_hues(&self, topic: &str) -> bool {
+        self.keys.has_hues(topic)
     }
 
     /// The records per second that a producer has delivered, or that a consumer or a group has handled.

@@ -266,8 +266,8 @@ impl Ledger {
                     entry.add_copy();
                 }
                 let key = entry.details.as_ref().and_then(|details| details.content.as_ref()?.0.as_ref());
-                if let Some(key) = key.filter(|key| topic.keys.is_new(key)) {
-                    Rc::make_mut(&mut topic.keys).add(key.clone(), name.1);
+                if let Some(key) = key.filter(|key| self.keys.is_new(name.0, key)) {
+                    Rc::make_mut(&mut self.keys).add(name.0, key.clone(), name.1);
                 }
             });
         }
@@ -413,6 +413,7 @@ impl Ledger {
         self.topics.remove(name);
         self.deleted_topics.push_front(id);
         self.deleted_topics.truncate(MAX_DELETED_TOPICS);
+        Rc::make_mut(&mut self.keys).remove_topic(name);
     }
 
     fn enter_removal(&mut self, now: Instant, removed: Vec<(i64, Append)>, step: &Step) {

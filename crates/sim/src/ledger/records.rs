@@ -66,6 +66,8 @@ pub struct RecordEntry {
     pub(super) remaining_copies: u16,
     pub(super) was_compacted: bool,
     pub is_aborted: bool,
+    /// A group has handled the record more than once.
+    pub is_handled_twice: bool,
     pub details: Option<Rc<Details>>,
 }
 
@@ -211,6 +213,8 @@ pub struct Counts {
     pub never_stored: i64,
     pub duplicated: i64,
     pub retried: i64,
+    /// Records that a group has handled more than once.
+    pub handled_twice: i64,
 }
 
 impl Records {
@@ -267,6 +271,7 @@ impl Records {
             remaining_copies: 0,
             was_compacted: false,
             is_aborted: false,
+            is_handled_twice: false,
             details: Some(Rc::new(details)),
         };
         self.streams[stream].counts += entry.counts();
@@ -377,7 +382,7 @@ impl RecordEntry {
 
     fn is_unusual(&self) -> bool {
         let is_usual = matches!(self.fate(), Fate::Acknowledged | Fate::Stored | Fate::Compacted | Fate::Deleted);
-        !is_usual || self.is_retried()
+        !is_usual || self.is_retried() || self.is_handled_twice
     }
 
     /// The offset and the leader epoch of each append, if the record has its details.
@@ -414,6 +419,7 @@ impl RecordEntry {
             never_stored: (fate == Fate::NeverStored).into(),
             duplicated: (fate == Fate::Duplicated).into(),
             retried: self.is_retried().into(),
+            handled_twice: self.is_handled_twice.into(),
         }
     }
 }
@@ -443,6 +449,7 @@ impl Counts {
         self.never_stored += factor * other.never_stored;
         self.duplicated += factor * other.duplicated;
         self.retried += factor * other.retried;
+        self.handled_twice += factor * other.handled_twice;
     }
 }
 

@@ -7,7 +7,7 @@ mod format;
 
 use std::collections::VecDeque;
 
-use shore_base::{Duration, WallTime};
+use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 
 use crate::disk::{Disk, DiskModel};
@@ -63,6 +63,11 @@ impl Recording {
     pub fn new<W: Watcher>(setup: Setup, timeline: &Timeline<W>) -> Self {
         let inputs = timeline.inputs().iter().cloned().collect();
         Self { version: VERSION, setup, inputs, end: timeline.end(), shown: timeline.position() }
+    }
+
+    /// The time at which the run ends.
+    pub fn end(&self) -> Instant {
+        self.end.at
     }
 
     /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run is

@@ -46,6 +46,11 @@ impl World {
         &self.tools.shell
     }
 
+    /// Gives the terminals the files of an earlier world.
+    pub fn restore_shell_files(&mut self, files: BTreeMap<String, Bytes>) {
+        self.tools.shell.restore_files(files);
+    }
+
     /// Returns the completions for the last word of `line`.
     pub fn complete(&self, terminal: u32, line: &str) -> Completion {
         let topics = self.newest_view().into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());

@@ -17,7 +17,7 @@ pub trait LogDirectories {
 #[derive(Clone, Default)]
 pub(super) struct FileSystem {
     /// By absolute path. A path that ends with a slash is a directory.
-    files: BTreeMap<String, Bytes>,
+    pub files: BTreeMap<String, Bytes>,
 }
 
 /// The files as a terminal sees them.

@@ -18,6 +18,7 @@ mod tutorials;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use bytes::Bytes;
 use shore_base::Instant;
 use shore_client::Input;
 
@@ -142,6 +143,16 @@ impl Shell {
     pub fn views(&self) -> Vec<TerminalView> {
         let open = self.terminals.iter().filter(|(_, terminal)| !terminal.is_closed);
         open.map(|(number, terminal)| terminal.view(*number)).collect()
+    }
+
+    /// The files that commands have written, by absolute path.
+    pub fn files(&self) -> &BTreeMap<String, Bytes> {
+        &self.files.files
+    }
+
+    /// Replaces the files with those that [`Self::files`] has returned.
+    pub fn restore_files(&mut self, files: BTreeMap<String, Bytes>) {
+        self.files.files = files;
     }
 
     /// The lines of all terminals.

@@ -40,6 +40,12 @@ pub(super) fn find(event: &EventEntry, log: &EventLog) -> Option<Cause> {
             let crash = earlier.newest_first().filter(|other| other.kind == Kind::ClientCrashed).find(is_member)?;
             linked("", &format!("{} crashed", crash.subject.label()), crash)
         }
+        Kind::HandledTwice { .. } => match earlier.of_subject(|kind| kind == Kind::GenerationBegan) {
+            Some(generation) => {
+                linked("Consumers go back to an earlier offset after a seek, a reset or ", "a rebalance", generation)
+            }
+            None => plain("A consumer went back to an earlier offset."),
+        },
         _ => return None,
     })
 }

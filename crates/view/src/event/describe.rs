@@ -62,6 +62,10 @@ pub fn describe(event: &Event, node: impl Fn() -> Subject) -> Option<EventEntry>
             };
             (subject, text, None)
         }
+        // Only this broker's state of the group is dead. The group lives on at its next coordinator.
+        Event::Group(GroupEvent::StateChanged { group, to: StateName::Dead, reason, .. }) => {
+            (Subject::Group(group.as_ref().into()), format!("{} unloaded the group: {reason}", node().label()), None)
+        }
         Event::Group(event) => describe_group_event(event)?,
         Event::Transaction(event) => describe_transaction_event(event),
         Event::StoreFailed { reason } => (node(), format!("Storage failed: {reason}"), None),

@@ -2,11 +2,13 @@
 //!
 //! - `describe`: the events of nodes, and the changes between two screens
 //! - `faults`: the visitor's faults, and the records that they have lost
+//! - `repeats`: the records that groups have handled twice
 //! - `causes`: the "Because" of each event
 
 mod causes;
 mod describe;
 mod faults;
+mod repeats;
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -17,6 +19,7 @@ use shore_sim::ledger::Fate;
 
 pub use self::describe::{changes, describe};
 pub use self::faults::{describe_action, describe_loss, describe_rule_hit};
+pub use self::repeats::Repeats;
 use crate::state::LOG_LENGTH;
 use crate::text;
 
@@ -82,6 +85,10 @@ pub enum Kind {
     GenerationBegan,
     MemberRemoved {
         has_timed_out: bool,
+    },
+    /// `burst` tells apart the times at which a group has repeated records.
+    HandledTwice {
+        burst: u64,
     },
     GroupChanged,
     TransactionChanged,
@@ -202,6 +209,7 @@ impl EventEntry {
             Kind::LeaderMoved { to: -1, .. } => ("lost its leader", "error"),
             Kind::RecordsLost { .. } => ("lost records", "error"),
             Kind::RebalanceBegan => ("rebalances", "group"),
+            Kind::HandledTwice { .. } => ("repeats records", "offsets"),
             Kind::TransactionTimedOut => ("timed out", "produce"),
             _ => return None,
         })

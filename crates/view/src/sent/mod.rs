@@ -2,11 +2,12 @@
 
 mod history;
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 pub use shore_sim::ledger::{Counts, Fate, RecordId};
-use shore_sim::ledger::{KeyHue, Ledger, Preview, RecordEntry};
+use shore_sim::ledger::{KeyHue, Ledger, Preview, RecordEntry, Step};
 
 pub use self::history::{RecordHistory, history};
 use crate::nodes::Nodes;
@@ -31,6 +32,7 @@ pub enum FateFilter {
     All,
     Lost,
     Duplicated,
+    HandledTwice,
     Retried,
     Failed,
 }
@@ -57,6 +59,8 @@ pub struct SentRecord {
     pub fate: Fate,
     /// The brokers whose logs have the record.
     pub stored_on: Vec<i32>,
+    /// The groups that have handled the record more than once.
+    pub repeated_by: Vec<Rc<str>>,
 }
 
 /// The beginnings of a record's key and value. `None` is null.
@@ -92,13 +96,15 @@ pub fn page(query: &SentQuery, ledger: &Ledger, nodes: &Nodes) -> SentPage {
 }
 
 impl FateFilter {
-    pub const ALL: [Self; 5] = [Self::All, Self::Lost, Self::Duplicated, Self::Retried, Self::Failed];
+    pub const ALL: [Self; 6] =
+        [Self::All, Self::Lost, Self::Duplicated, Self::HandledTwice, Self::Retried, Self::Failed];
 
     pub const fn label(self) -> &'static str {
         match self {
             Self::All => "All",
             Self::Lost => "Lost",
             Self::Duplicated => "Duplicated",
+            Self::HandledTwice => "Handled twice",
             Self::Retried => "Retried",
             Self::Failed => "Failed",
         }
@@ -109,6 +115,7 @@ impl FateFilter {
             Self::All => counts.sent,
             Self::Lost => counts.lost(),
             Self::Duplicated => counts.duplicated,
+            Self::HandledTwice => counts.handled_twice,
             Self::Retried => counts.retried,
             Self::Failed => counts.failed,
         }
@@ -119,6 +126,7 @@ impl FateFilter {
             Self::All => true,
             Self::Lost => entry.fate().is_lost(),
             Self::Duplicated => entry.fate() == Fate::Duplicated,
+            Self::HandledTwice => entry.is_handled_twice,
             Self::Retried => entry.is_retried(),
             Self::Failed => entry.has_failed(),
         }
@@ -143,6 +151,17 @@ impl SentRecord {
             content: RecordText::of_entry(entry, ledger),
             fate: entry.fate(),
             stored_on,
+            repeated_by: repeating_groups(entry),
+        }
+    }
+
+    /// The record's fate. If that is the normal one, a repetition matters more.
+    pub fn outcome(&self) -> (String, Tone) {
+        match describe_fate(self.fate) {
+            (_, Tone::Normal | Tone::Safe) if !self.repeated_by.is_empty() => {
+                (format!("Handled twice by {}", self.repeated_by.join(", ")), Tone::Warning)
+            }
+            (text, tone) => (text.to_owned(), tone),
         }
     }
 
@@ -158,6 +177,15 @@ impl SentRecord {
             brokers => format!("Brokers {}", text::list(brokers)),
         }
     }
+}
+
+fn repeating_groups(entry: &RecordEntry) -> Vec<Rc<str>> {
+    let steps = entry.details.iter().flat_map(|details| &details.steps);
+    let groups = steps.filter_map(|(_, step)| match step {
+        Step::Handled { group, is_repeated: true, .. } => Some(group.clone()),
+        _ => None,
+    });
+    groups.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 impl RecordText {

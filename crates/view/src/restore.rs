@@ -1,0 +1,131 @@
+//! What the Sandbox keeps beside its disks, and how it continues after a reload.
+
+use std::collections::BTreeSet;
+
+use shore_base::{Duration, NodeId};
+use shore_sim::snapshot::NodeState;
+use shore_sim::timeline::Watcher;
+use shore_sim::{Action, Event, HOST_CLIENT_ID, NodeAction, World};
+use shore_wire::frame::encode_request;
+use shore_wire::messages::leave_group_request::MemberIdentity;
+use shore_wire::messages::{LeaveGroupRequest, StrBytes};
+
+use crate::observer::Observer;
+use crate::share;
+
+const STEP: Duration = Duration::from_millis(50);
+/// The start continues after this time, even if what it waits for has not happened.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The time that a new coordinator gets to load its groups, and then to store that their members have left.
+const SETTLE_TIME: Duration = Duration::from_millis(300);
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The actions that give a restarted cluster the same racks, faults and clients.
+pub fn actions(world: &World) -> Vec<Action> {
+    // The page fills all disks while the browser's storage is full. The next visit finds that out by itself.
+    let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
+    let mut faults = share::fault_actions(world);
+    faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
+    [world.rack_actions(), faults, world.client_actions()].concat()
+}
+
+/// Applies [`actions`] to a world whose nodes have just started on their old disks. Returns the observer of that world,
+/// and the errors of the actions.
+pub fn resume(world: &mut World, actions: Vec<Action>) -> (Observer, Vec<String>) {
+    remove_old_members(world);
+    if actions.iter().any(is_fault) {
+        wait_for_full_isrs(world);
+    }
+    let mut observer = Observer::for_existing_cluster(world);
+    observer.check(world);
+    stop_killed_brokers(world, &actions, &mut observer);
+    let mut errors = Vec::new();
+    for action in actions {
+        let is_done = matches!(action, Action::Node(node, NodeAction::Kill) if world.node(node).is_none());
+        if !is_done {
+            errors.extend(world.act(action).err());
+        }
+    }
+    (observer, errors)
+}
+
+fn is_fault(action: &Action) -> bool {
+    match action {
+        Action::Node(_, action) => !matches!(action, NodeAction::SetRack { .. }),
+        _ => matches!(action, Action::Link(_)),
+    }
+}
+
+/// After a crash of all brokers, an ISR has only its leader. A fault of that broker would take the partition offline.
+fn wait_for_full_isrs(world: &mut World) {
+    let is_under_replicated = |world: &World| {
+        let views = world.files().filter_map(|(node, _)| Some(world.node(node)?.view()));
+        let mut partitions = views.flat_map(|view| view.topics).flat_map(|topic| topic.partitions);
+        partitions.any(|partition| partition.isr.len() < partition.replicas.len())
+    };
+    let deadline = world.now() + TIMEOUT;
+    while world.now() < deadline && is_under_replicated(world) {
+        step(world);
+    }
+}
+
+/// The consumers have ended with the page. Their members would block the new ones until their sessions expire.
+fn remove_old_members(world: &mut World) {
+    let deadline = world.now() + TIMEOUT;
+    let mut settled_at = world.now() + SETTLE_TIME;
+    let mut removed = BTreeSet::new();
+    let nodes: Vec<NodeId> = world.files().map(|(node, _)| node).collect();
+    while world.now() < settled_at.min(deadline) {
+        let mut is_busy = world.leaders(OFFSETS_TOPIC).contains(&-1);
+        for &node in &nodes {
+            for group in world.node(node).map(|node| node.groups()).unwrap_or_default() {
+                if !group.members.is_empty() && removed.insert((node, group.group.clone())) {
+                    leave(world, node, &group.group, group.members.iter().map(|member| &*member.member));
+                    is_busy = true;
+                }
+            }
+        }
+        if is_busy {
+            settled_at = world.now() + SETTLE_TIME;
+        }
+        step(world);
+    }
+}
+
+fn leave<'a>(world: &mut World, coordinator: NodeId, group: &str, members: impl Iterator<Item = &'a str>) {
+    let identity = |id: &str| {
+        let mut member = MemberIdentity::default();
+        member.member_id = StrBytes::from(id);
+        member
+    };
+    let mut request = LeaveGroupRequest::default();
+    request.group_id = StrBytes::from(group);
+    request.members = members.map(identity).collect();
+    let Ok(frame) = encode_request(0, Some(HOST_CLIENT_ID), 5, &request) else { return };
+    let conn = world.connect(coordinator);
+    world.receive(conn, frame.body());
+    step(world);
+    world.disconnect(conn);
+}
+
+/// The page can show the logs of a broker only if it has started once. A clean stop then hands over its partitions, so
+/// that the reload does not cause a second outage.
+fn stop_killed_brokers(world: &mut World, actions: &[Action], observer: &mut Observer) {
+    for node in world.snapshot().nodes {
+        if node.is_broker && actions.contains(&Action::Node(node.id, NodeAction::Kill)) {
+            // A broker that could not start is down already.
+            let _ = world.act(Action::Node(node.id, NodeAction::Stop));
+        }
+    }
+    let deadline = world.now() + TIMEOUT;
+    while world.now() < deadline && world.snapshot().nodes.iter().any(|node| node.state == NodeState::Stopping) {
+        let events = step(world);
+        observer.observe(world, &events);
+    }
+}
+
+fn step(world: &mut World) -> Vec<Event> {
+    world.advance(world.now() + STEP);
+    while world.poll().is_some() {}
+    world.events()
+}

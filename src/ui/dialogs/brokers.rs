@@ -1,0 +1,57 @@
+//! Dialogs that change all brokers, one after the other.
+
+use shore_view::message::Command;
+use shore_view::{racks, text};
+use web_sys::HtmlInputElement;
+use yew::prelude::*;
+
+use super::frame::{Frame, OnSubmit};
+
+#[derive(PartialEq, Properties)]
+pub struct RacksProps {
+    pub brokers: Vec<i32>,
+}
+
+#[component]
+pub fn AssignRacks(props: &RacksProps) -> Html {
+    let typed = use_state(|| ["a", "b", "c"][..props.brokers.len().min(3)].join(", "));
+    let names: Vec<String> = typed.split(',').map(str::trim).filter(|name| !name.is_empty()).map(Into::into).collect();
+    let oninput = {
+        let typed = typed.setter();
+        Callback::from(move |event: InputEvent| typed.set(event.target_unchecked_into::<HtmlInputElement>().value()))
+    };
+    let divided = racks::divide(&props.brokers, &names).unwrap_or_default();
+    let preview = divided.chunk_by(|one, next| one.1 == next.1).map(|rack| {
+        let brokers: Vec<i32> = rack.iter().map(|(id, _)| *id).collect();
+        let name = rack[0].1.as_ref().map_or("No rack".to_owned(), |name| format!("Rack {name}"));
+        let noun = if brokers.len() == 1 { "broker" } else { "brokers" };
+        html! { <li><b>{ name }</b>{ format!(": {noun} {}", text::list(&brokers)) }</li> }
+    });
+    let onsubmit = OnSubmit::from(move |_| Some(Command::AssignRacks(names.clone())));
+    html! {
+        <Frame title="Assign racks" action="Assign" {onsubmit}>
+            <label class="field"><span>{ "Rack names" }</span>
+                <input type="text" autocomplete="off" maxlength="200" placeholder="no racks" value={(*typed).clone()}
+                    {oninput} />
+                <small>{ "Separate the names with commas." }</small>
+            </label>
+            <ul class="small">{ for preview }</ul>
+            <p class="small muted">
+                { "The brokers restart one after the other to read broker.rack. " }
+                { "New topics spread their replicas over the racks. Existing replicas stay where they are." }
+            </p>
+        </Frame>
+    }
+}
+
+pub fn rolling_restart() -> Html {
+    let onsubmit = OnSubmit::from(|_| Some(Command::RollingRestart));
+    html! {
+        <Frame title="Rolling restart" action="Restart" {onsubmit}>
+            <p>
+                { "Each broker hands over its partitions, stops and starts again. " }
+                { "The next one follows when all replicas are in sync." }
+            </p>
+        </Frame>
+    }
+}
