@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
   addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, clock, dialog, fill, focusedName,
-  open, panel, partitions, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic, until, waitForDialogClose,
-  waitForNewRecords, waitUntilCaughtUp,
+  open, panel, partitions, recordedTexts, recordTexts, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic,
+  until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const accessibility = {
@@ -164,11 +164,12 @@ export const accessibility = {
   'important events are announced to screen readers': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
-    const announcements = page.getByRole('log', { name: 'Announcements' });
+    await page.evaluate(recordTexts, '[role=log][aria-label=Announcements]');
+    const waitForAnnouncement = (text) => until(async () => (await recordedTexts(page)).some((it) => text.test(it)));
     await addTopic(page, 'letters', 1);
-    await announcements.getByText(/letters: Created with 1 partition/).waitFor();
+    await waitForAnnouncement(/letters: Created with 1 partition/);
     await addConsumer(page, { Group: 'billing' });
-    await announcements.getByText(/billing: Generation \d+.*3 members/).waitFor();
+    await waitForAnnouncement(/billing: Generation \d+.*3 members/);
   },
 
   'nothing moves for visitors who prefer reduced motion': async ({ browser, url, watch }) => {

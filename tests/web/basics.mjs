@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import {
   addProducer, addTopic, assigned, batches, card, clock, deleteTopic, dialog, fill, group, highWatermarks,
   maxCommittedOffset, open, panel, partitions, pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTab,
-  showTopic, speedUpShop, topic, until, waitForNewRecords, waitUntilCaughtUp,
+  showTopic, speedUpShop, topic, until, untilEqual, waitForClock, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const basics = {
@@ -117,10 +117,12 @@ export const basics = {
   'a reset starts a new cluster': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
+    await addTopic(page, 'payments', 1);
+    await topic(page, 'payments').waitFor();
     await page.getByRole('button', { name: /^Storage/ }).click();
     await reset(page);
-    await until(async () => (await clock(page)) < '00:04');
     await waitForNewRecords(page);
+    assert.equal(await topic(page, 'payments').count(), 0);
   },
 
   'the page fits all screens': async ({ browser, url, watch, shots }) => {
@@ -131,12 +133,12 @@ export const basics = {
       for (const [width, height] of [[360, 800], [1280, 800], [1920, 1080]]) {
         await page.setViewportSize({ width, height });
         await page.emulateMedia({ colorScheme });
-        const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-        assert.ok(overflow <= 0, `at ${width} px the page is ${overflow} px too wide`);
-        const truncated = await page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
+        const overflow = () => page.evaluate(() => Math.max(document.documentElement.scrollWidth - innerWidth, 0));
+        await untilEqual(overflow, 0, `at ${width} px the page is too wide`);
+        const truncated = () => page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
           cells.filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText),
         );
-        assert.deepEqual(truncated, [], `truncated cells in the list at ${width} px`);
+        await untilEqual(truncated, [], `truncated cells in the list at ${width} px`);
         await page.screenshot({ path: join(shots, `${width}-${colorScheme}.png`), fullPage: width === 360 });
       }
     }
@@ -153,7 +155,7 @@ export const basics = {
       await until(async () => {
         const { columns, left, right } = await page.evaluate(drawnFlights);
         return columns.length > 0 && columns.every((x) => x >= left - 12 && x <= right + 12);
-      }, 10_000);
+      });
     }
   },
 
@@ -169,8 +171,6 @@ export const basics = {
     // A pause freezes them.
     const frozen = await until(async () => {
       await pause(page);
-      // The last update before the pause may still be drawn.
-      await page.waitForTimeout(200);
       const picture = await drawn();
       if (!picture) await resume(page);
       return picture;
@@ -181,7 +181,7 @@ export const basics = {
     await until(async () => (await drawn()) !== frozen);
     // At high speeds there are none.
     await setSpeed(page, 20);
-    await until(async () => !(await drawn()));
+    await waitForClock(page, 20);
     for (let sample = 0; sample < 20; sample += 1) assert.ok(!(await drawn()), 'no requests are animated above 5\u00d7');
     await setSpeed(page, 1);
     await until(drawn);
@@ -200,14 +200,12 @@ export const basics = {
     await panel(page).getByRole('button', { name: 'wide-49' }).waitFor();
     await page.keyboard.press('Escape');
     await page.setViewportSize({ width: 360, height: 800 });
-    const sizes = await page.evaluate(() => ({
-      stage: document.querySelector('.stage').clientHeight,
-      canvas: document.querySelector('canvas.motion').clientHeight,
-      window: innerHeight,
-    }));
-    assert.ok(sizes.stage > sizes.window && sizes.canvas <= sizes.window, JSON.stringify(sizes));
+    const exceedWindow = () =>
+      page.evaluate(() => ['.stage', '.motion'].filter((it) => document.querySelector(it).clientHeight > innerHeight));
+    await untilEqual(exceedWindow, ['.stage']);
+    await rows(page).nth(5).waitFor();
     const drawn = await rows(page).count();
-    assert.ok(drawn > 5 && drawn < 60, `${drawn} rows are drawn`);
+    assert.ok(drawn < 60, `${drawn} rows are drawn`);
     await page.getByRole('tabpanel').evaluate((list) => list.scrollTo(0, list.scrollHeight));
     await rows(page).nth(drawn + 8).waitFor();
   },

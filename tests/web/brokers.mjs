@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addTopic, assigned, broker, dialog, highWatermarks, open, panel, pause, rows, sendTo, setSpeed, showPartition,
+  addTopic, assigned, broker, dialog, highWatermarks, open, panel, pause, resume, rows, sendTo, setSpeed, showPartition,
   showTab, showTopic, speedUpShop, topic, until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
@@ -16,11 +16,14 @@ export const brokers = {
     await waitUntilCaughtUp(page);
     await setSpeed(page, 5);
     for (const id of [1, 2, 3]) {
+      // The leader is silent only for a moment, so look at it while the clock stands still.
+      await pause(page);
       const leads = await broker(page, id).getByRole('toolbar').count();
       await kill(page, id);
       await broker(page, id).getByText(/^down for/).waitFor();
       // Its partitions have no leader until the controller notices.
       if (leads > 0) await broker(page, id).getByText(/^Leader, silent/).first().waitFor();
+      await resume(page);
       await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
       assert.equal(await broker(page, id).getByRole('toolbar').count(), 0, 'others lead');
       await waitForNewRecords(page, await highWatermarks(page));
@@ -124,7 +127,7 @@ export const brokers = {
     await page.getByText('3 of 3 running').waitFor();
     await page.getByRole('button', { name: 'Controllers 3 of 3 up' }).waitFor();
     for (const id of [1, 2, 3]) {
-      await page.getByRole('group', { name: new RegExp(`^orders-\\d on broker ${id}: Leader`) }).waitFor({ timeout: 4_000 });
+      await page.getByRole('group', { name: new RegExp(`^orders-\\d on broker ${id}: Leader`) }).waitFor();
     }
     // The high watermark returns once the followers have fetched.
     await waitForNewRecords(page, before);

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, card, clock, EMPTY_CLUSTER, focusedName, group, highWatermarks, lesson, open, panel, pause, resume,
-  rows, showTab, topic, until, waitForNewRecords,
+  addTopic, broker, card, clock, EMPTY_CLUSTER, fill, focusedName, group, highWatermarks, lesson, open, panel, pause,
+  resume, rows, showTab, topic, until, untilEqual, waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -121,9 +121,10 @@ export const code = {
     await press(page, 'program.ts');
     assert.match(await editor(page).innerText(), /sent %d/);
     assert.equal(await card(page, 'Producer mine').count(), 0);
-    page.once('dialog', (question) => question.accept());
     await press(page, 'Delete');
-    assert.deepEqual(await tab(page).getByRole('group').getByRole('button').allInnerTexts(), ['producer.ts', 'consumer.ts']);
+    await fill(page, {}, 'Delete');
+    const programs = () => tab(page).getByRole('group').getByRole('button').allInnerTexts();
+    await untilEqual(programs, ['producer.ts', 'consumer.ts']);
   },
 
   'an error of a program points to its line': async (context) => {
@@ -198,7 +199,7 @@ export const code = {
         assert.deepEqual(await page.evaluate(lowContrastText), []);
       }
       assert.deepEqual(await page.evaluate(axeViolations), []);
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+      await until(() => page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
     }
     await resume(page);
 
@@ -262,7 +263,7 @@ export const code = {
     await card(page, 'Producer mine').waitFor({ state: 'detached' });
 
     // The first branch has recorded the program's frames, so it can replay them without the code.
-    assert.equal(page.frames().length, 1);
+    await untilEqual(() => page.frames().length, 1);
     await bar.getByLabel('Run', { exact: true }).selectOption({ index: 0 });
     assert.ok((await acknowledged(page, 'mine')) < count);
     await resume(page);
@@ -391,6 +392,8 @@ export const code = {
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
     await pressInLesson(page, 'Next');
+    // The lesson sees the fetch before the program prints its record.
+    await tab(page).locator('.outputs').getByText('hi there').first().waitFor();
     const withoutRecord = [];
     for (const name of consumers) {
       await press(page, name);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
-import { dialog, lesson, open, tape, until, waitForNewRecords } from './page.mjs';
+import { dialog, lesson, open, tape, until, untilEqual, waitForNewRecords } from './page.mjs';
 
 export const course = {
   'the index searches titles, terms and configs': async ({ browser, url, watch, shots }) => {
@@ -45,7 +45,12 @@ export const course = {
 
   'a review explains each answer': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, `${url}#/learn`));
+    // In a low window, the links to the reviews are far down.
+    await page.setViewportSize({ width: 1280, height: 400 });
     await page.getByRole('link', { name: /^Review/ }).first().click();
+    await page.getByRole('heading', { name: 'Review' }).waitFor();
+    await untilEqual(() => page.evaluate(() => scrollY), 0);
+    await page.setViewportSize({ width: 1280, height: 800 });
     await page.getByRole('radio', { name: 'The broker deletes it' }).check();
     await page.getByText('Not correct. That is how a queue works.').waitFor();
     await assertAccessible(page, 'a review');

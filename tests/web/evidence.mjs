@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addProducer, addTopic, broker, card, clock, dialog, download, EMPTY_CLUSTER, fact, fill, lesson, open, panel, pause,
-  rows, setSpeed, sharedRoute, showPartition, showTab, tape, topic, until, waitForDialogClose, waitForDialogError,
-  waitForNewRecords, waitUntilCaughtUp,
+  addProducer, addTopic, broker, card, changeRate, clock, clockSeconds, dialog, download, EMPTY_CLUSTER, fact, fill,
+  lesson, open, panel, pause, rows, setSpeed, sharedRoute, showPartition, showTab, tape, topic, until, untilEqual,
+  waitForClock, waitForDialogClose, waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const evidence = {
@@ -50,7 +50,7 @@ export const evidence = {
   'a lost response duplicates a record without idempotence': async ({ browser, url, watch, shots }) => {
     const page = watch(await open(browser, url + EMPTY_CLUSTER));
     await topic(page, 'orders').waitFor();
-    await addProducer(page, 'orders', { 'Records per second': '1', 'Different keys': '3' }, { Idempotence: 'off' });
+    await addProducer(page, 'orders', { 'Records per second': '0.5', 'Different keys': '3' }, { Idempotence: 'off' });
     const producer = card(page, 'Producer orders-producer-1');
     await until(async () => (await figure(producer, 'acknowledged')) > 0);
     await producer.getByRole('button', { name: /^Producer/ }).click();
@@ -59,6 +59,7 @@ export const evidence = {
     await stopProducer(page, producer);
     assert.equal(await highWatermark(page, 'orders'), (await figure(producer, 'sent')) + 1);
     await showTab(page, 'Requests');
+    await page.getByLabel('Find in requests').fill('response lost');
     await rows(page).filter({ hasText: /Produce.*response lost/ }).waitFor();
     await tape(page, 'orders-0').getByRole('button', { name: /duplicate of \d+$/ }).click();
     await panel(page).getByText(/retried, with a request/).waitFor();
@@ -125,9 +126,26 @@ export const evidence = {
     const [scrubber, plot] = [await page.locator('.scrubber').boundingBox(), await page.locator('.plot').first().boundingBox()];
     assert.ok(Math.abs(scrubber.x - plot.x) < 2 && Math.abs(scrubber.width - plot.width) < 2, 'the charts have the axis of the time bar');
     const end = await clock(page);
-    await page.mouse.click(plot.x + plot.width * 0.1, plot.y + 10);
+    await page.mouse.click(plot.x + 2, plot.y + 10);
     await until(async () => (await clock(page)) < end);
     await underReplicated.getByText('0', { exact: true }).waitFor();
+  },
+
+  'metrics have a time range, and the latency of each group': async ({ browser, url, watch, shots }) => {
+    const script = ['create-topic name=orders partitions=1', 'add-producer topic=orders rate=2'];
+    script.push('add-consumer group=billing topics=orders', 'add-consumer group=audit topics=orders pace=1');
+    const page = watch(await open(browser, url + sharedRoute(1, script)));
+    await showTab(page, 'Metrics');
+    await setSpeed(page, 100);
+    await until(async () => (await clockSeconds(page)) > 90);
+    await pause(page);
+    await page.getByRole('region', { name: 'End-to-end latency of audit' }).getByText(/\d s$/).first().waitFor();
+    await page.getByRole('region', { name: 'End-to-end latency of billing' }).getByText(/\d ms$/).first().waitFor();
+    await page.getByLabel('Shown period').selectOption('1 minute');
+    await untilEqual(() => page.locator('.plot svg').first().getAttribute('viewBox'), '0 0 60 100');
+    await page.screenshot({ path: join(shots, 'metrics-range.png') });
+    const csv = readFileSync(await download(page, page.getByRole('button', { name: 'Save as CSV' })), 'utf8');
+    assert.equal(csv.trim().split('\n').length, 61);
   },
 
   'a partition is reassigned, and gets its preferred leader': async ({ browser, url, watch }) => {
@@ -154,7 +172,7 @@ export const evidence = {
       await show(id);
       await panel(page).getByRole('combobox').selectOption('a');
       await panel(page).getByText('Started', { exact: true }).waitFor();
-      await broker(page, id).getByText('rack a', { exact: true }).waitFor();
+      await broker(page.getByRole('region', { name: 'Rack a' }), id).waitFor();
     }
     await page.reload();
     await page.getByText('3 of 3 running').waitFor();
@@ -174,13 +192,13 @@ export const evidence = {
     const overflow = () => page.locator('.stage-region').evaluate((stage) => [stage.scrollWidth - stage.clientWidth, stage.scrollHeight - stage.clientHeight]);
     await page.setViewportSize({ width: 1280, height: 720 });
     await waitUntilCaughtUp(page);
-    assert.deepEqual(await overflow(), [0, 0]);
+    await untilEqual(overflow, [0, 0]);
     await page.setViewportSize({ width: 1440, height: 900 });
     await page.goto(url + sharedRoute(6, script));
     await page.getByText('6 of 6 running').waitFor();
     await page.getByText('stable', { exact: true }).nth(2).waitFor();
     await page.getByRole('figure').first().waitFor({ state: 'detached' });
-    assert.deepEqual(await overflow(), [0, 0]);
+    await untilEqual(overflow, [0, 0]);
     await page.screenshot({ path: join(shots, 'big.png') });
   },
 
@@ -221,15 +239,8 @@ async function leaderOf(page, partition) {
 
 /** Sets a producer's rate to 0, waits for its last records, and pauses. */
 async function stopProducer(page, producer) {
-  const rate = producer.getByRole('status');
-  while ((await rate.innerText()) !== '0/s') {
-    const before = await rate.innerText();
-    await producer.getByRole('button', { name: 'Slower' }).click();
-    await until(async () => (await rate.innerText()) !== before);
-  }
-  const seconds = async () => (await clock(page)).split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
-  const stopped = await seconds();
-  await until(async () => (await seconds()) > stopped + 1);
+  while ((await producer.getByRole('status').innerText()) !== '0/s') await changeRate(producer, 'Slower');
+  await waitForClock(page, 1);
   await pause(page);
 }
 

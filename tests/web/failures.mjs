@@ -6,23 +6,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import {
-  download, highWatermarks, open, reset, rows, sendRecord, showTab, until, waitForNewRecords, waitUntilCaughtUp,
+  download, highWatermarks, open, reset, rows, sendRecord, showTab, until, waitForFreeStore, waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 const tryAgain = (page) => page.getByRole('button', { name: 'Try again' });
 const saveCopy = (page) => page.getByRole('button', { name: 'Save a copy' });
 
 export const browserFailures = {
-  'a second tab reports that the cluster is open in another one': async ({ browser, url, watch }) => {
+  'a second tab takes over the cluster, also from a tab that has closed': async ({ browser, url, watch }) => {
     const first = watch(await open(browser, url));
     await waitForNewRecords(first);
     const second = watch(await open(browser, url));
     await second.getByRole('heading', { name: 'The cluster is open in another tab' }).waitFor();
     await second.getByText(/since \d{4}-/).waitFor();
+    const takeOver = (page) => page.getByRole('button', { name: 'Take over' }).click();
     await waitForNewRecords(first);
-    await first.close();
-    await tryAgain(second).click();
-    await waitForNewRecords(second);
+    const seen = await highWatermarks(first);
+    await takeOver(second);
+    await waitForNewRecords(second, seen);
+    await first.getByRole('heading', { name: 'The cluster has moved to another tab' }).waitFor();
+    await second.close();
+    await waitForFreeStore(first);
+    await takeOver(first);
+    await waitForNewRecords(first, seen);
   },
 
   'a full disk stops producers until there is space again': async ({ browser, url }) => {

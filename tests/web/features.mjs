@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
   addConsumer, addProducer, addTopic, assigned, batches, clock, dialog, fact, fill, group, highWatermarks, open, panel,
-  partitions, resume, setSpeed, showGroup, showPartition, showTopic, speedUpShop, topic, until, waitForDialogClose,
-  waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
+  partitions, removeClient, resume, setSpeed, sharedRoute, showGroup, showPartition, showTopic, topic, until,
+  waitForDialogClose, waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 /** The transaction states in the labels of batches. */
@@ -20,8 +20,11 @@ export const features = {
     await dialog(page).getByRole('button', { name: 'Add a config' }).click();
     await dialog(page).getByLabel('Config', { exact: true }).selectOption('retention.ms');
     assert.equal(await dialog(page).getByLabel('retention.ms', { exact: true }).inputValue(), '604800000', 'Kafka\u2019s default');
+    await fill(page, { Name: 'my topic' }, 'Create');
+    await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION.*ASCII alphanumerics/);
+    await dialog(page).locator('.failing').getByText('A name has up to 249 ASCII letters').waitFor();
     await fill(page, { Name: '..', Partitions: '2', 'retention.ms': 'soon' }, 'Create');
-    await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION/);
+    await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION(?!.*my topic)/);
     await fill(page, { Name: 'payments' }, 'Create');
     await waitForDialogError(page, 'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG');
     assert.equal(await dialog(page).getByLabel('Partitions').inputValue(), '2');
@@ -105,59 +108,44 @@ export const features = {
   },
 
   'a cooperative rebalance can be compared with an eager one': async ({ browser, url, watch, shots }) => {
-    const page = watch(await open(browser, url));
-    await waitForNewRecords(page);
-    await waitUntilCaughtUp(page);
-    const cooperative = { Assignors: 'cooperative-sticky' };
-    const slow = { 'Records per second': '1' };
-    await addConsumer(page, { Group: 'billing', ...slow });
-    await addConsumer(page, { Group: 'audit' }, cooperative);
-    await addConsumer(page, { Group: 'audit', ...slow }, cooperative);
-    // Keep the slow consumers busy: a rebalance waits for them.
-    await speedUpShop(page, 3);
-    await group(page, 'audit').locator('article:has(.assigned) ~ article:has(.assigned)').waitFor();
-    await group(page, 'audit').getByText('stable', { exact: true }).waitFor();
+    const eagerMember = 'add-consumer group=billing topics=orders assignors=range';
+    const cooperativeMember = 'add-consumer group=audit topics=orders assignors=cooperative-sticky';
+    const script = [
+      'create-topic name=orders partitions=3',
+      'add-producer topic=orders rate=2',
+      ...[eagerMember, eagerMember, cooperativeMember, cooperativeMember],
+      // Both rebalances wait for a late JoinGroup at the pause, the cooperative one in its second round.
+      '@8s delay-request delay=10s api=JoinGroup client=billing-2 times=1',
+      'delay-request delay=10s api=JoinGroup client=audit-3 skip=2 times=1',
+      ...[eagerMember, cooperativeMember],
+      '@16s pause',
+    ];
+    const page = watch(await open(browser, url + sharedRoute(3, script)));
+    const revoked = (name) => group(page, name).locator('.revoked');
 
     // Eager: all members revoke their partitions.
     await showGroup(page, 'billing');
-    await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
-    await setSpeed(page, 0.5);
-    // The slow consumer may finish just before the new one joins. Then the rebalance is over too soon, so add another one.
-    const inProgress = group(page, 'billing').getByRole('figure', { name: /^Eager rebalance of billing: [12] of 3 partitions stopped/ });
-    for (let attempt = 1; ; attempt += 1) {
-      await addConsumer(page, { Group: 'billing' });
-      await assigned(page, 'billing').getByText('revoking').first().waitFor();
-      await pauseOnRevocation(page, 'billing');
-      if ((await inProgress.count()) > 0) break;
-      assert.ok(attempt < 5, 'every eager rebalance was over too soon');
-      await resume(page);
-      await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
-    }
     await panel(page).getByRole('heading', { name: 'Rebalance in progress' }).waitFor();
+    await group(page, 'billing').getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3/ }).waitFor();
+    assert.equal(await revoked('billing').count(), 3);
     await page.screenshot({ path: join(shots, 'rebalance-eager.png') });
-    await resume(page);
-    await setSpeed(page, 1);
-    await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
-    const eager = panel(page).getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3 partitions stopped/ });
-    await eager.waitFor();
-    assert.equal(await eager.locator('.lane:has(.gap)').count(), 3);
 
     // Cooperative: only the partition that moves stops.
-    await setSpeed(page, 0.5);
     await showGroup(page, 'audit');
-    await addConsumer(page, { Group: 'audit' }, cooperative);
-    await pauseOnRevocation(page, 'audit');
-    await panel(page).getByRole('heading', { name: 'Rebalance in progress' }).waitFor();
-    assert.equal(await assigned(page, 'audit').filter({ hasText: /lag \d/ }).count(), 2, 'the other partitions are still read');
+    await panel(page).getByRole('heading', { name: 'For comparison: billing' }).waitFor();
+    assert.equal(await revoked('audit').count(), 1);
+    assert.equal(await assigned(page, 'audit').filter({ hasText: /lag \d/ }).count(), 2, 'the others are still read');
     await page.screenshot({ path: join(shots, 'rebalance-cooperative.png') });
+
     await resume(page);
-    await setSpeed(page, 1);
     await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
+    const eager = panel(page).getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3 partitions stopped/ });
     const last = panel(page).getByRole('figure', { name: /^Cooperative rebalance of audit: 1 of 3 partitions stopped/ });
     await last.waitFor();
     assert.equal(await last.locator('.lane:has(.gap)').count(), 1);
     await last.getByText('2 generations').waitFor();
     await eager.waitFor();
+    assert.equal(await eager.locator('.lane:has(.gap)').count(), 3);
     await page.screenshot({ path: join(shots, 'rebalances.png') });
   },
 
@@ -169,9 +157,14 @@ export const features = {
       await panel(page).getByRole('button', { name: 'Settings' }).click();
     };
     await settings('Producer shop');
+    await fill(page, { 'Requests in flight': '6' }, 'Restart');
+    await waitForDialogError(page, 'idempotence allows at most 5 requests in flight');
     await dialog(page).getByLabel('Acknowledged by').selectOption('1');
-    await fill(page, { 'Different keys': '1' }, 'Restart');
+    const delivery = { 'Request timeout': '2000', 'Delivery timeout': '9000', Retries: '3' };
+    await fill(page, { 'Different keys': '1', ...delivery }, 'Restart');
     await waitForDialogClose(page);
+    const shown = { 'Request timeout': '2.0', 'Delivery timeout': '9.0', Retries: '3', 'Requests in flight': '6' };
+    for (const [name, value] of Object.entries(shown)) await fact(page, name).getByText(value).waitFor();
     await fact(page, 'Keys').getByText('1', { exact: true }).waitFor();
     await fact(page, 'Idempotent').getByText('no').waitFor();
     // All new records have the same key, so only one partition grows.
@@ -202,10 +195,7 @@ export const features = {
     await waitForDialogError(page, 'the group has members; remove them first');
     await page.keyboard.press('Escape');
     await waitForDialogClose(page);
-    for (const member of await group(page, 'billing').getByRole('button', { name: /^Consumer / }).all()) {
-      await member.click();
-      await panel(page).getByRole('button', { name: 'Remove' }).click();
-    }
+    for (const member of ['Consumer billing-1', 'Consumer billing-2']) await removeClient(page, member);
     await group(page, 'billing').getByText('No consumers').waitFor();
     await resetOffsets();
     await waitForDialogClose(page);
@@ -230,7 +220,7 @@ export const features = {
     const segments = (state) => panel(page).getByRole('img', { name: /^Log of/ }).locator(`.segment-${state}`);
     await segments('dirty').first().waitFor();
     await panel(page).getByText(/^Cleaner .*dirty/).first().waitFor();
-    await panel(page).getByText(/^Cleaned .*20 of [\d,]+ records/).first().waitFor();
+    await panel(page).getByText(/^Cleaned .*12 of [\d,]+ records/).first().waitFor();
     await segments('clean').first().waitFor();
 
     await showPartition(page, 'recent', 0);
@@ -264,7 +254,7 @@ export const features = {
     await panel(page).getByRole('listitem').getByText('transfers-0').waitFor();
     const producer = await fact(page, 'Producer id').innerText();
     await page.getByRole('button', { name: 'Producer transfers-producer-1' }).click();
-    assert.ok(Number(await fact(page, 'Transactions aborted').innerText()) > 0);
+    await until(async () => Number(await fact(page, 'Transactions aborted').innerText()) > 0);
 
     // A read_committed consumer stops before the open transaction.
     await addConsumer(page, { Group: 'ledger' }, { Topic: 'transfers', 'Isolation level': 'read_committed' });
@@ -316,7 +306,6 @@ export const features = {
     // It continues after a reload, and can be removed.
     await page.reload();
     await waitForNewRecords(page);
-    // The old member stays until its session expires.
     await until(async () => (await member.count()) === 1 && (await assigned(page, 'invoicing').filter({ hasText: /lag \d/ }).count()) === 3);
     await member.click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
@@ -330,14 +319,4 @@ async function waitForAllTransactionStates(page, partition) {
     const batch = page.getByRole('toolbar', { name: `Batches of ${partition}` }).getByRole('button', { name: new RegExp(`, ${state}$`) });
     await batch.first().waitFor({ timeout: 60_000 });
   }
-}
-
-/** Pauses the cluster in the very frame in which a group member has revoked a partition. */
-async function pauseOnRevocation(page, name) {
-  await page.waitForFunction((name) => {
-    if (!document.querySelector(`section[aria-label="Group ${name}"] .revoked`)) return false;
-    document.querySelector('button[title^="Pause"]').click();
-    return true;
-  }, name);
-  await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
 }

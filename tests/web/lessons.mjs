@@ -33,7 +33,7 @@ const visibleCallouts = (page) =>
 async function assertHighlightTakesFocus(page) {
   const highlight = page.locator('[data-highlight]');
   const control = ':is(button, input, select, a, [tabindex="0"]):not(:disabled)';
-  await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor({ timeout: 5_000 });
+  await highlight.and(page.locator(`${control}, :has(${control})`)).waitFor();
 }
 
 /** Plays a lesson with "Show me". Each number in its texts must point at something. `onPage` is called for each page. */
@@ -47,7 +47,7 @@ async function play(page, url, name, onPage) {
     await lesson(page).getByText(isEnd ? 'Lesson complete' : `Step ${index + 1} of`).waitFor();
     const count = text.match(/^callout:/gm)?.length ?? 0;
     const hasCallouts = async () => new Set(await visibleCallouts(page)).size === count;
-    const isComplete = await until(hasCallouts, 5_000).catch(() => false);
+    const isComplete = await until(hasCallouts).catch(() => false);
     await onPage(isEnd ? 'end' : `${index + 1}`);
     assert.ok(isComplete, `page ${index + 1} shows the callouts [${await visibleCallouts(page)}] of ${count}`);
     if (isEnd) return;

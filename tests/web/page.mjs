@@ -1,5 +1,6 @@
 // Helpers with which the end-to-end tests drive and read the page.
 import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 
 /** Opens the page in a new tab. */
 export async function open(browser, url) {
@@ -23,6 +24,17 @@ export async function until(check, timeout = 60_000) {
     if (value) return value;
     assert.ok(Date.now() < deadline, `still false after ${timeout} ms: ${check}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+}
+
+/** Waits until `read` returns the expected value. The page follows a resize or a command some frames later. */
+export async function untilEqual(read, expected, message) {
+  let actual;
+  try {
+    await until(async () => isDeepStrictEqual((actual = await read()), expected));
+  } catch (error) {
+    assert.deepEqual(actual, expected, message && `${message}: ${JSON.stringify(actual)}`);
+    throw error;
   }
 }
 
@@ -50,6 +62,20 @@ export const fact = (page, name) => panel(page).getByRole('term').filter({ hasTe
 
 // Reading the page
 
+export async function clockSeconds(page) {
+  return (await clock(page)).split(':').reduce((sum, part) => sum * 60 + Number(part), 0);
+}
+
+/** Waits until this much time has passed in the cluster. */
+export async function waitForClock(page, seconds) {
+  const start = await clockSeconds(page);
+  await until(async () => (await clockSeconds(page)) > start + seconds);
+}
+
+/** Waits until the browser has released the store of a closed tab. */
+export const waitForFreeStore = (page) =>
+  untilEqual(() => page.evaluate(async () => (await navigator.locks.query()).held), []);
+
 /** The high watermark of each partition of `orders`. */
 export async function highWatermarks(page) {
   const titles = await topic(page, 'orders').getByTitle(/high watermark/).evaluateAll((all) => all.map(({ title }) => title));
@@ -66,16 +92,28 @@ export const waitForNewRecords = (page, before = [0, 0, 0]) =>
 /** Waits until the group `billing` has read all three partitions of `orders`. */
 export const waitUntilCaughtUp = (page) => assigned(page, 'billing').filter({ hasText: /lag 0$/ }).nth(2).waitFor({ timeout: 60_000 });
 
-/** Waits until the group `billing` has committed an offset. Returns the greatest. */
+/** Waits until the group `billing` has committed an offset above 0. Returns the greatest. */
 export async function maxCommittedOffset(page) {
   await showGroup(page, 'billing');
   const section = panel(page).locator('section', { has: page.getByRole('heading', { name: 'Committed offsets' }) });
   const offsets = section.locator('tbody td:nth-child(2)');
-  await offsets.first().waitFor();
+  await offsets.filter({ hasText: /[1-9]/ }).first().waitFor();
   const numbers = (await offsets.allInnerTexts()).map((offset) => Number(offset.replaceAll(',', '')));
   await page.keyboard.press('Escape');
   return Math.max(...numbers);
 }
+
+/** Runs in the page. Keeps each text of an element, because a test can miss one that is shown only briefly. */
+export function recordTexts(selector) {
+  globalThis.recordedTexts = [];
+  const record = () => {
+    const text = document.querySelector(selector)?.textContent;
+    if (text && text !== globalThis.recordedTexts.at(-1)) globalThis.recordedTexts.push(text);
+  };
+  new MutationObserver(record).observe(document, { subtree: true, childList: true, characterData: true });
+}
+
+export const recordedTexts = (page) => page.evaluate(() => globalThis.recordedTexts);
 
 // Acting on the page
 
@@ -95,7 +133,8 @@ export const resume = (page) => page.getByRole('button', { name: 'Play', exact: 
 /** Opens the folded fields of a dialog, if it has any. */
 async function unfold(page) {
   await dialog(page).waitFor();
-  for (const summary of await dialog(page).locator('details:not([open]) > summary').all()) await summary.click();
+  const folded = dialog(page).locator('details:not([open]) > summary');
+  while ((await folded.count()) > 0) await folded.first().click();
 }
 
 /** Fills in fields of the open dialog by their labels, and presses its button. */
@@ -159,8 +198,24 @@ export async function sendRecord(page, partition, value) {
 
 /** Raises the rate of the producer `shop` by some steps. */
 export async function speedUpShop(page, steps) {
-  const faster = page.getByRole('group', { name: 'Records per second of shop' }).getByRole('button', { name: 'Faster' });
-  for (let step = 0; step < steps; step += 1) await faster.click();
+  const control = page.getByRole('group', { name: 'Records per second of shop' });
+  for (let step = 0; step < steps; step += 1) await changeRate(control, 'Faster');
+}
+
+/** Presses Faster or Slower, and waits for the new rate: the next step starts from the rate that is shown. */
+export async function changeRate(within, button) {
+  const rate = within.getByRole('status');
+  const before = await rate.innerText();
+  await within.getByRole('button', { name: button }).click();
+  await until(async () => (await rate.innerText()) !== before);
+}
+
+/** Removes a client by the name of its card, and waits until the card is gone. */
+export async function removeClient(page, name) {
+  const button = page.getByRole('button', { name, exact: true });
+  await button.click();
+  await panel(page).getByRole('button', { name: 'Remove' }).click();
+  await button.waitFor({ state: 'detached' });
 }
 
 /** Presses a button that downloads a file. Returns the path of the file. */
@@ -171,12 +226,11 @@ export async function download(page, button) {
 
 /** Resets the cluster with the visible button, and waits for the new cluster. */
 export async function reset(page) {
-  const time = page.getByTitle('Time since the cluster started');
-  const [before] = await time.allInnerTexts();
   await page.getByRole('button', { name: 'Reset cluster' }).first().click();
-  await dialog(page).getByRole('button', { name: 'Reset', exact: true }).click();
+  const confirm = dialog(page).getByRole('button', { name: 'Reset', exact: true });
+  await Promise.all([page.waitForEvent('worker'), confirm.click()]);
   await waitForDialogClose(page);
-  if (before) await until(async () => (await time.allInnerTexts()).some((now) => now < before));
+  await page.getByRole('banner').getByText('Running', { exact: true }).waitFor();
 }
 
 /** Presses Tab until the control of this name has the focus. `within` limits the search to a part of the page. */

@@ -1,8 +1,9 @@
 // Open panels and dialogs stay open and up to date while the cluster changes.
 import assert from 'node:assert/strict';
 import {
-  addConsumer, addProducer, addTopic, assigned, deleteTopic, dialog, fact, fill, open, panel, partitions, pause, resume,
-  rows, setSpeed, showPartition, showTab, showTopic, topic, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
+  addConsumer, addProducer, addTopic, assigned, deleteTopic, dialog, fact, fill, open, panel, partitions, pause,
+  removeClient, resume, rows, setSpeed, showPartition, showTab, showTopic, untilEqual, waitForDialogClose,
+  waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const panels = {
@@ -65,10 +66,13 @@ export const panels = {
       const x = box.x + 200;
       const y = box.y + 70;
       await page.mouse.move(x, y);
+      // The page waits only for a short press, and a busy machine must not make this one long.
+      await page.evaluate(() => (performance.now = ((now) => () => now)(performance.now())));
       await page.mouse.down();
       const time = await page.evaluate(([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent, [x, y]);
       await page.waitForTimeout(90);
       await page.mouse.up();
+      await page.evaluate(() => delete performance.now);
       await fact(page, 'Sent at').getByText(time).waitFor();
       await page.keyboard.press('Escape');
     }
@@ -139,7 +143,7 @@ export const panels = {
         // On a phone the panel may cover the card.
         await page.getByRole('button', { name: card }).evaluate((button) => button.click());
         await panel(page).getByRole('heading', { name }).first().waitFor();
-        assert.deepEqual(await tooWide(), [], `${card} at ${width} px`);
+        await untilEqual(tooWide, [], `${card} at ${width} px`);
       }
     }
     // A dialog that is higher than the screen starts at its top.
@@ -152,9 +156,7 @@ export const panels = {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     for (const client of ['Producer shop', 'Consumer billing-1', 'Consumer billing-2']) {
-      await page.getByRole('button', { name: client }).click();
-      await panel(page).getByRole('button', { name: 'Remove' }).click();
-      await page.getByRole('button', { name: client }).waitFor({ state: 'detached' });
+      await removeClient(page, client);
     }
     await deleteTopic(page, 'orders');
     await page.getByText('No topics yet. Create one').waitFor();

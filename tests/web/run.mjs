@@ -22,6 +22,7 @@ import { npmPackage } from './package.mjs';
 import { panels } from './panels.mjs';
 import { serve } from './server.mjs';
 import { share } from './share.mjs';
+import { stage } from './stage.mjs';
 import { terminal } from './terminal.mjs';
 import { time } from './time.mjs';
 import { topics } from './topics.mjs';
@@ -45,6 +46,7 @@ const SLOW = [
   'compaction and retention can be watched',
   'every lesson can be played',
   'everything works by keyboard',
+  'many generated clusters',
   'the cluster runs until a condition',
   'the lesson first-program',
   'the npm package and the page open',
@@ -101,7 +103,7 @@ async function run(name, test) {
 
 const all = Object.entries({
   ...basics, ...brokers, ...evidence, ...features, ...panels, ...accessibility, ...lessons, ...course, ...share, ...time,
-  ...topics, ...browserFailures, ...npmPackage, ...code, ...terminal,
+  ...topics, ...browserFailures, ...npmPackage, ...code, ...terminal, ...stage,
 });
 const isChosen = (name) =>
   positionals.length > 0 ? positionals.some((part) => name.includes(part)) : values.all || !SLOW.some((slow) => name.startsWith(slow));

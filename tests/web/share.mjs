@@ -1,8 +1,8 @@
 // End-to-end tests of shared links to a cluster.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, clock, dialog, fill, highWatermarks, open, pause, rows, setSpeed, topic, until, waitForDialogError,
-  waitForNewRecords, waitUntilCaughtUp,
+  addTopic, broker, clock, dialog, fill, highWatermarks, open, pause, recordedTexts, recordTexts, rows, setSpeed, topic,
+  until, waitForDialogError, waitForFreeStore, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const share = {
@@ -20,8 +20,12 @@ export const share = {
     const link = await dialog(page).getByLabel('Link to this run').inputValue();
     assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 
-    const other = watch(await open(browser, link));
+    const other = watch(await browser.newPage());
+    await other.addInitScript(recordTexts, '.replay p');
+    await other.goto(link);
     await other.getByText(/^Replayed the shared run/).waitFor();
+    assert.match((await recordedTexts(other))[0], /^Replaying the shared run: \d\d:\d\d of \d\d:\d\d$/);
+    await other.getByRole('progressbar').waitFor({ state: 'detached' });
     const picture = async (tab) => [await clock(tab), await tab.locator('.matrix').innerText(), await rows(tab).first().innerText()].join('\n');
     await until(async () => (await picture(other)) === (await picture(page)));
 
@@ -66,6 +70,7 @@ export const share = {
     await fill(other, {}, 'Replace');
     await waitForDialogError(other, 'Your sandbox is open in another tab');
     await page.close();
+    await waitForFreeStore(other);
     const before = await highWatermarks(other);
     await fill(other, {}, 'Replace');
     await openInSandbox.waitFor({ state: 'detached' });

@@ -4,7 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import { add, entries, openCode, run, waitForOutput, write } from './code.mjs';
-import { broker, card, dialog, group, lesson, open, pause, sharedRoute, showTab, topic, until } from './page.mjs';
+import {
+  broker, card, dialog, fill, group, lesson, open, pause, recordedTexts, recordTexts, sharedRoute, showTab, topic,
+  until, waitUntilCaughtUp,
+} from './page.mjs';
 
 const SERVER = '--bootstrap-server localhost:9092';
 const NO_TOPICS = sharedRoute(1, []);
@@ -86,8 +89,8 @@ export const terminal = {
       await consumer.run({ eachMessage: async ({ message }) => console.log({ offset: message.offset, value: message.value.toString() }) });`);
     await add(page, 'Empty program');
     await write(page, "\nthrow new Error('for user1')");
-    page.once('dialog', (prompt) => prompt.accept('src/producer-user.ts'));
     await page.getByRole('button', { name: 'Rename' }).click();
+    await fill(page, { 'File name': 'src/producer-user.ts' }, 'Rename');
     await showTab(page, 'Terminal');
     const create = `./kafka-topics.sh --create --topic quickstart-events ${SERVER}`;
     await check(page, [
@@ -158,7 +161,7 @@ export const terminal = {
     const keys = async (text, key, expected) => {
       await input(page).pressSequentially(text);
       await input(page).press(key);
-      await until(async () => (await input(page).inputValue()).endsWith(expected), 5_000);
+      await until(async () => (await input(page).inputValue()).endsWith(expected));
     };
     await keys('kafka-top', 'Tab', 'kafka-topics.sh ');
     await keys('--bootstrap-s', 'Tab', '--bootstrap-server ');
@@ -193,6 +196,24 @@ export const terminal = {
     await waitFor(page, 'orders:0:1');
   },
 
+  'a reload keeps files and killed brokers, and shows each consumer once': async (context) => {
+    const page = await openTerminal(context, '');
+    await waitUntilCaughtUp(page);
+    await output(page, 'echo tea > notes.txt');
+    await page.getByRole('button', { name: 'Kill broker 2' }).click();
+    await page.getByRole('button', { name: 'Start broker 2' }).waitFor();
+    await page.addInitScript(recordTexts, '.client.gone');
+    await page.reload();
+    await page.getByText('Restored the cluster, but not its history').waitFor();
+    await waitUntilCaughtUp(page);
+    assert.deepEqual(await recordedTexts(page), []);
+    await page.getByText('2 of 3 running').waitFor();
+    await showTab(page, 'Terminal');
+    assert.equal(await output(page, 'cat notes.txt'), 'tea');
+    await page.getByRole('button', { name: 'Start broker 2' }).click();
+    await page.getByText('3 of 3 running').waitFor();
+  },
+
   'a click on a command in a lesson or a dialog types it': async (context) => {
     const page = context.watch(await open(context.browser, `${context.url}#/learn/quickstart`));
     await broker(page, 1).waitFor();
@@ -219,6 +240,6 @@ export const terminal = {
     await page.getByRole('button', { name: 'Ctrl-C' }).click();
     await waitForPrompt(page);
     await page.screenshot({ path: join(context.shots, 'terminal-phone.png') });
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    await until(() => page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
   },
 };

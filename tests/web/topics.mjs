@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import {
   addTopic, broker, clock, dialog, fill, focusedName, highWatermarks, open, panel, pause, setSpeed, tabTo, until,
-  waitForDialogClose, waitForNewRecords,
+  untilEqual, waitForDialogClose, waitForNewRecords,
 } from './page.mjs';
 
 const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
@@ -146,7 +146,7 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     await page.keyboard.press('Enter');
     await panel(page).getByRole('heading', { name: 'Record at offset 1' }).waitFor();
     await page.keyboard.press('Escape');
-    assert.equal(await focusedName(page), 'Record 1 of partition 0');
+    await untilEqual(() => focusedName(page), 'Record 1 of partition 0');
   },
 
   'records of killed brokers and of the history can be read': async ({ browser, url, watch }) => {
