@@ -25,6 +25,10 @@ impl Log {
         &self.damage.gaps
     }
 
+    pub fn gap_at(&self, offset: i64) -> Option<&Range<i64>> {
+        self.damage.gaps.iter().find(|gap| gap.contains(&offset))
+    }
+
     /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
     pub fn trusted_end(&self) -> i64 {
         let missing_end = self.damage.gaps.iter().filter(|gap| gap.end >= self.durable_end).map(|gap| gap.start);

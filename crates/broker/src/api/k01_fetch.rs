@@ -8,6 +8,7 @@
 //! written, one partition after the other.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use bytes::Bytes;
 
@@ -521,9 +522,13 @@ fn read_partition(
             return Ok((result, 0));
         }
     }
-    // A consumer must not skip records that another replica may have.
-    if !is_follower && partition.is_replicated && log.gaps().iter().any(|gap| gap.contains(&requested.fetch_offset)) {
-        return refuse(ErrorCode::KafkaStorageError);
+    let is_lost = |offsets: &Range<i64>| {
+        is_follower && partition.leadership().is_some_and(|leadership| leadership.has_lost_any(offsets))
+    };
+    // Nobody must skip records that another replica may have.
+    let gap = log.gap_at(requested.fetch_offset);
+    if partition.is_replicated && gap.is_some_and(|gap| !is_lost(gap)) {
+        return refuse(ErrorCode::CorruptMessage);
     }
     let limit = remaining_bytes.min(requested.max_bytes);
     if limit < 0 && (log.start_offset()..end).contains(&requested.fetch_offset) {
@@ -531,7 +536,7 @@ fn read_partition(
     }
     let limit = limit.max(0) as u32;
     let mut from = requested.fetch_offset;
-    if is_follower && partition.leadership().is_some_and(|leadership| leadership.has_lost_batch(from)) {
+    if gap.is_none() && is_lost(&(from..from.saturating_add(1))) {
         let last = log.batches(from, from + 1, 1).first().map_or(from, |batch| batch.last_offset);
         from = last.saturating_add(1).min(log.end_offset()).max(from);
     }

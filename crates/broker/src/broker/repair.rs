@@ -47,7 +47,8 @@ impl Broker {
     /// Records that the batches at `offset` cannot be read.
     pub(crate) fn report_damage(&mut self, id: PartitionId, offset: i64) {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
-        if partition.log.mark_damaged(offset) {
+        // Gaps are reported when the log is opened.
+        if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
             self.log_damage(id, &format!("a batch near offset {offset} has a wrong checksum or header"));
             self.check_replica(id);
         }

@@ -5,6 +5,7 @@
 //! records that the leader had.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use shore_base::{Duration, Instant};
 use shore_wire::records::metadata::PartitionRecord;
@@ -26,7 +27,7 @@ pub(crate) struct Leadership {
     awaits_metadata: bool,
     /// All replicas but the leader.
     followers: BTreeMap<i32, Follower>,
-    /// The offsets of damaged batches that no follower has either.
+    /// The offsets of damaged or missing batches that no follower has either.
     lost_batches: Vec<i64>,
 }
 
@@ -200,7 +201,7 @@ impl Leadership {
             follower.blocked_at == Some(offset) && follower.blocked_fetches >= MAX_BLOCKED_FETCHES
         };
         let is_lost = self.followers.values().all(lacks_batch);
-        let is_new = is_lost && !self.has_lost_batch(offset);
+        let is_new = is_lost && !self.lost_batches.contains(&offset);
         self.lost_batches.extend(is_new.then_some(offset));
         is_new
     }
@@ -209,8 +210,8 @@ impl Leadership {
         self.followers.values().all(|follower| follower.end_offset == offset)
     }
 
-    pub fn has_lost_batch(&self, offset: i64) -> bool {
-        self.lost_batches.contains(&offset)
+    pub fn has_lost_any(&self, offsets: &Range<i64>) -> bool {
+        self.lost_batches.iter().any(|offset| offsets.contains(offset))
     }
 
     /// Records that a follower has fetched at `offset`, the end of the log, until `at` while the partition was idle.

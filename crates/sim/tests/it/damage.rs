@@ -59,7 +59,7 @@ fn a_damaged_replica_is_fetched_again() {
 fn a_partition_heals_if_each_replica_is_damaged_at_another_offset() {
     // The position of the flipped bit in its batch: in a record, and in the length.
     for (end, byte) in [("stop", 70), ("kill", 70), ("stop", 10)] {
-        for offsets in [[20, 40, 60], [60, 40, 20], [40, 160, 280], [20, 20, 60]] {
+        for offsets in [[20, 40, 60], [60, 40, 20], [40, 160, 280], [20, 20, 60], [20, 40, 299], [299, 20, 299]] {
             let mut cluster = cluster_with_records(&[1, 2, 3]);
             let complete = records(&cluster, 1);
             restart_with_flipped_bits(&mut cluster, end, offsets.map(|offset| (offset, byte)));
