@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import http from 'node:http';
 import net from 'node:net';
 import { after, test } from 'node:test';
 
@@ -67,6 +68,45 @@ for (const { host, program, readyLine } of clusters) {
     assert.equal((await consumer.consume({ ...request, timeout: 10_000 }))[0]?.value, 'precious');
   });
 
+  const statusOf = async (path, headers) => {
+    const request = http.get(url + path, { agent: false, headers: { authorization, ...headers } });
+    const [response] = await once(request, 'response');
+    return response.resume().statusCode;
+  };
+
+  test(`${host}: requests from web sites are refused, also with the credentials`, async () => {
+    const cases = [
+      [200, {}],
+      [200, { host: 'localhost:1' }],
+      [200, { host: '[::1]' }],
+      [200, { 'sec-fetch-site': 'none' }],
+      [200, { origin: url, referer: `${url}/topics`, 'sec-fetch-site': 'same-origin' }],
+      [403, { origin: 'https://evil.example' }],
+      [403, { origin: 'null' }],
+      [403, { origin: 'http://127.0.0.1:1' }],
+      [403, { referer: `${url}.evil.example/` }],
+      [403, { 'sec-fetch-site': 'cross-site' }],
+      [403, { 'sec-fetch-site': 'same-site' }],
+      [403, { 'sec-fetch-site': 'cross-site', authorization: 'Basic eDp5' }],
+      [403, { host: 'evil.example', origin: 'http://evil.example' }],
+      [403, { host: '127.0.0.1.evil.example' }],
+    ];
+    for (const [status, headers] of cases) {
+      for (const path of ['/rules', '/topics']) {
+        assert.equal(await statusOf(path, headers), status, `${path} ${JSON.stringify(headers)}`);
+      }
+    }
+  });
+
+  test(`${host}: idle connections without credentials do not block the port`, async (context) => {
+    for (let count = 0; count < 300; count += 1) {
+      const socket = net.connect(new URL(url).port, '127.0.0.1').on('error', () => undefined);
+      context.after(() => socket.destroy());
+      await once(socket, 'connect');
+    }
+    assert.equal(await statusOf('/topics'), 200);
+  });
+
   test(`${host}: errors are JSON with their status`, async () => {
     const cases = [
       [401, '/topics', undefined, { authorization: 'Basic eDp5' }],
@@ -88,7 +128,8 @@ for (const { host, program, readyLine } of clusters) {
     }
     assert.equal((await kafka.producer().produce('books', 'next')).offset, 4, 'the failed requests have stored nothing');
     const socket = net.connect(new URL(url).port, '127.0.0.1');
-    socket.write(`POST /produce HTTP/1.1\r\nHost: x\r\nAuthorization: ${authorization}\r\nContent-Length: 999999999\r\n\r\n`);
+    socket.write('POST /produce HTTP/1.1\r\nHost: localhost\r\n');
+    socket.write(`Authorization: ${authorization}\r\nContent-Length: 999999999\r\n\r\n`);
     assert.match(String((await once(socket, 'data'))[0]), /^HTTP\/1.1 413/);
     socket.destroy();
   });

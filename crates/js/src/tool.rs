@@ -8,7 +8,8 @@ use serde::Serialize;
 use serde_bytes::ByteBuf;
 use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{ClientConfig, Input, Output};
-use shore_tools::rest::Credentials;
+use shore_tools::rest::http::check_sender;
+use shore_tools::rest::{Credentials, HttpRequest};
 use shore_tools::{ClientId, ClientOutput, Environment, Files, Process, ProcessOutput, TOOLS, find_tool};
 use shore_web::browser::{entropy, now_micros};
 use shore_wire::frame::FrameSplitter;
@@ -45,10 +46,13 @@ pub fn tool_list() -> String {
     TOOLS.iter().map(|tool| format!("  {:24}{}\n", tool.name, tool.about)).collect()
 }
 
-/// Returns the body of a response with the status 401, unless the header has these credentials.
-#[wasm_bindgen(js_name = checkAuthorization)]
-pub fn check_authorization(user: String, password: String, header: Option<String>) -> Option<String> {
-    Credentials { user, password }.check(header.as_deref()).err().map(|response| response.body)
+/// Returns the JSON of the refusal if a request comes from a web site or lacks these credentials. `headers` has the
+/// name and the value of each header.
+#[wasm_bindgen(js_name = checkHttpSender)]
+pub fn check_http_sender(user: String, password: String, headers: Vec<String>) -> Option<String> {
+    let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
+    let request = HttpRequest { method: String::new(), path: String::new(), headers, body: Bytes::new() };
+    check_sender(&request, &Credentials { user, password }).err().map(|response| response.body)
 }
 
 #[wasm_bindgen]

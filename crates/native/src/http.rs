@@ -1,10 +1,10 @@
 //! The TCP port of the REST proxy. Each connection has a thread, which passes its requests to the host.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use mio::Waker;
@@ -35,6 +35,8 @@ struct Server {
     credentials: Credentials,
     requests: Sender<(HttpRequest, Caller)>,
     waker: Arc<Waker>,
+    /// The connections that have not sent a request with the credentials, oldest first.
+    anonymous: Mutex<VecDeque<Arc<TcpStream>>>,
 }
 
 impl Http {
@@ -47,7 +49,7 @@ impl Http {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(failed)?;
         let port = listener.local_addr().map_err(failed)?.port();
         let (sender, requests) = channel();
-        let server = Arc::new(Server { credentials, requests: sender, waker });
+        let server = Arc::new(Server { credentials, requests: sender, waker, anonymous: Mutex::default() });
         std::thread::spawn(move || listener.incoming().for_each(|socket| accept(socket, &server)));
         Ok(Self { port, requests, pending: HashMap::new(), last_number: 0 })
     }
@@ -80,18 +82,35 @@ impl Http {
     }
 }
 
-fn accept(socket: io::Result<TcpStream>, server: &Arc<Server>) {
-    match socket {
-        Ok(socket) if Arc::strong_count(server) > MAX_CONNECTIONS => {
-            let _ = write(&socket, &HttpResponse::error(503, "There are too many connections."));
-        }
-        Ok(socket) => {
-            let server = server.clone();
-            let _ = std::thread::Builder::new().spawn(move || serve(Arc::new(socket), &server));
-        }
-        // The process has probably run out of file descriptors.
-        Err(_) => std::thread::sleep(Duration::from_millis(100)),
+impl Server {
+    fn anonymous(&self) -> MutexGuard<'_, VecDeque<Arc<TcpStream>>> {
+        self.anonymous.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn remove_anonymous(&self, socket: &Arc<TcpStream>) {
+        self.anonymous().retain(|other| !Arc::ptr_eq(other, socket));
+    }
+}
+
+/// A new connection replaces the oldest anonymous one, so that strangers cannot block the port.
+fn accept(socket: io::Result<TcpStream>, server: &Arc<Server>) {
+    let Ok(socket) = socket.map(Arc::new) else {
+        // The process has probably run out of file descriptors.
+        return std::thread::sleep(Duration::from_millis(100));
+    };
+    if Arc::strong_count(server) > MAX_CONNECTIONS {
+        let Some(oldest) = server.anonymous().pop_front() else {
+            let _ = write(&socket, &HttpResponse::error(503, "There are too many connections."));
+            return;
+        };
+        let _ = oldest.shutdown(Shutdown::Both);
+    }
+    server.anonymous().push_back(socket.clone());
+    let server = server.clone();
+    let _ = std::thread::Builder::new().spawn(move || {
+        let _ = serve(socket.clone(), &server);
+        server.remove_anonymous(&socket);
+    });
 }
 
 fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
@@ -110,6 +129,7 @@ fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
         match parse_request(&buffer, &server.credentials) {
             Ok(None) => read(&socket, &mut buffer, deadline)?,
             Ok(Some((request, size))) => {
+                server.remove_anonymous(&socket);
                 buffer.drain(..size);
                 let closes = request.header("Connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
                 let response = exchange(&socket, request, server)?;

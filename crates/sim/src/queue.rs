@@ -18,7 +18,7 @@ pub(crate) enum Pending {
     /// A request reaches its node.
     Request { conn: ConnId, frame: Bytes },
     /// A rule has delayed a request until now.
-    Released { conn: ConnId, frame: Bytes },
+    Released { conn: ConnId },
     /// A response reaches its client.
     Response { conn: ConnId, frame: Bytes },
     /// The client learns that the connection is closed.
@@ -121,7 +121,7 @@ impl Pending {
             Self::Dialled { conn }
             | Self::Accepted { conn }
             | Self::Request { conn, .. }
-            | Self::Released { conn, .. }
+            | Self::Released { conn }
             | Self::Response { conn, .. }
             | Self::ClosedForClient { conn }
             | Self::ClosedForNode { conn } => Some(conn),

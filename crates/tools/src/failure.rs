@@ -30,10 +30,10 @@ pub(crate) struct Failure {
     pub is_wrapped: bool,
     /// Further lines after the exception.
     pub details: String,
-    hint: Option<String>,
+    pub hint: Option<String>,
 }
 
-/// The ways in which Kafka's tools print an exception.
+/// The ways in which Kafka's tools print an exception. Some of them use the standard output.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ErrorStyle {
     /// The message, and then the exception.
@@ -43,6 +43,7 @@ pub(crate) enum ErrorStyle {
     Exception,
     /// Only the message, after this text.
     Prefix(&'static str),
+    Topics,
     Uncaught,
     Configs,
     /// `kafka-consumer-groups` exits with 0 after most errors.
@@ -66,7 +67,9 @@ impl Stop {
             }
             Self::Failed(failure) => {
                 let is_success = tool.errors == ErrorStyle::ConsumerGroups && !failure.class.is_empty();
-                (failure.format(tool.errors, words), failure.hint, u8::from(!is_success))
+                let (stdout, stderr) = failure.format(tool.errors, words);
+                io.write(stdout);
+                (stderr, failure.hint, u8::from(!is_success))
             }
         };
         io.write_error(text);
@@ -128,7 +131,8 @@ impl Failure {
         if self.message.is_empty() { self.class.clone() } else { format!("{}: {}", self.class, self.message) }
     }
 
-    fn format(&self, style: ErrorStyle, words: &[String]) -> String {
+    /// Returns the text for the standard output, and that for the standard error.
+    fn format(&self, style: ErrorStyle, words: &[String]) -> (String, String) {
         let (exception, details) = (self.exception(), &self.details);
         let (message, trace) = match self.is_wrapped {
             true => {
@@ -136,18 +140,22 @@ impl Failure {
             }
             false => (&self.message, format!("{exception}\n{details}")),
         };
+        let on_stdout = |text| (text, String::new());
+        let on_stderr = |text| (String::new(), text);
         match style {
-            _ if self.class.is_empty() => format!("{}\n", self.message),
-            ErrorStyle::Trace => format!("{message}\n{trace}\n"),
-            ErrorStyle::ErrorAndTrace => format!("Error: {message}\n{trace}\n"),
-            ErrorStyle::Exception => trace,
-            ErrorStyle::Prefix(prefix) => format!("{prefix}{}\n", self.message),
-            ErrorStyle::Uncaught => format!("Exception in thread \"main\" {trace}"),
+            ErrorStyle::ErrorAndTrace if self.class.is_empty() => on_stdout(format!("{}\n", self.message)),
+            _ if self.class.is_empty() => on_stderr(format!("{}\n", self.message)),
+            ErrorStyle::Trace => on_stderr(format!("{message}\n{trace}\n")),
+            ErrorStyle::ErrorAndTrace => on_stdout(format!("Error: {message}\n{trace}\n")),
+            ErrorStyle::Exception => on_stderr(trace),
+            ErrorStyle::Prefix(prefix) => on_stderr(format!("{prefix}{}\n", self.message)),
+            ErrorStyle::Topics => on_stdout(format!("Error while executing topic command : {}\n", self.message)),
+            ErrorStyle::Uncaught => on_stderr(format!("Exception in thread \"main\" {trace}")),
             ErrorStyle::Configs => {
-                format!("Error while executing config command with args '{}'\n{trace}", words.join(" "))
+                on_stderr(format!("Error while executing config command with args '{}'\n{trace}", words.join(" ")))
             }
             ErrorStyle::ConsumerGroups => {
-                format!("\nError: Executing consumer group command failed due to {message}\n{trace}")
+                (format!("\nError: Executing consumer group command failed due to {message}\n"), trace)
             }
         }
     }

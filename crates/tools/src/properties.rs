@@ -70,6 +70,14 @@ impl Properties {
         Ok(self.number(key)?.map(|millis: u64| Duration::from_millis(millis.min(1 << 40))))
     }
 
+    /// Names become parts of other strings, such as member ids, so their limit is far below that of the protocol.
+    fn name(&mut self, key: &str) -> Result<Option<String>, Stop> {
+        match self.take(key) {
+            Some(name) if name.len() > 1_000 => Err(invalid(key, "", "It has more than 1,000 bytes")),
+            name => Ok(name),
+        }
+    }
+
     fn number<T: FromStr>(&mut self, key: &str) -> Result<Option<T>, Stop> {
         let parse =
             |text: String| text.trim().parse().map_err(|_| invalid(key, &text, "Not a number within its range"));
@@ -105,12 +113,9 @@ impl Properties {
         let mut config = ClientConfig {
             bootstrap: servers.split(',').map(|address| resolve(address.trim(), io)).collect::<Result<_, _>>()?,
             connects_to_controllers,
-            client_id: self.take("client.id").unwrap_or_else(|| client_id.to_owned()),
+            client_id: self.name("client.id")?.unwrap_or_else(|| client_id.to_owned()),
             ..io.environment.client.clone()
         };
-        if config.client_id.len() > 1_000 {
-            return Err(invalid("client.id", "", "It has more than 1,000 bytes"));
-        }
         // Timers of no length would keep a simulated clock from advancing.
         let positive = |time: Duration| time.max(Duration::from_millis(1));
         set(&mut config.request_timeout, self.millis("request.timeout.ms")?.map(positive));
@@ -160,8 +165,8 @@ impl Properties {
         if self.take("group.protocol").is_some_and(|protocol| !protocol.eq_ignore_ascii_case("classic")) {
             return Err(Failure::terse("These tools support only group.protocol=classic.").into());
         }
-        config.group_id = self.take("group.id");
-        config.group_instance_id = self.take("group.instance.id");
+        config.group_id = self.name("group.id")?;
+        config.group_instance_id = self.name("group.instance.id")?;
         let resets =
             [("latest", OffsetReset::Latest), ("earliest", OffsetReset::Earliest), ("none", OffsetReset::None)];
         set(&mut config.auto_offset_reset, self.choice("auto.offset.reset", &resets)?);
@@ -178,7 +183,7 @@ impl Properties {
         set(&mut config.fetch_max_wait, self.millis("fetch.max.wait.ms")?.map(positive));
         set(&mut config.fetch_max_bytes, self.number("fetch.max.bytes")?);
         set(&mut config.max_partition_fetch_bytes, self.number("max.partition.fetch.bytes")?);
-        set(&mut config.rack, self.take("client.rack"));
+        set(&mut config.rack, self.name("client.rack")?);
         set(&mut config.client.allow_auto_create_topics, self.flag("allow.auto.create.topics")?);
         if let Some(classes) = self.take("partition.assignment.strategy") {
             let find = |class: &str| {

@@ -34,6 +34,8 @@ pub struct ConsumerConfig {
     pub fetch_max_wait: Duration,
     pub fetch_max_bytes: i32,
     pub max_partition_fetch_bytes: i32,
+    /// Limits the decompressed records that wait for the owner. The consumer fetches the others again later.
+    pub max_buffered_bytes: Option<usize>,
     /// `partition.assignment.strategy`, in order of preference. If all assignors are cooperative, the member keeps its
     /// partitions during a rebalance. If the list is empty, the owner assigns the partitions: see
     /// [`super::ConsumerEvent::NeedsProtocols`].
@@ -66,6 +68,7 @@ impl Default for ConsumerConfig {
             fetch_max_wait: Duration::from_millis(500),
             fetch_max_bytes: 52_428_800,
             max_partition_fetch_bytes: 1_048_576,
+            max_buffered_bytes: None,
             assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
             rack: String::new(),
             max_in_flight: u32::MAX,

@@ -167,6 +167,8 @@ impl Consumer {
 
     fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData) {
         let backoff = self.network.backoff(1);
+        let has_batches = data.records.as_ref().is_some_and(|batches| !batches.is_empty());
+        let room = if has_batches { self.buffer_room() } else { usize::MAX };
         let Some(partition_state) = self.partitions.get_mut(tp) else { return };
         let Position::Fetching { fetch, next, not_before } = &mut partition_state.state else { return };
         if *fetch != requested || !partition_state.buffer.is_empty() {
@@ -192,7 +194,11 @@ impl Consumer {
             Isolation::ReadCommitted => data.last_stable_offset,
         });
         partition_state.high_watermark = Some(data.high_watermark);
-        match read_partition(data, requested, self.config.isolation) {
+        if room == 0 {
+            *not_before = self.now + backoff;
+            return;
+        }
+        match read_partition(data, requested, self.config.isolation, room) {
             Ok((records, end)) => {
                 partition_state.buffer.extend(records);
                 *fetch = end;
@@ -206,6 +212,12 @@ impl Consumer {
                 self.events.push_back(ConsumerEvent::Failed { what: "reading records", error });
             }
         }
+    }
+
+    fn buffer_room(&self) -> usize {
+        let Some(limit) = self.config.max_buffered_bytes else { return usize::MAX };
+        let buffered = self.partitions.values().flat_map(|partition_state| &partition_state.buffer);
+        limit.saturating_sub(buffered.map(|record| record.memory_bytes()).sum())
     }
 
     pub(super) fn take_records(&mut self, max: usize) -> Vec<Records> {

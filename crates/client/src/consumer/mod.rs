@@ -29,6 +29,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use core::time::Duration;
 use shore_base::Instant;
+use shore_wire::frame::MAX_STRING_BYTES;
 
 pub use assignor::Assignor;
 pub use commits::Commit;
@@ -222,6 +223,10 @@ impl Consumer {
         self.topics = topics.to_vec();
         self.topics.sort();
         self.topics.dedup();
+        if self.topics.extract_if(.., |topic| topic.len() > MAX_STRING_BYTES).count() > 0 {
+            let error = ClientError::BadRequest(format!("a topic name has more than {MAX_STRING_BYTES} bytes"));
+            self.events.push_back(ConsumerEvent::Failed { what: "subscribing", error });
+        }
         for topic in &self.topics {
             self.network.track_topic(topic);
         }

@@ -15,16 +15,29 @@ use crate::error::ClientError;
 const MAX_BATCH_BYTES: usize = 256 << 20;
 
 /// Returns the records from offset `from` on, and the offset after the last batch. Skips markers and aborted records.
+/// Stops early once the records take `max_bytes` of memory, and then returns the offset after the last record.
 pub fn read_partition(
     data: PartitionData,
     from: i64,
     isolation: Isolation,
+    max_bytes: usize,
 ) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
     let aborted = AbortedTracker::new(match isolation {
         Isolation::ReadUncommitted => Vec::new(),
         Isolation::ReadCommitted => data.aborted_transactions.unwrap_or_default(),
     });
-    read_records(&data.records.unwrap_or_default(), from, aborted)
+    read_records(&data.records.unwrap_or_default(), from, aborted, max_bytes)
+}
+
+impl ConsumedRecord {
+    pub(super) fn memory_bytes(&self) -> usize {
+        // Constants, because `size_of` differs between targets.
+        const RECORD_OVERHEAD: usize = 128;
+        const HEADER_OVERHEAD: usize = 64;
+        let size = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+        let headers = self.headers.iter().map(|(key, value)| HEADER_OVERHEAD + key.len() + size(value));
+        RECORD_OVERHEAD + size(&self.key) + size(&self.value) + headers.sum::<usize>()
+    }
 }
 
 /// Tracks which of the fetched batches belong to aborted transactions.
@@ -72,6 +85,7 @@ fn read_records(
     bytes: &[u8],
     from: i64,
     mut aborted: AbortedTracker,
+    mut max_bytes: usize,
 ) -> Result<(Vec<ConsumedRecord>, i64), ClientError> {
     let malformed = |error: &dyn core::fmt::Display| ClientError::BadResponse(error.to_string());
     let mut records = Vec::new();
@@ -104,14 +118,19 @@ fn read_records(
                 continue;
             }
             let header = |header: Header<'_>| (header.key_text().into_owned(), header.value.map(shared_slice));
-            records.push(ConsumedRecord {
+            let consumed = ConsumedRecord {
                 offset: record.offset,
                 timestamp: record.timestamp,
                 key: record.key.map(shared_slice),
                 value: record.value.map(shared_slice),
                 headers: record.headers.map(header).collect(),
                 batch_header: copy.slice(..BATCH_HEADER),
-            });
+            };
+            max_bytes = max_bytes.saturating_sub(consumed.memory_bytes());
+            records.push(consumed);
+            if max_bytes == 0 {
+                return Ok((records, record.offset + 1));
+            }
         }
     }
     Ok((records, end))
@@ -167,8 +186,17 @@ mod tests {
             transaction
         };
         let aborted = AbortedTracker::new(aborted.iter().map(transaction).collect());
-        let (records, end) = read_records(&log(entries), from, aborted).expect("a good log");
+        let (records, end) = read_records(&log(entries), from, aborted, usize::MAX).expect("a good log");
         (records.iter().map(|record| record.offset).collect(), end)
+    }
+
+    #[test]
+    fn reading_stops_at_the_memory_limit_and_can_continue_there() {
+        let batches = log(&[Entry::Plain, Entry::Plain, Entry::Plain]);
+        for (from, max_bytes, count, end) in [(0, 1, 1, 1), (0, 200, 2, 2), (2, 200, 1, 3)] {
+            let read = read_records(&batches, from, AbortedTracker::default(), max_bytes).expect("a good log");
+            assert_eq!((read.0.len(), read.1), (count, end));
+        }
     }
 
     #[test]

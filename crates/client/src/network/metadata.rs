@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use shore_base::{ConnId, Instant};
+use shore_wire::error::ErrorCode;
+use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::message;
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
 use shore_wire::messages::{DescribeClusterRequest, KafkaRequest, MetadataRequest, StrBytes};
@@ -27,7 +29,11 @@ pub(super) struct Metadata {
 impl<T> Network<T> {
     /// Keeps the metadata of a topic up to date from now on.
     pub fn track_topic(&mut self, topic: &str) {
-        if !self.metadata.topics.contains(topic) {
+        if topic.len() > MAX_STRING_BYTES {
+            // No request can carry the name, so the client adds the error that a broker would return.
+            self.cluster.topics.entry(topic.to_owned()).or_default().error = ErrorCode::InvalidTopicException.code();
+            self.metadata.stale = true;
+        } else if !self.metadata.topics.contains(topic) {
             self.metadata.topics.insert(topic.to_owned());
             self.metadata.stale = true;
         }

@@ -653,7 +653,7 @@ pub fn results(response: Response) -> Result<AdminCallResult, ClientError> {
             let (tp, high_watermark) =
                 (TopicPartition::new(topic.topic.as_str(), data.partition_index), data.high_watermark);
             // The response lists aborted transactions only if the request has asked to skip them.
-            let (records, end) = read_partition(data, 0, Isolation::ReadCommitted)?;
+            let (records, end) = read_partition(data, 0, Isolation::ReadCommitted, usize::MAX)?;
             let mut buffer = Vec::new();
             records::encode(&mut buffer, &Records { tp, records }, end, high_watermark);
             AdminCallResult::Records(buffer.into())

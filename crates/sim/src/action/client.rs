@@ -148,6 +148,17 @@ impl World {
 
 /// Checks a client before it is added, or before its predecessor is stopped.
 fn check_spec(client: &ClientSpec) -> Result<(), String> {
+    let (session, transactions) = match client {
+        ClientSpec::Producer(spec) => (None, spec.transactions.as_ref()),
+        ClientSpec::Consumer(spec) => (Some(spec.session_timeout), None),
+        ClientSpec::Processor(spec) => (Some(spec.session_timeout), Some(&spec.transactions)),
+    };
+    let timeouts = [("session-timeout", session), ("transaction-timeout", transactions.map(|spec| spec.timeout))];
+    for (field, timeout) in timeouts {
+        if timeout.is_some_and(|timeout| i32::try_from(timeout.as_millis()).is_err()) {
+            return Err(format!("{field} is too long for Kafka's protocol; use at most {}ms", i32::MAX));
+        }
+    }
     match client {
         _ if [ADMIN, CONSOLE].contains(&client.name()) => {
             Err(format!("there is a client called {} already", client.name()))

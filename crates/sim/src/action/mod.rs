@@ -147,7 +147,13 @@ impl FromStr for Action {
 
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let line = match self {
+        f.write_str(&self.to_line().finish())
+    }
+}
+
+impl Action {
+    fn to_line(&self) -> Line {
+        match self {
             Self::Admin(action) => action.write(Line::new(action.verb())),
             Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
             Self::Link(action) => action.write(Line::new(action.verb())),
@@ -159,16 +165,18 @@ impl fmt::Display for Action {
             Self::Send(record) => record.write(Line::new(record.verb())),
             Self::Clock(action) => action.write(Line::new(action.verb())),
             Self::Terminal(action) => action.write(Line::new(action.verb())),
-        };
-        f.write_str(&line.finish())
+        }
     }
 }
 
 impl World {
     /// Carries out an action. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
     pub fn act(&mut self, mut action: Action) -> Result<Option<ActionId>, String> {
+        action.to_line().check_lengths()?;
         if let Action::Add(client) = &mut action {
             self.name_client(client);
+            // A generated name is longer than the topic or the group in it.
+            action.to_line().check_lengths()?;
         }
         if self.trace.is_enabled() {
             self.trace.record(self.now, EntryKind::Action, &[], &[action.to_string().as_bytes()]);

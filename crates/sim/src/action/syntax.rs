@@ -6,6 +6,8 @@
 use core::fmt;
 use std::collections::BTreeMap;
 
+use shore_wire::frame::MAX_STRING_BYTES;
+
 use super::reference::FieldInfo;
 use super::values::Field;
 
@@ -162,11 +164,18 @@ fn take_string(text: &str, is_delimiter: fn(char) -> bool) -> Result<(String, &s
 }
 
 /// A line that is being written.
-pub(crate) struct Line(String);
+pub(crate) struct Line {
+    text: String,
+    /// Why the first string that is too long cannot be used.
+    length_error: Option<String>,
+}
+
+/// Far below the protocol's limit, because names become parts of other strings, such as member ids.
+const MAX_NAME_BYTES: usize = 1_000;
 
 impl Line {
     pub fn new(verb: &str) -> Self {
-        Self(verb.to_owned())
+        Self { text: verb.to_owned(), length_error: None }
     }
 
     pub fn field(mut self, name: &str, value: &impl Field) -> Self {
@@ -175,31 +184,55 @@ impl Line {
     }
 
     pub fn finish(self) -> String {
-        self.0
+        self.text
     }
 
-    pub fn push(&mut self, name: &str, value: &str) {
-        self.0.push(' ');
+    /// Fails if a string of the line is too long for a request.
+    pub fn check_lengths(self) -> Result<(), String> {
+        self.length_error.map_or(Ok(()), Err)
+    }
+
+    /// Appends a field with one value, or with the items of a list.
+    pub fn push(&mut self, name: &str, items: &[String]) {
+        let longest = items.iter().map(String::len).max().unwrap_or(0);
+        match name.split_once('.') {
+            // The contents of records and terminals have their own limits.
+            Some(("header", _)) => {}
+            None if ["key", "value", "line"].contains(&name) => {}
+            Some((_, key)) => {
+                self.limit_length("the name of a config", key.len(), MAX_NAME_BYTES);
+                self.limit_length(name, longest, MAX_STRING_BYTES);
+            }
+            None => self.limit_length(name, longest, MAX_NAME_BYTES),
+        }
+        let value = items.join(",");
+        self.text.push(' ');
         self.push_string(name, name.contains('='));
-        self.0.push('=');
-        self.push_string(value, value.is_empty());
+        self.text.push('=');
+        self.push_string(&value, value.is_empty());
+    }
+
+    fn limit_length(&mut self, what: &str, bytes: usize, limit: usize) {
+        if bytes > limit && self.length_error.is_none() {
+            self.length_error = Some(format!("{what} has {bytes} bytes; shorten it to at most {limit}"));
+        }
     }
 
     /// Appends a string, quoted if it contains whitespace, control characters or quotes.
     fn push_string(&mut self, text: &str, must_quote: bool) {
         let is_special = |ch: char| ch.is_whitespace() || ch.is_control() || ch == '"';
         if !must_quote && !text.contains(is_special) {
-            return self.0.push_str(text);
+            return self.text.push_str(text);
         }
-        self.0.push('"');
+        self.text.push('"');
         for ch in text.chars() {
             match ch {
-                '"' | '\\' => self.0.extend(['\\', ch]),
-                '\n' => self.0.push_str("\\n"),
-                '\r' => self.0.push_str("\\r"),
-                ch => self.0.push(ch),
+                '"' | '\\' => self.text.extend(['\\', ch]),
+                '\n' => self.text.push_str("\\n"),
+                '\r' => self.text.push_str("\\r"),
+                ch => self.text.push(ch),
             }
         }
-        self.0.push('"');
+        self.text.push('"');
     }
 }

@@ -211,3 +211,39 @@ fn clock_actions_work_only_if_the_host_allows_speed_changes() {
     world.advance(Instant::from_millis(9));
     assert_eq!(world.now(), Instant::from_millis(9));
 }
+
+#[test]
+fn no_field_of_any_action_can_exceed_a_limit_of_the_protocol() {
+    let run = |world: &mut World| world.advance(world.now() + Duration::from_millis(500));
+    let mut prepared = World::new(1);
+    let config = crate::testing::node_config(1, shore_broker::Durability::Written);
+    prepared.boot(config, crate::Disk::Model(crate::DiskModel::default()));
+    for line in ["create-topic name=orders", "create-topic name=x", "add-consumer name=billing group=billing topics=x"]
+    {
+        run(&mut prepared);
+        act(&mut prepared, line).unwrap();
+    }
+    let long = "a".repeat(40_000);
+    let extremes = [&*long, "2147483647", "-2147483648", "999999999999s"];
+    for example in reference::EXAMPLES.iter().filter(|example| !example.contains('"')) {
+        for (field, _) in example.split(' ').filter_map(|word| word.split_once('=')) {
+            let prefix = format!("{field}=");
+            let others = Vec::from_iter(example.split(' ').filter(|word| !word.starts_with(&prefix))).join(" ");
+            for value in extremes {
+                let Ok(action) = format!("{others} {prefix}{value}").parse() else { continue };
+                let mut world = prepared.clone();
+                let error = world.act(action).err().unwrap_or_default();
+                if value == long && field != "line" {
+                    assert!(error.starts_with(&format!("{field} has 40000 bytes")), "{example}: {field}");
+                } else if field.ends_with("-timeout") && example.starts_with("add-") {
+                    assert!(error.contains("too long for Kafka's protocol"), "{example}: {field}");
+                } else {
+                    run(&mut world);
+                }
+            }
+        }
+    }
+    assert!(act(&mut prepared, &format!("send topic=x key={long} value={long} header.h={long}")).is_ok());
+    assert!(act(&mut prepared, &format!("send topic={long} value=x")).is_err());
+    assert!(act(&mut prepared, &format!("create-topic name=y config.{long}=1")).is_err());
+}

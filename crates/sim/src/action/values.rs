@@ -35,7 +35,7 @@ impl<T: Value> Field for T {
     }
 
     fn write(&self, name: &str, line: &mut Line) {
-        line.push(name, &self.text());
+        line.push(name, &[self.text()]);
     }
 }
 
@@ -66,7 +66,7 @@ impl<T: Value> Field for Vec<T> {
 
     fn write(&self, name: &str, line: &mut Line) {
         if !self.is_empty() {
-            line.push(name, &self.iter().map(T::text).collect::<Vec<_>>().join(","));
+            line.push(name, &self.iter().map(T::text).collect::<Vec<_>>());
         }
     }
 }
@@ -79,7 +79,7 @@ impl Field for BTreeMap<String, String> {
 
     fn write(&self, name: &str, line: &mut Line) {
         for (key, value) in self {
-            line.push(&format!("{name}.{key}"), value);
+            line.push(&format!("{name}.{key}"), core::slice::from_ref(value));
         }
     }
 }

@@ -4,6 +4,7 @@
 //! with an injected error still reaches the broker, without the parts that fail, and the error is added to the response.
 //! If no part remains, an ApiVersions request with the same correlation id takes its place.
 
+mod delays;
 mod errors;
 
 use std::collections::VecDeque;
@@ -17,12 +18,12 @@ use shore_wire::frame::{
     Frame, RequestHead, decode_request_head, is_fire_and_forget, request_with_body, response_correlation_id,
 };
 
+use self::delays::HeldRequests;
 use self::errors::{Filter, Scope};
 use crate::action::{Rule, RuleEffect};
 use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
-use crate::queue::Pending;
 use crate::world::World;
 
 /// The client id of a host's own requests. No rule applies to them.
@@ -55,8 +56,7 @@ pub struct RuleState {
 /// The state of a connection whose requests a rule has hit.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Interception {
-    /// Set while a request is delayed: the requests behind it.
-    waiting: Option<VecDeque<Bytes>>,
+    held: HeldRequests,
     /// A message was lost. TCP delivers nothing after a gap, so all later requests are lost too.
     is_silent: bool,
     /// The faults for pending responses, by correlation id.
@@ -121,17 +121,20 @@ impl World {
 
     /// Returns the request if the broker is to get it now.
     pub(crate) fn apply_rules_to_request(&mut self, conn: ConnId, frame: Bytes) -> Option<Bytes> {
-        match &mut self.links.get_mut(conn)?.interception {
-            Interception { is_silent: true, .. } => return None,
-            Interception { waiting: Some(waiting), .. } => {
-                waiting.push_back(frame);
-                return None;
-            }
-            _ => {}
+        let interception = &self.links.get(conn)?.interception;
+        if interception.is_silent {
+            return None;
+        }
+        if interception.held.is_delayed() {
+            self.queue_behind_delay(conn, frame);
+            return None;
         }
         let has_rules = self.rules.all.iter().any(|state| state.is_active);
         let Some(Ok((head, _))) = has_rules.then(|| decode_request_head(&frame)) else { return Some(frame) };
         let Some((effect, scope)) = self.find_hit(conn, &head, &frame) else { return Some(frame) };
+        if matches!(effect, RuleEffect::Delay(_)) && !self.has_room_for_delay() {
+            return Some(frame);
+        }
         let has_response = !is_fire_and_forget(&frame);
         let interception = &mut self.links.get_mut(conn)?.interception;
         let mut expect = |outcome| interception.outcomes.push_back((head.correlation_id, outcome));
@@ -184,24 +187,6 @@ impl World {
                 }
                 response
             }
-        }
-    }
-
-    /// Ends the delay of a request.
-    pub(crate) fn release_request(&mut self, conn: ConnId, frame: Bytes) {
-        let Some(connection) = self.links.get_mut(conn) else { return };
-        let waiting = connection.interception.waiting.take().unwrap_or_default();
-        if !connection.is_node_closed && !connection.dropped {
-            let node = connection.node;
-            self.deliver_request(node, conn, frame);
-        }
-        waiting.into_iter().for_each(|frame| self.deliver_sent_request(conn, frame));
-    }
-
-    fn hold_request(&mut self, conn: ConnId, frame: Bytes, delay: Duration) {
-        if let Some(connection) = self.links.get_mut(conn) {
-            connection.interception.waiting = Some(VecDeque::new());
-            self.queue.push(self.now + delay, Pending::Released { conn, frame }, self.recorder.cause);
         }
     }
 

@@ -164,7 +164,10 @@ impl World {
     }
 
     /// Notifies the node that a connection was closed or dropped.
-    pub(super) fn notify_node_of_close(&mut self, conn: ConnId) {
+    pub(crate) fn notify_node_of_close(&mut self, conn: ConnId) {
+        if self.defer_close(conn) {
+            return;
+        }
         let Some(connection) = self.links.get_mut(conn) else { return };
         let (node, was_dropped) = (connection.node, connection.dropped);
         let was_closed = core::mem::replace(&mut connection.is_node_closed, true);

@@ -391,7 +391,7 @@ impl World {
             Pending::Dialled { conn } => self.handle_dial(conn),
             Pending::Accepted { conn } => self.deliver_accept(conn),
             Pending::Request { conn, frame } => self.deliver_sent_request(conn, frame),
-            Pending::Released { conn, frame } => self.release_request(conn, frame),
+            Pending::Released { conn } => self.end_delay(conn),
             Pending::Response { conn, frame } => self.deliver_response(conn, frame),
             Pending::ClosedForClient { conn } => self.notify_client_of_close(conn),
             Pending::ClosedForNode { conn } => self.notify_node_of_close(conn),

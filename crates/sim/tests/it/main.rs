@@ -6,6 +6,7 @@ mod ledger;
 mod recording;
 mod recreation;
 mod replication;
+mod rest;
 mod rules;
 mod terminal;
 mod timeline;

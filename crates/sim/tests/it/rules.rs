@@ -71,6 +71,36 @@ fn a_partition_that_always_fails_does_not_stop_the_others() {
 }
 
 #[test]
+fn delayed_records_with_acks_0_arrive_after_their_producer_has_closed() {
+    let prepared = cluster();
+    for times in ["1", "forever"] {
+        let mut world = prepared.clone();
+        act(&mut world, &format!("delay-request api=Produce delay=5s times={times}")).unwrap();
+        act(&mut world, "add-producer name=web topic=t rate=10 limit=4 acks=0 idempotence=false").unwrap();
+        run_for(&mut world, 2);
+        act(&mut world, "stop actor=web").unwrap();
+        run_for(&mut world, 1);
+        assert_eq!(count_outcomes(&mut world), ([0, 0], 0), "times={times}");
+        run_for(&mut world, 30);
+        assert_eq!(count_outcomes(&mut world).0.iter().sum::<usize>(), 4, "times={times}");
+    }
+}
+
+#[test]
+fn a_delay_ends_early_instead_of_holding_requests_without_a_limit() {
+    let mut world = cluster();
+    act(&mut world, "delay-request api=Produce delay=1000s times=forever").unwrap();
+    let producer = "add-producer topic=t rate=20 limit=80 acks=0 idempotence=false generator=noise:500000";
+    act(&mut world, producer).unwrap();
+    run_for(&mut world, 10);
+    let early: usize = count_outcomes(&mut world).0.iter().sum();
+    assert!((13..80).contains(&early), "32 MiB are 67 records, but {early} of 80 have arrived");
+    act(&mut world, "remove-rule").unwrap();
+    run_for(&mut world, 1_010);
+    assert_eq!(early + count_outcomes(&mut world).0.iter().sum::<usize>(), 80);
+}
+
+#[test]
 fn a_rebalance_begins_a_new_generation() {
     let mut world = cluster();
     act(&mut world, "rebalance group=g").unwrap();
@@ -104,6 +134,11 @@ fn send_and_count(world: &mut World) -> ([usize; 2], usize) {
         act(world, &format!("send topic=t partition={partition} value=x by=shop")).unwrap();
     }
     run_for(world, 60);
+    count_outcomes(world)
+}
+
+/// The records that were consumed from each partition since the last call, and the failed sends.
+fn count_outcomes(world: &mut World) -> ([usize; 2], usize) {
     let (mut consumed, mut failed) = ([0; 2], 0);
     for event in world.events() {
         match event.kind {

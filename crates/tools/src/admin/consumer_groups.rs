@@ -9,7 +9,7 @@ use shore_wire::message;
 use shore_wire::messages::consumer_group_describe_response::Assignment;
 use shore_wire::messages::{ConsumerGroupDescribeRequest, FindCoordinatorRequest};
 
-use super::reset_offsets::{delete_offsets, reset_offsets};
+use super::reset_offsets::{SCENARIOS, delete_offsets, reset_offsets};
 use super::{is_consumer_group, list_groups, list_offsets, partitions};
 use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::java::join;
@@ -44,7 +44,7 @@ pub const TOOL: Tool = Tool {
 --to-datetime TIME  Reset to the first record since a time, such as 2026-01-31T12:00:00.000.
 --by-duration DURATION  Reset to the first record within a duration, such as PT15M.
 --from-file FILE  Reset to the offsets in a CSV file that --export has printed.
---dry-run  Only show the new offsets. This is the default.
+--dry-run  With --reset-offsets: only show the new offsets. This is the default.
 --execute  Commit the new offsets.
 --export  Print the new offsets as CSV.
 --timeout MILLIS  How long to wait for a response.",
@@ -83,6 +83,9 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
         args.one_of(&actions, &format!("Command must include exactly one action: --{}", actions.join(", --")))?;
     args.forbid(&["group", "all-groups", "members", "offsets"], &["list"])?;
     args.forbid(&["topic", "all-topics"], &["list", "describe", "delete"])?;
+    // Kafka's tool ignores these options, and deletes what the user only wanted to see or to reset.
+    args.forbid(&["dry-run", "export"], &["delete", "delete-offsets"])?;
+    args.forbid(&SCENARIOS, &["delete", "delete-offsets"])?;
     match action {
         "list" => list(args, script),
         "describe" => describe(args, script),

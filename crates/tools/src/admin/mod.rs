@@ -79,7 +79,7 @@ pub(crate) fn partitions(script: &mut Script, topics: Option<&[String]>) -> Resu
     Ok(partitions_of(script.try_call(calls::metadata(topics))?.message))
 }
 
-fn partitions_of(metadata: MetadataResponse) -> Partitions {
+pub(crate) fn partitions_of(metadata: MetadataResponse) -> Partitions {
     let topics = metadata.topics.into_iter().map(|topic| (topic.name.unwrap_or_default(), topic.partitions));
     let partitions = topics.flat_map(|(name, partitions)| {
         partitions

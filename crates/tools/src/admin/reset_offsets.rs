@@ -17,7 +17,7 @@ use crate::options::{Args, parse_number};
 use crate::script::Script;
 use crate::table::{row, table};
 
-const SCENARIOS: [&str; 8] =
+pub(super) const SCENARIOS: [&str; 8] =
     ["to-datetime", "from-file", "shift-by", "to-offset", "to-earliest", "to-current", "to-latest", "by-duration"];
 
 pub(super) fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop> {

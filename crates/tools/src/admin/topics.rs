@@ -46,7 +46,7 @@ pub const TOOL: Tool = Tool {
 --unavailable-partitions  Describe only partitions without a leader.
 --partition-size-limit-per-response COUNT  With --describe: the number of partitions in each response.",
     unsupported: &["delete-config"],
-    errors: ErrorStyle::Prefix("Error while executing topic command : "),
+    errors: ErrorStyle::Topics,
     run: Run::Script(run),
     ..Tool::DEFAULT
 };

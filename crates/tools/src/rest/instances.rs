@@ -6,7 +6,7 @@ use serde_json::json;
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, Commit, Consumer, ConsumerConfig, ConsumerEvent, TopicPartition, calls};
 
-use super::queries::Message;
+use super::messages::Messages;
 use super::request::{InstanceCall, InstanceName};
 use super::{Context, HttpResponse, RequestId, TIMEOUT};
 use crate::clients::ClientId;
@@ -21,8 +21,10 @@ struct Instance {
     topics: Vec<String>,
     auto_commit: Option<Duration>,
     next_auto_commit: Option<Instant>,
-    /// The offsets after the records that requests have returned, until they are committed.
+    /// The offsets after the records that requests have returned, until the coordinator has confirmed their commit.
     consumed: BTreeMap<TopicPartition, i64>,
+    /// A rebalance has taken partitions with uncommitted records since the last `consume`.
+    has_lost_offsets: bool,
     /// The `consume` requests that wait for records, with their deadlines.
     waiting: Vec<(RequestId, Instant)>,
     /// The pending commits with their deadlines, oldest first. An automatic commit has no request.
@@ -31,6 +33,8 @@ struct Instance {
 }
 
 const MAX_INSTANCES: usize = 64;
+const MAX_BUFFERED_BYTES: usize = 32 << 20;
+const COMMIT_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl Instances {
@@ -50,6 +54,7 @@ impl Instances {
                 group_id,
                 auto_offset_reset: reset,
                 auto_commit: None,
+                max_buffered_bytes: Some(MAX_BUFFERED_BYTES),
                 ..ConsumerConfig::default()
             };
             let (consumer, (topics, consumed, waiting, commits)) =
@@ -62,6 +67,7 @@ impl Instances {
                     auto_commit,
                     next_auto_commit: None,
                     consumed,
+                    has_lost_offsets: false,
                     waiting,
                     commits,
                     last_request_at: now,
@@ -79,7 +85,13 @@ impl Instances {
                     context.clients.consumer(instance.consumer).subscribe(now, &topics);
                     instance.topics = topics;
                 }
+                instance.has_lost_offsets = false;
                 instance.waiting.push((id, now + timeout));
+            }
+            InstanceCall::Commit(positions) if positions.is_empty() && instance.has_lost_offsets => {
+                let message = "The group has rebalanced, so the consumed records can no longer be committed. \
+                               Consume them again.";
+                context.responses.push_back((id, HttpResponse::error(409, message)));
             }
             InstanceCall::Commit(positions) if positions.is_empty() => instance.commit_consumed(context, Some(id)),
             InstanceCall::Commit(positions) if positions.iter().any(|position| position.offset < 0) => {
@@ -110,9 +122,18 @@ impl Instances {
         let mut finish_commit =
             |response| context.responses.extend(instance.commits.pop_front().flatten().map(|(id, _)| (id, response)));
         let error = match event {
-            ConsumerEvent::Committed { .. } => return finish_commit(HttpResponse::success()),
-            ConsumerEvent::CommitFailed { error } => return finish_commit(Failure::from(error).into()),
+            ConsumerEvent::Committed { offsets } => {
+                finish_commit(HttpResponse::success());
+                return instance.consumed.retain(|tp, offset| !offsets.contains(&(tp.clone(), *offset)));
+            }
+            ConsumerEvent::CommitFailed { error } => {
+                finish_commit(Failure::from(error).into());
+                let retry_at = instance.auto_commit.map(|interval| context.now + interval.max(COMMIT_RETRY_INTERVAL));
+                instance.next_auto_commit = instance.next_auto_commit.or(retry_at);
+                return;
+            }
             ConsumerEvent::Revoked { partitions } | ConsumerEvent::Lost { partitions } => {
+                instance.has_lost_offsets |= partitions.iter().any(|tp| instance.consumed.contains_key(tp));
                 return instance.consumed.retain(|tp, _| !partitions.contains(tp));
             }
             ConsumerEvent::Failed { error, .. } => Failure::from(error).into(),
@@ -186,19 +207,24 @@ impl Instances {
 impl Instance {
     fn run(&mut self, context: &mut Context) {
         let now = context.now;
-        while let Some((id, _)) = self.waiting.first()
+        while !self.waiting.is_empty()
             && let Some(polled) = context.clients.consumer(self.consumer).poll_records(now)
         {
-            let messages = polled
-                .iter()
-                .flat_map(|records| records.records.iter().map(|record| Message::new(&records.tp, record)));
-            context.responses.push_back((*id, HttpResponse::json(&messages.collect::<Vec<_>>())));
-            self.waiting.remove(0);
-            self.next_auto_commit = self.next_auto_commit.or(self.auto_commit.map(|interval| now + interval));
-            for records in polled {
-                self.consumed.extend(records.records.last().map(|last| (records.tp.clone(), last.offset + 1)));
-                context.clients.report_consumed(self.consumer, records);
+            let mut messages = Messages::default();
+            for mut batch in polled {
+                let count = messages.add(&batch.tp, &batch.records);
+                if let Some(first_unused) = batch.records.get(count) {
+                    context.clients.consumer(self.consumer).seek(now, &batch.tp, first_unused.offset);
+                    batch.records.truncate(count);
+                }
+                if let Some(last) = batch.records.last() {
+                    self.consumed.insert(batch.tp.clone(), last.offset + 1);
+                    context.clients.report_consumed(self.consumer, batch);
+                }
             }
+            let (id, _) = self.waiting.remove(0);
+            context.responses.push_back((id, messages.into_response()));
+            self.next_auto_commit = self.next_auto_commit.or(self.auto_commit.map(|interval| now + interval));
         }
         let late = self.waiting.extract_if(.., |(_, deadline)| *deadline <= now);
         context.responses.extend(late.map(|(id, _)| (id, HttpResponse::json(&[(); 0]))));
@@ -213,8 +239,7 @@ impl Instance {
     }
 
     fn commit_consumed(&mut self, context: &mut Context, request: Option<RequestId>) {
-        let consumed = core::mem::take(&mut self.consumed);
-        self.commit(context, consumed.into_iter(), request);
+        self.commit(context, self.consumed.clone().into_iter(), request);
     }
 
     fn commit(

@@ -1,10 +1,11 @@
 //! A REST proxy with the API that the npm package `@upstash/kafka` calls.
 //!
 //! `request` turns HTTP into operations. `queries` has those that only send admin calls, and `instances` the consumers,
-//! which live between requests. A host with a TCP port uses `http` and the [`Credentials`].
+//! which live between requests. `messages` builds the responses with records. A host with a TCP port uses `http`.
 
 pub mod http;
 mod instances;
+mod messages;
 mod queries;
 mod request;
 
@@ -347,6 +348,7 @@ impl HttpResponse {
         let reason = match self.status {
             200 => "OK",
             401 => "Unauthorized\r\nWWW-Authenticate: Basic realm=\"kafka-shore\"",
+            403 => "Forbidden",
             404 => "Not Found",
             400..500 => "Bad Request",
             _ => "Service Unavailable",
@@ -375,7 +377,7 @@ impl From<Failure> for HttpResponse {
 
 impl Credentials {
     /// `authorization` is the value of that header.
-    pub fn check(&self, authorization: Option<&str>) -> Result<(), HttpResponse> {
+    fn check(&self, authorization: Option<&str>) -> Result<(), HttpResponse> {
         let (scheme, token) = authorization.and_then(|value| value.split_once(' ')).unwrap_or_default();
         let (given, expected) =
             (BASE64_STANDARD.decode(token.trim()).unwrap_or_default(), format!("{}:{}", self.user, self.password));

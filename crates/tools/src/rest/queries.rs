@@ -2,29 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
-use serde::Serialize;
 use shore_client::consumer::read_partition;
-use shore_client::{ConsumedRecord, Isolation, TopicPartition, calls};
+use shore_client::{Isolation, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 
 use super::HttpResponse;
-use super::request::{Header, InstanceCall, Operation, Position};
+use super::messages::{MAX_RESPONSE_BYTES, Messages};
+use super::request::{InstanceCall, Operation, Position};
 use crate::admin::partitions;
 use crate::failure::{Failure, Stop};
 use crate::script::Script;
-
-/// A record in a response.
-#[derive(Serialize)]
-pub(super) struct Message {
-    topic: String,
-    partition: i32,
-    offset: i64,
-    timestamp: i64,
-    key: String,
-    value: String,
-    headers: Vec<Header>,
-}
 
 /// Returns the response, or `None` if the operation continues: with the proxy's producer or consumers, or by waiting.
 pub(super) fn run(operation: &Operation, script: &mut Script) -> Result<Option<HttpResponse>, Stop> {
@@ -61,7 +48,7 @@ pub(super) fn run(operation: &Operation, script: &mut Script) -> Result<Option<H
             if messages.is_empty() && !timeout.is_zero() {
                 return Ok(None);
             }
-            HttpResponse::json(&messages)
+            messages.into_response()
         }
         Operation::Produce(_) | Operation::Consumers | Operation::Instance(..) => return Ok(None),
     }))
@@ -101,38 +88,22 @@ fn check_exist(script: &mut Script, named: &BTreeSet<TopicPartition>) -> Result<
     Err(Failure::of_code(ErrorCode::UnknownTopicOrPartition, message).into())
 }
 
-fn fetch(script: &mut Script, positions: &[Position]) -> Result<Vec<Message>, Stop> {
+fn fetch(script: &mut Script, positions: &[Position]) -> Result<Messages, Stop> {
     let call = |position: &Position| {
         let mut call = calls::fetch(position.tp(), position.offset, Isolation::ReadUncommitted);
         call.request.max_wait_ms = 0;
         call
     };
-    let mut messages = Vec::new();
+    let mut messages = Messages::default();
     for (position, response) in positions.iter().zip(script.call_all(positions.iter().map(call))?) {
         for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
-            let (records, _) =
-                read_partition(data, position.offset, Isolation::ReadUncommitted).map_err(Failure::from)?;
-            messages.extend(records.iter().map(|record| Message::new(&position.tp(), record)));
+            if messages.is_full() {
+                return Ok(messages);
+            }
+            let read = read_partition(data, position.offset, Isolation::ReadUncommitted, MAX_RESPONSE_BYTES);
+            let (records, _) = read.map_err(Failure::from)?;
+            messages.add(&position.tp(), &records);
         }
     }
     Ok(messages)
-}
-
-impl Message {
-    pub fn new(tp: &TopicPartition, record: &ConsumedRecord) -> Self {
-        let text = |bytes: &Option<Bytes>| String::from_utf8_lossy(bytes.as_deref().unwrap_or_default()).into_owned();
-        Self {
-            topic: tp.topic.clone(),
-            partition: tp.partition,
-            offset: record.offset,
-            timestamp: record.timestamp,
-            key: text(&record.key),
-            value: text(&record.value),
-            headers: record
-                .headers
-                .iter()
-                .map(|(key, value)| Header { key: key.clone(), value: Some(text(value)) })
-                .collect(),
-        }
-    }
 }
