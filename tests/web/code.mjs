@@ -76,6 +76,17 @@ export const code = {
     await waitForOutput(page, 'mild morning air');
   },
 
+  'a missing URL and a missing partition get a hint': async (context) => {
+    const page = await openCode(context);
+    await add(page, 'Empty program');
+    await run(page, `new (require('@upstash/kafka').Kafka)({ url: '<UPSTASH_KAFKA_REST_URL>' });`);
+    await waitForOutput(page, '@upstash/kafka needs a URL');
+    await run(page, `
+      const { KafkaClient, Consumer } = require('kafka-node');
+      new Consumer(new KafkaClient(), [{ topic: 'orders', partition: 70 }]).on('error', console.log);`);
+    await waitForOutput(page, 'Hint: The topic orders has no partition 70.');
+  },
+
   'the editor is loaded when it is opened, and keeps its programs': async ({ browser, url, assets, watch }) => {
     const loaded = [];
     browser.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));

@@ -1,4 +1,6 @@
 // The `fetch` of a program. The sandbox has no network, so every URL leads to the cluster's REST proxy.
+import * as upstash from '@upstash/kafka';
+
 import type { ClusterHost } from '../../../js/src/host.js';
 
 export function fetchOf(host: ClusterHost): typeof fetch {
@@ -15,3 +17,16 @@ export function fetchOf(host: ClusterHost): typeof fetch {
     return Object.assign(native, { text: async () => response.body, json: async () => JSON.parse(response.body) });
   };
 }
+
+/** Snippets leave the URL to the reader. Without this check, the client fails with an error that does not say so. */
+class Kafka extends upstash.Kafka {
+  constructor(config: ConstructorParameters<typeof upstash.Kafka>[0]) {
+    if (!/^https?:\/\//i.test(config?.url)) {
+      const advice = "Here every address leads to the cluster on the stage, so write url: 'https://shore'.";
+      throw new TypeError(`@upstash/kafka needs a URL, but url is ${JSON.stringify(config?.url)}. ${advice}`);
+    }
+    super(config);
+  }
+}
+
+export const upstashModule = { ...upstash, Kafka };

@@ -1,5 +1,4 @@
 // Runs one program in the worker of a sandbox, and replies to the ticks of its cluster.
-import * as upstash from '@upstash/kafka';
 import { Buffer } from 'buffer';
 import { transform } from 'sucrase';
 
@@ -7,7 +6,7 @@ import { browser } from '../../../js/src/browser.js';
 import { ClusterHost } from '../../../js/src/host.js';
 import { onlyCluster, provideCluster } from '../../../js/src/kafka/kafka.js';
 import { Store, initSync } from '../../../js/src/wasm/kafka_shore.js';
-import { fetchOf } from './fetch.js';
+import { fetchOf, upstashModule } from './fetch.js';
 import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start } from './messages.js';
@@ -77,7 +76,7 @@ function provideGlobals(host: ClusterHost): void {
     ['kafkajs', kafka],
     ['kafka-shore', kafka],
     ['kafka-node', kafkaNode],
-    ['@upstash/kafka', upstash],
+    ['@upstash/kafka', upstashModule],
     ['buffer', { Buffer }],
     ['timers/promises', { setTimeout: sleep }],
   ]);

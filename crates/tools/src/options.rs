@@ -86,11 +86,7 @@ impl Tool {
 
     pub(crate) fn specs(&self) -> impl Iterator<Item = OptionSpec> + use<> {
         let cluster = if self.name == "dump-log" { "" } else { CLUSTER_OPTIONS };
-        [self.options, cluster, GENERAL_OPTIONS].into_iter().flat_map(str::lines).filter_map(|line| {
-            let (syntax, about) = line.split_once("  ")?;
-            let (name, value) = syntax.split_once(' ').unwrap_or((syntax, ""));
-            Some(OptionSpec { name, value, about })
-        })
+        [self.options, cluster, GENERAL_OPTIONS].into_iter().flat_map(str::lines).filter_map(OptionSpec::parse)
     }
 
     /// The options of Kafka's tool that this one lacks.
@@ -113,6 +109,14 @@ impl Tool {
         let similarity = |spec: &OptionSpec| strsim::jaro_winkler(spec.name.trim_start_matches('-'), unknown);
         let nearest = self.specs().max_by(|one, other| similarity(one).total_cmp(&similarity(other)))?;
         (similarity(&nearest) > 0.85).then(|| format!("Did you mean {}?", nearest.name))
+    }
+}
+
+impl OptionSpec {
+    pub fn parse(line: &'static str) -> Option<Self> {
+        let (syntax, about) = line.split_once("  ")?;
+        let (name, value) = syntax.split_once(' ').unwrap_or((syntax, ""));
+        Some(Self { name, value, about })
     }
 }
 

@@ -97,7 +97,7 @@ pub(crate) struct Io {
     pub clients: Clients,
     outputs: VecDeque<ProcessOutput>,
     stdin: BytesMut,
-    /// This many bytes at the start of `stdin` are known to have no line break.
+    /// This many bytes at the start of `stdin` are known to have no delimiter.
     scanned: usize,
     is_stdin_closed: bool,
 }
@@ -112,21 +112,23 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Process {
     pub fn start(tool: &'static Tool, arguments: &[String], environment: Environment, files: &dyn Files) -> Self {
-        let mut process = Self::without_job(environment);
-        let io = &mut process.io;
-        let job = Args::parse(tool, arguments, files, io).and_then(|args| match tool.run {
-            Run::Script(script) => ScriptJob::start(args, script, io),
-            Run::Job(start) => start(&args, io),
-        });
-        match job {
-            Ok(job) => process.job = Some(job),
-            Err(stop) => process.status = Some(stop.report(tool, arguments, io)),
-        }
-        process
+        Self::launch(environment, |io| {
+            let job = Args::parse(tool, arguments, files, io).and_then(|args| match tool.run {
+                Run::Script(script) => ScriptJob::start(args, script, io),
+                Run::Job(start) => start(&args, io),
+            });
+            job.map_err(|stop| stop.report(tool, arguments, io))
+        })
     }
 
-    pub(crate) fn with_job(job: Box<dyn Job>, environment: Environment) -> Self {
-        Self { job: Some(job), ..Self::without_job(environment) }
+    /// `start` returns the job, or the exit status if there is nothing to run.
+    pub(crate) fn launch(environment: Environment, start: impl FnOnce(&mut Io) -> Result<Box<dyn Job>, u8>) -> Self {
+        let mut process = Self::without_job(environment);
+        match start(&mut process.io) {
+            Ok(job) => process.job = Some(job),
+            Err(status) => process.status = Some(status),
+        }
+        process
     }
 
     fn without_job(environment: Environment) -> Self {
@@ -313,14 +315,21 @@ impl Io {
 
     /// Takes the next line of the input, without its line ending.
     pub fn read_line(&mut self) -> Option<Bytes> {
-        let end = self.stdin[self.scanned..].iter().position(|byte| *byte == b'\n').map(|at| self.scanned + at);
-        self.scanned = self.stdin.len();
-        let end = end.or(Some(self.stdin.len()).filter(|len| *len > 0 && self.is_stdin_closed))?;
-        self.scanned = 0;
-        let mut line = self.stdin.split_to(end);
-        self.stdin.advance(self.stdin.len().min(1));
+        let mut line = self.read_until(b"\n")?;
         line.truncate(line.strip_suffix(b"\r").map_or(line.len(), <[u8]>::len));
-        Some(line.freeze())
+        Some(line)
+    }
+
+    /// Takes the input up to the next delimiter, which must not be empty, or else the rest of a closed input.
+    pub fn read_until(&mut self, delimiter: &[u8]) -> Option<Bytes> {
+        let from = self.scanned.saturating_sub(delimiter.len() - 1);
+        let found = self.stdin[from..].windows(delimiter.len()).position(|window| window == delimiter);
+        self.scanned = self.stdin.len();
+        let rest = Some(self.stdin.len()).filter(|len| *len > 0 && self.is_stdin_closed);
+        let text = self.stdin.split_to(found.map(|at| from + at).or(rest)?);
+        self.scanned = 0;
+        self.stdin.advance(self.stdin.len().min(delimiter.len()));
+        Some(text.freeze())
     }
 
     pub fn is_at_end_of_input(&self) -> bool {

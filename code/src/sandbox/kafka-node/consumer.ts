@@ -5,6 +5,7 @@ import type { CoreClient } from '../../../../js/src/kafka/core-client.js';
 import { errorOf } from '../../../../js/src/kafka/failures.js';
 import { decodeRecords } from '../../../../js/src/kafka/records.js';
 import type { OffsetEntry } from '../../../../js/src/wasm/kafka_shore.js';
+import { printer } from '../output.js';
 import { namedError, withCallback, type Callback, type KafkaClient } from './client.js';
 
 const DEFAULTS = {
@@ -68,7 +69,12 @@ export class Consumer extends EventEmitter {
     await client.loadMetadata();
     const missing = [...new Set(payloads.map(({ topic }) => topic))].filter((topic) => !client.partitionCounts.has(topic));
     if (missing.length > 0) throw namedError('TopicsNotExistError', `The topic(s) ${missing} do not exist`);
-    if (payloads.some(({ topic, partition }) => partition >= client.partitionCounts.get(topic)!)) {
+    const unknown = payloads.find(({ topic, partition }) => partition >= client.partitionCounts.get(topic)!);
+    if (unknown) {
+      // The error of kafka-node names neither the partition nor the cause.
+      const { topic, partition } = unknown;
+      const last = client.partitionCounts.get(topic)! - 1;
+      printer('warn')(`Hint: The topic ${topic} has no partition ${partition}. Its last partition is ${last}.`);
       throw namedError('BrokerNotAvailableError', 'Could not find the leader');
     }
     if (!options.fromOffset) {

@@ -22,6 +22,12 @@ fn curl() {
     check("curl");
 }
 
+/// `tests/clients/kcat.mjs` checks that the real kcat has the same transcript.
+#[test]
+fn kcat() {
+    check("kcat");
+}
+
 #[expect(clippy::disallowed_methods, reason = "the transcripts are files")]
 fn check(name: &str) {
     let path = format!("{}/tests/it/terminal/{name}.txt", env!("CARGO_MANIFEST_DIR"));

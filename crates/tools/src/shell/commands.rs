@@ -20,6 +20,7 @@ pub(super) enum Launch {
         status: u8,
     },
     Tool(&'static Tool, Vec<String>),
+    Kcat(Vec<String>),
     /// With the contents of the files that replace its standard input.
     Job(Box<dyn Job>, Option<Bytes>),
     Http(HttpRequest, CurlOutput),
@@ -27,7 +28,8 @@ pub(super) enum Launch {
 }
 
 /// The commands that `help` and the completion list, besides the tools.
-pub(super) const COMMANDS: [(&str, &str); 20] = [
+pub(super) const COMMANDS: [(&str, &str); 21] = [
+    ("kcat", "Produce, consume and list topics. kcat -h shows its options."),
     ("node", "Run a file of the Code tab."),
     ("npm", "With run consume or run produce: run that file of the Code tab."),
     ("curl", "Send a request to the REST proxy. Any address leads there."),
@@ -73,10 +75,18 @@ pub(super) fn launch(terminal: &mut Terminal, words: &[String], context: &mut Co
     if let Some(tool) = find_tool(name).filter(|_| name.starts_with("kafka-")) {
         return (tool.name.to_owned(), Launch::Tool(tool, arguments.to_vec()));
     }
+    if is_kcat(name) {
+        return (name.to_owned(), Launch::Kcat(arguments.to_vec()));
+    }
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let launch = run_builtin(terminal, name, &arguments, context)
         .unwrap_or_else(|reason| Launch::note(&format!("{name}: {reason}"), 1));
     (if let Launch::Program(file) = &launch { file } else { name }.to_owned(), launch)
+}
+
+/// Its name was kafkacat until 2021.
+pub(super) fn is_kcat(name: &str) -> bool {
+    ["kcat", "kafkacat"].contains(&name)
 }
 
 fn run_builtin(

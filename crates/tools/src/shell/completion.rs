@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::commands::COMMANDS;
+use super::commands::{COMMANDS, is_kcat};
 use super::files::View;
 use super::tutorials::unwrap_command;
 use crate::admin::configs::ENTITY_TYPES;
+use crate::options::OptionSpec;
+use crate::streaming::kcat;
 use crate::{TOOLS, find_tool};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,10 +42,13 @@ pub(super) fn complete(line: &str, names: &Names, files: &View) -> Completion {
     let (directory, _) = word.split_at(word.rfind('/').map_or(0, |at| at + 1));
     let plain = |words: &mut dyn Iterator<Item = String>| words.map(|word| (word, "")).collect::<Vec<_>>();
     let paths = || plain(&mut files.list(directory).into_iter().flatten().map(|name| format!("{directory}{name}")));
-    let tool = earlier.first().and_then(|path| find_tool(path.rsplit('/').next().unwrap_or_default()));
-    let last_option =
-        tool.and_then(|tool| tool.specs().find(|spec| Some(spec.name) == earlier.last().map(String::as_str)));
-    let all = match (tool, last_option.map_or("", |spec| spec.value)) {
+    let name = earlier.first().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
+    let specs: Option<Vec<OptionSpec>> = match find_tool(name) {
+        Some(tool) => Some(tool.specs().collect()),
+        None => is_kcat(name).then(|| kcat::option_specs().collect()),
+    };
+    let last_option = specs.iter().flatten().find(|spec| Some(spec.name) == earlier.last().map(String::as_str));
+    let all = match (&specs, last_option.map_or("", |spec| spec.value)) {
         _ if earlier.is_empty() && directory.is_empty() => {
             let tools = TOOLS.iter().map(|tool| (format!("kafka-{}.sh", tool.name), tool.about));
             tools.chain(COMMANDS.map(|(name, about)| (name.to_owned(), about))).collect()
@@ -55,8 +60,8 @@ pub(super) fn complete(line: &str, names: &Names, files: &View) -> Completion {
         (_, "HOST:PORT") => vec![("localhost:9092".to_owned(), "")],
         (None, _) | (_, "FILE" | "FILES") => paths(),
         _ if before.trim_end().ends_with(['<', '>']) => paths(),
-        (Some(tool), value) if value.is_empty() || value.starts_with('[') => {
-            tool.specs().map(|spec| (spec.name.to_owned(), spec.about)).collect()
+        (Some(specs), value) if value.is_empty() || value.starts_with('[') => {
+            specs.iter().map(|spec| (spec.name.to_owned(), spec.about)).collect()
         }
         _ => Vec::new(),
     };

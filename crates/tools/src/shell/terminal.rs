@@ -15,6 +15,7 @@ use super::syntax::{self, Command, List, Part, Pipeline, Redirection, Stream, Sy
 use super::tutorials::is_shell;
 use super::{Context, ProcessId, ShellOutput, TerminalInput};
 use crate::process::{Environment, Files, INTERRUPTED, Process, ProcessOutput};
+use crate::streaming::kcat;
 
 #[derive(Clone)]
 pub(super) struct Terminal {
@@ -307,9 +308,14 @@ impl Terminal {
                 stage.work =
                     Work::Process(Box::new(Process::start(tool, &arguments, environment, &self.files(context))))
             }
+            Launch::Kcat(arguments) => {
+                let reads_keyboard = is_first && input.is_none();
+                let process = kcat::start(&arguments, reads_keyboard, environment, &self.files(context));
+                stage.work = Work::Process(Box::new(process));
+            }
             Launch::Job(job, files) => {
                 input = files.or(input);
-                stage.work = Work::Process(Box::new(Process::with_job(job, environment)));
+                stage.work = Work::Process(Box::new(Process::launch(environment, |_| Ok(job))));
             }
             Launch::Http(request, output) => {
                 stage.work = Work::Http(output);

@@ -101,9 +101,6 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
         }
         ("kafka-run-class", _) => refuse("This class is not available here. Type help for the tools that are."),
         ("tree", _) => refuse("There is no tree here. Use ls with *, as in: ls -l /tmp/kafka-logs*/*"),
-        ("kcat" | "kafkacat", _) => {
-            refuse("There is no kcat here. Use kafka-console-producer and kafka-console-consumer.")
-        }
         ("vi" | "vim" | "nano", _) => {
             refuse("There is no editor. Write a file with echo 'text' > FILE, or with cat > FILE and Ctrl+D.")
         }

@@ -52,6 +52,8 @@ struct ConsoleConsumer {
     limit: u64,
     timeout: Option<Duration>,
     last_record_at: Instant,
+    /// The partition of `--partition`, until the consumer has metadata for its topic.
+    unchecked_partition: Option<TopicPartition>,
 }
 
 fn start(args: &Args, io: &mut Io) -> Started {
@@ -105,8 +107,8 @@ fn start(args: &Args, io: &mut Io) -> Started {
     let limit = args.number::<i64>("max-messages")?.and_then(|count| count.try_into().ok()).unwrap_or(u64::MAX);
     let timeout = args.number::<u32>("timeout-ms")?.map(|millis| Duration::from_millis(millis.into()));
     let (subscription, now) = (Subscription::open(args, config, partition.as_ref(), io)?, io.now);
-    if let Some((partition, position)) = partition.zip(position) {
-        io.clients.consumer(subscription.consumer).seek(now, &partition, position);
+    if let Some((partition, position)) = partition.as_ref().zip(position) {
+        io.clients.consumer(subscription.consumer).seek(now, partition, position);
     }
     if mentions_protocol {
         io.print_error(PROTOCOL_NOTICE);
@@ -120,11 +122,29 @@ fn start(args: &Args, io: &mut Io) -> Started {
         limit,
         timeout,
         last_record_at: now,
+        unchecked_partition: partition,
     }))
+}
+
+impl ConsoleConsumer {
+    /// Kafka's tool waits for such a partition without a word.
+    fn hint_at_missing_partition(&mut self, io: &mut Io) {
+        let Some(TopicPartition { topic, partition }) = &self.unchecked_partition else { return };
+        let cluster = io.clients.consumer(self.subscription.consumer).cluster();
+        let Some(count) = cluster.partition_count(topic) else { return };
+        if !(0..count).contains(partition) {
+            io.print_error(&format!(
+                "Hint: The topic {topic} has no partition {partition}, so this consumer waits. The last one is {}.",
+                count - 1
+            ));
+        }
+        self.unchecked_partition = None;
+    }
 }
 
 impl Job for ConsoleConsumer {
     fn run(&mut self, io: &mut Io) -> Option<u8> {
+        self.hint_at_missing_partition(io);
         // Polling again tells the consumer that the records are processed, so they must be written first.
         while !io.has_output() {
             let is_late = self.timeout.is_some_and(|timeout| self.last_record_at + timeout <= io.now);

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use shore_client::{AnyEvent, ProducerEvent, Record, SendError};
 
-use super::send_failure;
+use super::{send_failure, split};
 use crate::clients::ClientId;
 use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::options::{Args, Run, Tool};
@@ -207,10 +207,4 @@ impl LineReader {
         record.value = nullable(rest);
         Ok(record)
     }
-}
-
-/// Removes the bytes up to and including a separator, and returns those before it.
-fn split(bytes: &mut Bytes, separator: &str) -> Option<Bytes> {
-    let at = bytes.windows(separator.len()).position(|window| window == separator.as_bytes())?;
-    Some(bytes.split_to(at + separator.len()).slice(..at))
 }

@@ -7,9 +7,11 @@ pub mod consumer_perf_test;
 mod decoders;
 pub mod dump_log;
 mod formatter;
+pub mod kcat;
 pub mod producer_perf_test;
 mod subscription;
 
+use bytes::Bytes;
 use shore_client::{ClientError, SendError};
 use shore_wire::error::ErrorCode;
 
@@ -26,4 +28,11 @@ fn send_failure(error: &SendError) -> Failure {
         ),
         _ => Failure::from(ClientError::BadRequest(error.to_string())),
     }
+}
+
+/// Removes the bytes up to and including a separator, and returns those before it.
+fn split(bytes: &mut Bytes, separator: impl AsRef<[u8]>) -> Option<Bytes> {
+    let separator = separator.as_ref();
+    let at = bytes.windows(separator.len()).position(|window| window == separator)?;
+    Some(bytes.split_to(at + separator.len()).slice(..at))
 }

@@ -1,4 +1,4 @@
-//! The part that the console consumer and the consumer's performance test share.
+//! The part that the consuming tools share.
 
 use regex_lite::Regex;
 use shore_base::{Duration, Instant};
@@ -57,6 +57,11 @@ impl Subscription {
             (None, None) => {}
         }
         Ok(Self { consumer, search, failure: None })
+    }
+
+    /// The caller subscribes, or assigns the partitions.
+    pub fn of_consumer(consumer: ClientId) -> Self {
+        Self { consumer, search: None, failure: None }
     }
 
     /// Returns at most `limit` records. The consumer does not commit the others.
