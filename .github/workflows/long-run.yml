@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [seeds, bugs, examples, fuzz, clients, suites, librdkafka, release]
+        part: [seeds, bugs, examples, lessons, kcat, fuzz, clients, suites, librdkafka, release]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
@@ -27,4 +27,6 @@ jobs:
         with:
           go-version-file: tests/clients/franz-go/go.mod
           cache: false
+      - if: matrix.part == 'kcat'
+        run: sudo apt-get update && sudo apt-get install --yes kcat
       - run: cargo xtask test --long --strict ${{ matrix.part }}

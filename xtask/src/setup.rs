@@ -63,6 +63,10 @@ pub fn go() -> Outcome {
     require("go", "install Go (https://go.dev)")
 }
 
+pub fn kcat() -> Outcome {
+    require("kcat", "install kcat 1.7 (https://github.com/edenhill/kcat)")
+}
+
 pub fn cmake() -> Outcome {
     require("cmake", "install CMake and a C++ compiler")
 }

@@ -96,6 +96,18 @@ pub const LONG_RUN: &[Part] = &[
             Run::line("node js/test/run.mjs examples").env("SHORE_FIXED_RUNS", "1000").go()
         },
     },
+    Part {
+        name: "lessons",
+        about: "300 random learners play each lesson",
+        needs: &[],
+        run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "300").go(),
+    },
+    Part {
+        name: "kcat",
+        about: "The real kcat has the same output as that of the terminal",
+        needs: &[setup::node, setup::kcat],
+        run: || native::script("tests/clients/kcat.mjs")?.go(),
+    },
     Part { name: "fuzz", about: "The fuzz targets replay their corpus", needs: &[], run: fuzz::replay },
     Part {
         name: "clients",

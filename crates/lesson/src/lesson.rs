@@ -18,6 +18,8 @@ pub struct Lesson {
     pub(crate) pages: Vec<PageTemplate>,
     /// The tasks of each step.
     pub(crate) tasks: Vec<Vec<Task>>,
+    /// They apply during all tasks.
+    pub(crate) failures: Vec<Failure>,
 }
 
 /// The parts of a lesson that do not depend on the run.
@@ -84,13 +86,21 @@ pub(crate) struct PageTemplate {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Task {
     pub until: Vec<Goal>,
-    /// The task can no longer be done if these goals hold. The text says why.
-    pub fails: Option<(Vec<Goal>, String)>,
+    pub failures: Vec<Failure>,
     pub status: Option<Template>,
     pub highlights: Vec<Template>,
     pub solution: Vec<ScriptLine>,
 }
 
+/// A task can no longer be done if these goals hold.
+#[derive(Clone, Debug)]
+pub(crate) struct Failure {
+    pub goals: Vec<Goal>,
+    pub reason: String,
+}
+
+const HEADER_DIRECTIVES: [&str; 9] =
+    ["question", "chapter", "order", "minutes", "brokers", "controls", "samples", "fails", "because"];
 const SECTIONS: &str = "Start, one or more Steps, What happened, In production, and any Programs, in this order";
 const MAX_CALLOUTS: usize = 3;
 /// A longer start would keep the learner waiting.
@@ -107,6 +117,7 @@ impl Lesson {
             start: script(start.lines.iter().map(|line| (*line, line.text)))?,
             pages: Vec::new(),
             tasks: Vec::new(),
+            failures: read_failures(&sections[0].split(&HEADER_DIRECTIVES)?.0)?,
         };
         if lesson.start.last().is_some_and(|line| line.at > MAX_START) {
             return Err(start.error("the start may take one hour at most"));
@@ -201,8 +212,7 @@ impl Lesson {
 
 impl Header {
     pub(crate) fn read(section: &Section) -> Result<Self, LessonError> {
-        let (directives, text) =
-            section.split(&["question", "chapter", "order", "minutes", "brokers", "controls", "samples"])?;
+        let (directives, text) = section.split(&HEADER_DIRECTIVES)?;
         let mut text = text.iter().filter(|line| !line.text.is_empty());
         let Some(title) = text.next().and_then(|line| line.text.strip_prefix("# ")) else {
             return Err(section.error("a lesson must begin with its title, such as \"# Records and offsets\""));
@@ -223,7 +233,8 @@ impl Header {
                     header.controls =
                         words.map(Control::parse).collect::<Result<_, _>>().map_err(|error| directive.error(error))?;
                 }
-                _ => header.samples = words.map(str::to_owned).collect(),
+                "samples" => header.samples = words.map(str::to_owned).collect(),
+                _ => {}
             }
         }
         Ok(header)
@@ -246,13 +257,11 @@ impl ConfigNote {
 
 /// Reads `task:` and the directives after it.
 fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError> {
-    let (mut task, mut speed, mut fails, mut because) = (Task::default(), None, None, None);
+    let mut task = Task { failures: read_failures(directives.iter().copied())?, ..Task::default() };
+    let mut speed = None;
     for directive in directives {
-        let goals = || parse_goals(directive.value).map_err(|error| directive.error_at(error));
         match directive.name {
-            "until" => task.until.extend(goals()?),
-            "fails" => directive.set_once(&mut fails, goals()?)?,
-            "because" => directive.set_once(&mut because, directive.value.to_owned())?,
+            "until" => task.until.extend(read_goals(directive)?),
             "speed" => directive.set_once(&mut speed, directive.number(2, 1_000)?)?,
             "highlight" => task.highlights.push(target(directive, directive.value)?),
             "status" => {
@@ -266,14 +275,28 @@ fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError>
     if task.until.is_empty() {
         return Err(first.line.error("a task needs a condition, such as \"until: records(orders) >= 1\""));
     }
-    if fails.is_some() != because.is_some() {
-        return Err(first.line.error("\"fails:\" needs a \"because:\" with the reason, and the other way round"));
-    }
-    task.fails = fails.zip(because);
     let actions = directives.iter().filter(|directive| directive.name == "do");
     task.solution = script(actions.map(|directive| (directive.line, directive.value)))?;
     let solution = task.solution.iter().map(|line| line.action.to_string()).collect();
     Ok((TaskText { text: first.value.to_owned(), solution, speed }, task))
+}
+
+fn read_goals(directive: &Directive) -> Result<Vec<Goal>, LessonError> {
+    parse_goals(directive.value).map_err(|error| directive.error_at(error))
+}
+
+/// Reads each pair of `fails:` and `because:`.
+fn read_failures<'a>(directives: impl IntoIterator<Item = &'a Directive<'a>>) -> Result<Vec<Failure>, LessonError> {
+    let parts: Vec<_> = directives.into_iter().filter(|part| ["fails", "because"].contains(&part.name)).collect();
+    let read = |pair: &[&Directive]| match pair {
+        [fails, because] if fails.name == "fails" && because.name == "because" => {
+            Ok(Failure { goals: read_goals(fails)?, reason: because.value.to_owned() })
+        }
+        _ => {
+            Err(pair[0].line.error("\"fails:\" needs a \"because:\" with the reason after it, and the other way round"))
+        }
+    };
+    parts.chunks(2).map(read).collect()
 }
 
 fn target(directive: &Directive, text: &str) -> Result<Template, LessonError> {

@@ -7,6 +7,7 @@
 mod course;
 pub mod goal;
 mod lesson;
+mod near_miss;
 mod play;
 mod syntax;
 mod target;

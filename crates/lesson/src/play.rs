@@ -7,10 +7,11 @@ use shore_base::{Duration, Instant, Uuid, WallTime};
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::recording::Setup;
 use shore_sim::timeline::Watcher;
-use shore_sim::{Action, Event, World};
+use shore_sim::{Action, Event, EventKind, World};
 
 use crate::goal::{ClusterState, Goal, History, all_hold};
-use crate::lesson::{Lesson, Task, TaskText};
+use crate::lesson::{Failure, Lesson, Task, TaskText};
+use crate::near_miss::find_near_miss;
 use crate::target;
 
 /// A lesson after its start script.
@@ -26,7 +27,12 @@ pub struct Progress {
     history: History,
     /// The goals of the current task, and those that make it fail. They remember what has held so far.
     until: Vec<Goal>,
-    fails: Vec<Goal>,
+    task_failures: Vec<Failure>,
+    lesson_failures: Vec<Failure>,
+    /// The learner's last action during the current task.
+    acted_at: Option<Instant>,
+    /// The feedback on that action, if it had a typing error.
+    near_miss: Option<String>,
     report: Report,
     step_started_at: Instant,
     task_started_at: Instant,
@@ -63,6 +69,10 @@ pub struct Solver {
     taken: ((usize, usize), usize),
 }
 
+/// In real time. No task takes this long, unless the learner has changed something that the lesson does not expect.
+const STALL_TIME: Duration = Duration::from_secs(45);
+const STALL_NOTICE: &str = "If you have done this and nothing happens, another change is in the way. Press *Reset*.";
+
 impl Play {
     /// The cluster of a lesson. `wall` is the time of day at its start.
     pub fn setup(lesson: &Lesson, seed: u64, wall: WallTime) -> Setup {
@@ -85,9 +95,18 @@ impl Play {
         })?;
         history.forget_actions();
         let now = world.now();
-        let (until, fails, report) = (Vec::new(), Vec::new(), Report::default());
-        let mut progress =
-            Progress { lesson, history, until, fails, report, step_started_at: now, task_started_at: now };
+        let mut progress = Progress {
+            lesson_failures: lesson.failures.clone(),
+            lesson,
+            history,
+            until: Vec::new(),
+            task_failures: Vec::new(),
+            acted_at: None,
+            near_miss: None,
+            report: Report::default(),
+            step_started_at: now,
+            task_started_at: now,
+        };
         progress.begin_task(&world);
         progress.update_status(&ClusterState::new(&world, &progress.history.clone()));
         Ok(Self { world, progress })
@@ -95,21 +114,22 @@ impl Play {
 }
 
 impl Watcher for Progress {
-    fn observe(&mut self, _: &World, events: &[Event]) {
-        events.iter().for_each(|event| self.history.observe(event));
+    fn observe(&mut self, world: &World, events: &[Event]) {
+        for event in events {
+            self.history.observe(event);
+            if let EventKind::Acted(action) = &event.kind
+                && !matches!(action, Action::Clock(_))
+            {
+                self.acted_at = Some(world.now());
+                self.near_miss = find_near_miss(action, &self.until);
+            }
+        }
     }
 
     fn check(&mut self, world: &World) {
         while !self.is_done() && self.report.failure.is_none() {
             let history = std::mem::take(&mut self.history);
-            let cluster = ClusterState::new(world, &history);
-            let is_task_done = all_hold(&mut self.until, &cluster);
-            if !is_task_done {
-                self.update_status(&cluster);
-                if !self.fails.is_empty() && all_hold(&mut self.fails, &cluster) {
-                    self.report.failure = self.task().and_then(|task| Some(task.fails.as_ref()?.1.clone()));
-                }
-            }
+            let is_task_done = self.check_task(&ClusterState::new(world, &history));
             self.history = history;
             if !is_task_done {
                 return;
@@ -117,6 +137,11 @@ impl Watcher for Progress {
             self.finish_task(world);
         }
     }
+}
+
+/// Returns the reason of the first failure that holds.
+fn find_failure(failures: &mut [Failure], cluster: &ClusterState) -> Option<String> {
+    failures.iter_mut().find_map(|failure| all_hold(&mut failure.goals, cluster).then(|| failure.reason.clone()))
 }
 
 impl Progress {
@@ -141,6 +166,33 @@ impl Progress {
         self.lesson.tasks.get(self.report.step)?.get(self.report.task)
     }
 
+    /// Returns whether the current task is done. Otherwise it updates the status and the failure.
+    fn check_task(&mut self, cluster: &ClusterState) -> bool {
+        let is_met = all_hold(&mut self.until, cluster);
+        self.report.failure = find_failure(&mut self.lesson_failures, cluster).or_else(|| match is_met {
+            true => self.failure_of_next_step(cluster),
+            false => find_failure(&mut self.task_failures, cluster),
+        });
+        let is_done = is_met && self.report.failure.is_none();
+        if !is_done {
+            self.update_status(cluster);
+        }
+        is_done
+    }
+
+    /// A step must not begin with a failure, because rewinding to its start would only repeat that failure.
+    fn failure_of_next_step(&self, cluster: &ClusterState) -> Option<String> {
+        let is_last_task = self.report.task + 1 == self.lesson.tasks[self.report.step].len();
+        let mut next = self.lesson.tasks.get(self.report.step + 1).filter(|_| is_last_task)?[0].clone();
+        if all_hold(&mut next.until, cluster) { None } else { find_failure(&mut next.failures, cluster) }
+    }
+
+    fn is_stalled(&self, now: Instant) -> bool {
+        let Some(task) = self.task_text() else { return false };
+        let waiting_since = self.acted_at.or(task.solution.is_empty().then_some(self.task_started_at));
+        waiting_since.is_some_and(|since| now.since(since) >= STALL_TIME * task.speed.unwrap_or(1))
+    }
+
     fn finish_task(&mut self, world: &World) {
         self.history.waited = world.now().since(self.task_started_at);
         self.task_started_at = world.now();
@@ -156,7 +208,9 @@ impl Progress {
     fn begin_task(&mut self, world: &World) {
         let task = self.task().cloned().unwrap_or_default();
         self.until = task.until;
-        self.fails = task.fails.map(|(goals, _)| goals).unwrap_or_default();
+        self.task_failures = task.failures;
+        self.acted_at = None;
+        self.near_miss = None;
         self.report.status.clear();
         self.report.highlights.clear();
         if self.report.task == 0 {
@@ -169,7 +223,10 @@ impl Progress {
 
     fn update_status(&mut self, cluster: &ClusterState) {
         let Some(task) = self.lesson.tasks.get(self.report.step).map(|tasks| &tasks[self.report.task]) else { return };
-        self.report.status = task.status.as_ref().map(|status| status.fill(cluster)).unwrap_or_default();
+        let status = task.status.as_ref().map(|status| status.fill(cluster));
+        let is_stalled = self.report.failure.is_none() && self.is_stalled(cluster.world.now());
+        let feedback = self.near_miss.clone().or(is_stalled.then(|| STALL_NOTICE.to_owned()));
+        self.report.status = Vec::from_iter(status.into_iter().chain(feedback)).join(" ");
         self.report.highlights = task.highlights.iter().map(|highlight| highlight.fill(cluster)).collect();
     }
 }

@@ -9,7 +9,7 @@ use shore_log::BatchHeader;
 use shore_sim::Action;
 use shore_sim::ledger::{Counts, Fate, Handling, Lag};
 use shore_sim::shell::LineKind;
-use shore_sim::snapshot::{ActorState, NodeState};
+use shore_sim::snapshot::{ActorSnapshot, ActorState, NodeState};
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
@@ -240,6 +240,30 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`members(g)`: how many a group has",
         evaluate: |cluster, query| Value::count(cluster.group(&query.argument).map_or(0, |group| group.members.len())),
+    },
+    Fact {
+        name: "clients",
+        argument: Argument::Client,
+        options: &[],
+        doc: "`clients(c)` or `clients(g)`: how many simulated clients with this name or in this group are running",
+        evaluate: |cluster, query| {
+            let is_match = |actor: &&ActorSnapshot| match &actor.state {
+                ActorState::Consumer { group, .. } | ActorState::Processor { group, .. }
+                    if *group == query.argument =>
+                {
+                    true
+                }
+                _ => matches(&query.argument, &actor.name),
+            };
+            Value::count(cluster.actors.iter().filter(is_match).count())
+        },
+    },
+    Fact {
+        name: "groups",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`groups()`: how many there are",
+        evaluate: |cluster, _| Value::count(BTreeSet::from_iter(cluster.groups().map(|group| &group.group)).len()),
     },
     Fact {
         name: "owned",

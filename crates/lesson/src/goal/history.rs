@@ -75,7 +75,7 @@ impl History {
                 self.add_member(&spec.name, &spec.group);
             }
             Action::Client(name, change @ (ClientAction::Vanish | ClientAction::Stop)) => {
-                if *change == ClientAction::Vanish {
+                if *change == ClientAction::Vanish && self.names.values().any(|known| known == name) {
                     self.crashed.push(name.clone());
                 }
                 if let Some(group) = self.groups.get(name) {

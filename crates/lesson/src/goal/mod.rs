@@ -93,6 +93,16 @@ pub(crate) fn all_hold(goals: &mut [Goal], cluster: &ClusterState) -> bool {
 }
 
 impl Goal {
+    /// The names, keys and values that the goal's facts mention.
+    pub fn words(&self) -> Vec<&str> {
+        match self {
+            Self::Compare(query, ..) => {
+                query.options.iter().map(|(_, value)| value).chain([&query.argument]).map(String::as_str).collect()
+            }
+            Self::Ever { goals, .. } | Self::For { goals, .. } => goals.iter().flat_map(Self::words).collect(),
+        }
+    }
+
     fn holds(&mut self, cluster: &ClusterState) -> bool {
         match self {
             Self::Compare(left, orders, Operand::Value(right)) => {

@@ -102,7 +102,7 @@ impl<'a> ClusterState<'a> {
         self.groups().filter(|group| &*group.group == name).max_by_key(|group| group.generation)
     }
 
-    fn groups(&self) -> impl Iterator<Item = &GroupView> {
+    pub fn groups(&self) -> impl Iterator<Item = &GroupView> {
         self.views.iter().filter(|view| view.is_ready).flat_map(|view| &view.groups)
     }
 

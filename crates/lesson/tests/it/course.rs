@@ -118,7 +118,7 @@ fn each_chapter_has_lessons_and_a_review() {
     }
 }
 
-fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
+pub fn check_all(check: impl Fn(usize, &Entry) -> Result<(), String>) {
     let course = course();
     let check = |(index, entry): (usize, &Entry)| {
         check(index, entry).err().map(|error| format!("lessons/{}.md: {error}", entry.name))

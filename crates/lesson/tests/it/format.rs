@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_lesson::Lesson;
+use shore_lesson::{Lesson, Report};
 use shore_sim::timeline::Input;
 
 use crate::player::{solve, start};
@@ -80,7 +80,7 @@ fn a_mistake_has_a_line_and_a_column() {
         ("+ something", "- something", "line 11, column 10: list two or more answers"),
         ("task: Send `tea`.", "", "line 16, column 1: \"until:\" must follow a \"task:\""),
         ("tea) >= 1", "tea) is 1", "line 16, column 37: a comparison must follow"),
-        ("  because: You sent coffee.", "", "line 15, column 1: \"fails:\" needs a \"because:\""),
+        ("  because: You sent coffee.", "", "line 17, column 1: \"fails:\" needs a \"because:\""),
         ("do: send", "do: sell", "line 19, column 7: no action \"sell\""),
         ("## What happened", "## End", "line 21, column 1: \"## What happened\" must come here"),
         (" [1]", "", "line 23, column 10: the text must refer to this callout with [1]"),
@@ -102,4 +102,44 @@ fn no_truncated_or_shortened_file_panics() {
         let _ = Lesson::parse(&file[..index]);
         let _ = Lesson::parse(&[&file[..index], &file[index + ch.len_utf8()..]].concat());
     }
+}
+
+/// Takes an action, if there is one, and then waits.
+fn report_after(file: &str, action: &str, seconds: u64) -> Report {
+    let mut timeline = start(&Rc::new(Lesson::parse(file).unwrap()), 1).unwrap();
+    if !action.is_empty() {
+        timeline.input(Input::Act(action.parse().unwrap())).unwrap();
+    }
+    timeline.advance(timeline.world().now() + Duration::from_secs(seconds));
+    timeline.watcher().report().clone()
+}
+
+#[test]
+fn the_status_explains_why_a_task_stays_open() {
+    for (action, seconds, status) in [
+        (r#"send topic=orders value="Tea ""#, 2, r#"You typed `"Tea "`, but the task needs `"tea"`."#),
+        ("send topic=orders value=tae", 2, r#"You typed `"tae"`, but the task needs `"tea"`."#),
+        ("send topic=orders key=alice value=milk", 2, ""),
+        ("kill-node node=1", 60, "If you have done this and nothing happens"),
+        ("", 60, ""),
+    ] {
+        let actual = report_after(LESSON, action, seconds).status;
+        assert!(actual.starts_with(status) && actual.is_empty() == status.is_empty(), "{action}: {actual}");
+    }
+}
+
+#[test]
+fn a_failure_in_the_header_comes_before_the_condition_of_a_task() {
+    let file = LESSON.replace("brokers: 1", "fails: records(orders, keyed) >= 1\nbecause: It has a key.");
+    let report = report_after(&file, "send topic=orders key=alice value=tea", 2);
+    assert_eq!((report.step, report.failure.as_deref()), (0, Some("It has a key.")));
+}
+
+#[test]
+fn a_step_that_would_begin_with_a_failure_fails_the_previous_one() {
+    let step = "## Step\nText.\ntask: More.\nuntil: records(orders) == 9\nfails: keys(orders) == 1\nbecause: A key.\n";
+    let file = LESSON.replace("## What happened", &format!("{step}## What happened"));
+    let report = report_after(&file, "send topic=orders key=alice value=tea", 2);
+    assert_eq!((report.step, report.failure.as_deref()), (0, Some("A key.")));
+    assert_eq!(report_after(&file, "send topic=orders value=tea", 2).step, 1);
 }

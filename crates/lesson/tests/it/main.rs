@@ -1,3 +1,4 @@
 mod course;
 mod format;
 mod player;
+mod random_learner;
