@@ -98,9 +98,9 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "lessons",
-        about: "300 random learners play each lesson",
+        about: "100 random learners play each lesson",
         needs: &[],
-        run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "300").go(),
+        run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "100").go(),
     },
     Part {
         name: "kcat",

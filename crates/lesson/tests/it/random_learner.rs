@@ -84,8 +84,8 @@ impl<'a> Learner<'a> {
             for _ in detour_tasks.iter().filter(|detour_task| **detour_task == index) {
                 self.take_detour()?;
             }
-            // A program that the learner has skipped can still be run.
-            if !self.is_open(index) && !self.lesson.text.header.samples.is_empty() {
+            // The learner can run a program of an earlier task at any time.
+            if !self.lesson.text.header.samples.is_empty() {
                 self.repairs.extend(task.solution.iter().cloned());
             }
             self.do_task(index, task)?;
