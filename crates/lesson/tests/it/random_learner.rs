@@ -174,7 +174,12 @@ impl<'a> Learner<'a> {
             let Some(index) = exact.or(similar) else {
                 return Err(format!("task {} is ticked by something else: {}", self.ticked, task.text));
             };
-            self.unused_actions.remove(index);
+            // One dialog can do this task together with a later one.
+            let later_tasks = &self.tasks()[self.ticked..];
+            if exact.is_some() || !later_tasks.iter().any(|later| later.solution.contains(&self.unused_actions[index]))
+            {
+                self.unused_actions.remove(index);
+            }
         }
         Ok(())
     }
@@ -272,7 +277,8 @@ fn is_asked_for(task: &TaskText, action: &str) -> bool {
     };
     task.solution.iter().any(|line| {
         let has_field = |field| action.split(' ').any(|word| word == field);
-        verb_of(line) == verb_of(action) && line.split(' ').filter(is_named).all(has_field)
+        let heals_all_links = verb_of(line) == "heal-link" && verb_of(action) == "reconnect";
+        heals_all_links || (verb_of(line) == verb_of(action) && line.split(' ').filter(is_named).all(has_field))
     })
 }
 
