@@ -31,8 +31,13 @@ impl Log {
 
     /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
     pub fn trusted_end(&self) -> i64 {
+        self.end_of_batches().min(self.damage.untrusted_from.unwrap_or(i64::MAX))
+    }
+
+    /// The durable end, without a gap at the end of the log.
+    pub(crate) fn end_of_batches(&self) -> i64 {
         let missing_end = self.damage.gaps.iter().filter(|gap| gap.end >= self.durable_end).map(|gap| gap.start);
-        missing_end.chain(self.damage.untrusted_from).fold(self.durable_end, i64::min)
+        missing_end.fold(self.durable_end, i64::min)
     }
 
     /// Records that the offsets or the leader epochs from `offset` on may be wrong. Returns whether this is new.

@@ -31,7 +31,7 @@ struct KeptFile {
     old_end: Option<EpochEnd>,
 }
 
-/// The end offset of a log, and the leader epoch of its last record or -1.
+/// The end offset of a log, and the leader epoch of its last record. The epoch is -1 if it is unknown.
 #[derive(Clone, Copy, Debug)]
 struct EpochEnd {
     offset: i64,
@@ -70,9 +70,14 @@ impl Log {
     pub fn plan_set_aside(&self) -> Option<SetAside> {
         let damaged_from = self.damaged_from()?;
         let from = damaged_from.min(self.segments[self.segment_at(damaged_from)].base_offset);
-        let offset = self.trusted_end();
-        let epoch = self.epoch_at(offset - 1).unwrap_or(-1);
+        let offset = self.end_of_batches();
+        let is_trusted = offset == self.trusted_end();
+        let epoch = self.epoch_at(offset - 1).filter(|_| is_trusted).unwrap_or(-1);
         Some(SetAside { from, old_end: EpochEnd { offset, epoch } })
+    }
+
+    pub fn kept_files(&self) -> impl Iterator<Item = &FileName> {
+        self.kept.0.iter().map(|file| &file.entry.file)
     }
 
     pub fn has_kept_files(&self) -> bool {

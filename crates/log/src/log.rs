@@ -89,7 +89,7 @@ impl Undo {
 }
 
 pub const EPOCHS_FILE: &str = "leader-epoch-checkpoint";
-pub(crate) const METADATA_FILE: &str = "partition.metadata";
+pub const METADATA_FILE: &str = "partition.metadata";
 pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 
 impl Log {

@@ -262,7 +262,9 @@ fn controllers(directory: Option<&Directory>, brokers: &[(NodeId, u16)]) -> Resu
     let brokers: Vec<NodeId> = brokers.iter().map(|(id, _)| *id).collect();
     let path = directory.map_or_else(String::new, |directory| directory.path().display().to_string());
     let controllers = choose_controllers(&brokers, &stored).map_err(|problem| {
-        Failure::Directory(format!("{path}: {problem}; restore them, or use --join if they are in another process"))
+        Failure::Directory(format!(
+            "{path}: {problem}; restore them, or use --join if the controllers are in another process"
+        ))
     })?;
     for id in &controllers {
         if !stored.is_empty() && !stored.iter().any(|node| node.id == *id) {

@@ -78,11 +78,12 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
             _ => CONTROLLERS.to_vec(),
         });
     };
-    let missing: Vec<String> = voters.iter().filter(|id| !has_files(id)).map(|id| format!("n{id}")).collect();
+    let has_log = |id: &NodeId| stored.iter().any(|node| node.id == *id && !node.quorum_state.is_empty());
+    let missing: Vec<String> = voters.iter().filter(|id| !has_log(id)).map(|id| format!("n{id}")).collect();
     // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.
     if missing.len() * 2 >= voters.len() {
         return Err(format!(
-            "the cluster has {} controllers, and needs the files of a majority, but these folders are missing: {}",
+            "the cluster has {} controllers, and needs the metadata logs of a majority, but these are missing: {}",
             voters.len(),
             missing.join(", ")
         ));

@@ -323,7 +323,9 @@ impl Broker {
                         };
                         let end = if parked.read_committed { result.last_stable_offset } else { result.high_watermark };
                         // A read stops at the end of its segment, so waiting would bring no more records.
-                        is_urgent |= partition.log.rolls_between(requested.fetch_offset, end);
+                        // Without records, as in a gap, the same fetch would come again at once.
+                        let has_records = !result.records.is_empty();
+                        is_urgent |= has_records && partition.log.rolls_between(requested.fetch_offset, end);
                         result
                     }
                     // Without this limit, a request could load more than fits into its response.

@@ -209,7 +209,7 @@ impl Broker {
             (_, Some(ErrorCode::StaleBrokerEpoch)) => self.register(),
             (Lifecycle::CatchingUp { epoch }, Some(ErrorCode::None)) if !response.is_fenced => {
                 self.lifecycle = Lifecycle::Running { epoch };
-                self.delete_stray_directories();
+                self.check_stray_directories();
                 let delay = self.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
                 self.set_timer(self.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
                 self.outputs.push_back(BrokerOutput::Ready);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::{FileName, StoreOp};
-use shore_log::{Expected, Log, LogConfig, Recovery};
+use shore_log::{Expected, Log, LogConfig, METADATA_FILE, Recovery};
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
@@ -247,7 +247,7 @@ impl Broker {
         let Some(topic) = self.image.topics.get(&id.topic) else { return };
         let name = topic.name.clone();
         let is_truncation = recovery.is_truncation();
-        let (log, report) = recovery.finish();
+        let (mut log, report) = recovery.finish();
         if report.kept_damaged_bytes || (report.truncated_bytes > 0 && !is_truncation) {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
             let kept = report.kept_damaged_bytes.then_some("; the files that end with .damaged have these bytes");
@@ -271,12 +271,15 @@ impl Broker {
             let high_watermark = self.replicas.recorded_high_watermark(log.directory().base_name());
             let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
             let batch = report.damaged_batch.map(|offset| format!("the batch at offset {offset} has a wrong checksum"));
-            let problems: Vec<String> = gaps.chain(batch).chain(report.untrusted_from.map(untrusted_batches)).collect();
-            let is_unidentified = log.topic_id().is_none() && log.size_bytes() > 0;
-            self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
-            if is_unidentified {
-                self.distrust_unidentified_log(id);
+            let mut problems: Vec<String> =
+                gaps.chain(batch).chain(report.untrusted_from.map(untrusted_batches)).collect();
+            if self.is_of_unknown_topic(id, &log) {
+                log.mark_untrusted(log.start_offset());
+                problems.push(format!("{METADATA_FILE} is missing, so the records may belong to a deleted topic"));
+            } else if log.topic_id().is_none() {
+                log.set_topic_id(id.topic);
             }
+            self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
             problems.iter().for_each(|problem| self.log_damage(id, problem));
             self.check_epochs(id);
         }
@@ -290,13 +293,13 @@ impl Broker {
     /// just be damaged, so the segments move to a directory that Apache Kafka would call stray.
     fn remove_foreign_log(&mut self, id: PartitionId, topic: &str, log: &Log, found: Uuid) {
         let directory = log.directory().clone();
-        let is_deleted = self.deleted_topics.contains_key(&found);
+        let is_deleted = self.deleted_topics.contains(&found);
         self.forget_foreign_offsets(id, &directory, is_deleted);
-        if !is_deleted && log.size_bytes() > 0 {
+        if !is_deleted && (log.size_bytes() > 0 || log.has_kept_files()) {
             let stray = FileName::new(format!("{directory}.{found}-stray"));
-            for segment in log.segments() {
-                let name = format!("{:020}.log", segment.base_offset);
-                let (from, to) = (directory.join(&name), stray.join(&name));
+            let segments = log.segments().map(|segment| directory.join(&format!("{:020}.log", segment.base_offset)));
+            for from in segments.chain(log.kept_files().cloned()) {
+                let to = stray.join(from.base_name());
                 self.outputs.push_back(BrokerOutput::Store(StoreOp::Rename { from, to }));
             }
             self.log_line(format!(
@@ -322,7 +325,7 @@ impl Broker {
         if !self.has_caught_up
             && (0..partitions).any(|number| self.unopened.contains_key(&directory_name(name, number)))
         {
-            self.deleted_topics.insert(id, name.clone());
+            self.deleted_topics.insert(id);
         }
         for partition in 0..partitions {
             self.delete_partition(PartitionId { topic: id, partition }, name);
@@ -390,30 +393,6 @@ impl Broker {
         self.is_checkpoint_scheduled = false;
         if self.replicas.iter().any(|partition| partition.is_replicated) {
             self.schedule_high_watermarks();
-        }
-    }
-
-    /// Deletes the directories of partitions that were deleted or moved away while the broker was down.
-    pub(super) fn delete_stray_directories(&mut self) {
-        let deleted_topics: BTreeSet<Arc<str>> = std::mem::take(&mut self.deleted_topics).into_values().collect();
-        for (name, files) in std::mem::take(&mut self.unopened) {
-            let (topic, number) = name.rsplit_once('-').unwrap_or_default();
-            // Apache Kafka leaves a directory `TOPIC-NUMBER.ID-delete` if it stops during a deletion.
-            if number != "delete" && number.parse::<u32>().is_err() {
-                self.log_line(format!("ignoring the directory {name}: it is not a partition"));
-            } else if number == "delete" || deleted_topics.contains(topic) || self.image.topic_id(topic).is_some() {
-                self.log_line(format!("deleting the directory {name}: its partition was deleted or moved"));
-                self.replicas.forget_checkpoints(&name);
-                let directory = self.node.directory.join(&name);
-                self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
-            } else {
-                // If the metadata log has been damaged, these can be the only copies of the records.
-                self.log_line(format!(
-                    "ignoring the directory {name}: the metadata log has no topic {topic}; restore the metadata log, \
-                     or delete the directory"
-                ));
-                self.unopened.insert(name, files);
-            }
         }
     }
 

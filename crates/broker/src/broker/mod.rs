@@ -4,6 +4,7 @@
 //! - `outgoing`: requests to the controller and to brokers
 //! - `replication`, `in_sync`: the two sides of a partition with several replicas, follower and leader
 //! - `repair`, `salvage`: replicas that are damaged, or on a new disk
+//! - `strays`: directories of partitions that the broker no longer has
 //! - `serving`: the store replies that parked requests wait for
 //! - `coordinators`, `groups`, `transactions`, `verification`: what the two coordinators need from the broker
 //! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
@@ -22,6 +23,7 @@ mod replication;
 mod retention;
 mod salvage;
 mod serving;
+mod strays;
 mod topic_creation;
 mod transactions;
 mod verification;
@@ -88,7 +90,7 @@ pub(crate) struct Broker {
     /// The files of partition directories that existed at the start, until their partitions are opened.
     unopened: BTreeMap<String, Vec<FileEntry>>,
     /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
-    deleted_topics: BTreeMap<Uuid, Arc<str>>,
+    deleted_topics: BTreeSet<Uuid>,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Partitions whose logs will be truncated, once the store has listed their files.
@@ -215,6 +217,8 @@ pub(crate) enum LoadFor {
     Recovery(Vec<(PartitionId, usize)>),
     /// The files of a log that is being truncated. The store lists them.
     Reopening(PartitionId),
+    /// The topic ids in the directories with these names.
+    StrayDirectories(Vec<String>),
     /// A search in the kept files of a partition.
     Salvage {
         id: PartitionId,
@@ -312,7 +316,7 @@ impl Broker {
             repairs: repair::Repairs::default(),
             salvages: BTreeMap::new(),
             unopened: partition_files,
-            deleted_topics: BTreeMap::new(),
+            deleted_topics: BTreeSet::new(),
             recent_deletions: topic_creation::RecentDeletions::default(),
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),

@@ -13,8 +13,10 @@
 use std::collections::BTreeSet;
 
 use shore_base::{Duration, Uuid};
+use shore_log::Log;
 use shore_wire::messages::AssignReplicasToDirsRequest;
 use shore_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
+use shore_wire::records::metadata::PartitionRecord;
 
 use super::{Broker, BrokerOutput, Purpose, Timer};
 use crate::api::to_wire;
@@ -64,16 +66,14 @@ impl Broker {
         }
     }
 
-    /// Reports a log that has records, but has lost the id of its topic. It may belong to a deleted topic with the same
-    /// name, so a replica that nobody relies on fetches it again.
-    pub(super) fn distrust_unidentified_log(&mut self, id: PartitionId) {
-        let has_leader = self.image.partition(id.topic, id.partition).is_some_and(|record| record.leader >= 0);
-        if !has_leader || self.is_relied_on(id) {
-            return;
-        }
-        let Some(log) = self.replicas.get_mut_in_memory(id).map(|partition| &mut partition.log) else { return };
-        log.mark_untrusted(log.start_offset());
-        self.log_damage(id, "partition.metadata is missing, so the records may belong to a deleted topic");
+    /// Whether a recovered log may belong to a deleted topic with the same name: it has records, but no topic id. It
+    /// must then neither win an election nor join the ISR, unless nothing better can be had.
+    pub(super) fn is_of_unknown_topic(&self, id: PartitionId, log: &Log) -> bool {
+        let has_other_replicas = |record: &PartitionRecord| record.replicas.len() > 1;
+        let is_unidentified = log.topic_id().is_none() && log.size_bytes() > 0;
+        is_unidentified
+            && !self.is_relied_on(id)
+            && self.image.partition(id.topic, id.partition).is_some_and(has_other_replicas)
     }
 
     /// Whether the controller assumes that this replica has all committed records.

@@ -293,7 +293,10 @@ impl Broker {
             FencedLeaderEpoch, KafkaStorageError, NotLeaderOrFollower, OffsetOutOfRange, UnknownLeaderEpoch,
             UnknownTopicId, UnknownTopicOrPartition,
         };
+        let is_damaged = self.replicas.get(id).is_some_and(|partition| partition.log.damaged_from().is_some());
         match ErrorCode::from_code(fetched.error_code) {
+            // The comparison of the logs may be wrong, and a truncation would delete what the repair keeps.
+            _ if is_damaged => self.delay_fetch(leader, id, self.replication.backoff),
             Some(ErrorCode::None) if fetched.diverging_epoch.end_offset >= 0 => {
                 self.truncate_to_leader(leader, id, &fetched);
             }

@@ -107,9 +107,6 @@ impl Partition {
 
     /// Creates a partition from a recovered log. `high_watermark` is the last known one.
     pub fn recovered(topic: Arc<str>, id: PartitionId, mut log: Log, high_watermark: i64) -> Self {
-        if log.topic_id().is_none() {
-            log.set_topic_id(id.topic);
-        }
         log.set_high_watermark(high_watermark);
         Self::new(topic, id, log)
     }

@@ -221,7 +221,8 @@ impl Recovery {
     }
 }
 
-fn parse_topic_id(bytes: &[u8]) -> Option<Uuid> {
+/// Reads the contents of `partition.metadata`.
+pub fn parse_topic_id(bytes: &[u8]) -> Option<Uuid> {
     let text = std::str::from_utf8(bytes).ok()?;
     Uuid::parse(text.lines().find_map(|line| line.strip_prefix("topic_id:"))?.trim())
 }

@@ -101,11 +101,12 @@ impl Recovery {
     /// complete than the other replicas.
     pub(super) fn check_offset_and_epoch(&mut self, header: &BatchHeader, expected_offset: i64) {
         let may_jump = self.log.config.cleanup_policy.compact || header.base_offset <= self.expected.cleaned_to;
+        let has_jumped = header.base_offset > expected_offset && !may_jump;
+        self.last_jump = has_jumped.then_some(expected_offset);
         let entry = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.entry_at(header.base_offset));
         let from = match entry {
             Some((epoch, start)) if (0..epoch).contains(&header.leader_epoch) => start,
             Some((epoch, _)) if header.leader_epoch > epoch => expected_offset,
-            _ if header.base_offset > expected_offset && !may_jump => expected_offset,
             _ => return,
         };
         self.report.untrusted_from = Some(self.report.untrusted_from.map_or(from, |known| known.min(from)));

@@ -29,6 +29,7 @@ use crate::segment::{FileKind, Segment};
 use crate::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use crate::txn_index::TxnIndex;
 use files::SmallRead;
+pub use files::parse_topic_id;
 pub use gaps::Expected;
 use gaps::Tail;
 use swaps::{Swapped, Swaps};
@@ -80,6 +81,9 @@ pub struct Recovery {
     has_invalid_tail: bool,
     /// Whether the last batch that the scan has added is damaged, so that its end offset is unknown.
     is_after_damaged_batch: bool,
+    /// The offset at which the last scanned batch should begin, if it begins later. A jump that another batch continues
+    /// is real: it comes from an earlier compaction, or from a batch that no replica had.
+    last_jump: Option<i64>,
     report: RecoveryReport,
 }
 
@@ -171,6 +175,7 @@ impl Recovery {
             last_snapshot: 0,
             has_invalid_tail: false,
             is_after_damaged_batch: false,
+            last_jump: None,
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();
@@ -276,6 +281,7 @@ impl Recovery {
     /// Returns the opened log. All of its records are durable. Its ops repair the files if necessary.
     pub fn finish(mut self) -> (Log, RecoveryReport) {
         debug_assert!(self.next_reads().is_empty(), "there is more to load");
+        self.report.untrusted_from = self.report.untrusted_from.into_iter().chain(self.last_jump).min();
         let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();

@@ -110,10 +110,10 @@ fn a_controller_whose_folder_is_lost_stays_a_voter() {
     let (_, log) = Broker::start(&args).stop();
     assert!(log.contains("n101 is missing, so controller 101 starts with an empty disk"), "{log}");
     delete_folder(101);
-    delete_folder(103);
+    std::fs::remove_dir_all(directory.path().join("n103/d0/__cluster_metadata-0")).unwrap();
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
-    assert!(log.contains("needs the files of a majority, but these folders are missing: n101, n103"), "{log}");
+    assert!(log.contains("needs the metadata logs of a majority, but these are missing: n101, n103"), "{log}");
 }
 
 #[test]

@@ -90,6 +90,44 @@ fn a_batch_that_is_damaged_in_all_replicas_stays_in_their_files() {
         let report = format!("n{node}/d0/t-0: no replica has supplied intact records at offsets 20 to 20");
         assert!(log.contains(&report), "{log}");
     }
+    // The next recovery does not take the gap for new damage.
+    cluster.log.clear();
+    for verb in ["kill", "start"] {
+        for node in 1..=3 {
+            cluster.act(&format!("{verb}-node node={node}"));
+        }
+    }
+    cluster.advance(30);
+    assert!(!cluster.log.iter().any(|line| line.contains("is damaged")), "{:#?}", cluster.log);
+}
+
+/// In `shore serve`, messages between nodes take no time. Fetches that complete at once would then stop the clock.
+#[test]
+fn followers_do_not_spin_on_a_gap_at_the_end_of_the_log() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    restart_with_flipped_bits(&mut cluster, "stop", [(299, 70), (299, 80), (299, 90)]);
+    assert!(cluster.requests() < 5_000, "{} requests", cluster.requests());
+    assert_eq!((cluster.consumed().len(), cluster.state(2, "t").ends_with(":1,2,3")), (299, true));
+}
+
+#[test]
+fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_lacks() {
+    let mut cluster = cluster_with_records(&[1, 2]);
+    cluster.act("stop-node node=2");
+    cluster.act("add-producer name=late topic=t rate=100 limit=50");
+    cluster.advance(5);
+    let size = records(&cluster, 1).len() as u64;
+    cluster.act("kill-node node=1");
+    change_files(&mut cluster, |files, segments| flip(files, &segments[2], |_| 14));
+    cluster.act("start-node node=2");
+    cluster.advance(15);
+    cluster.act("start-node node=1");
+    cluster.advance(30);
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    let closed: u64 = segments(files, 1)[..2].iter().map(|file| files.len_of(file)).sum();
+    let kept =
+        kept_files(&cluster, 1).into_iter().map(|name| files.len_of(&FileName::new(format!("n1/d0/t-0/{name}"))));
+    assert_eq!(closed + kept.sum::<u64>(), size, "{:#?}", cluster.log);
 }
 
 #[test]

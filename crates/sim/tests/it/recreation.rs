@@ -1,6 +1,7 @@
 //! Topics that are deleted and created again while a broker is down.
 
 use shore_base::NodeId;
+use shore_log::storage::StoreOp;
 
 use crate::replication::Cluster;
 
@@ -38,20 +39,65 @@ fn a_log_without_a_topic_id_does_not_become_a_part_of_a_recreated_topic() {
     cluster.act("stop-node node=1");
     cluster.advance(3);
     let file = "n1/d0/t-0/partition.metadata".into();
-    cluster.world.change_files(NodeId(1), shore_log::storage::StoreOp::Delete { file }).unwrap();
+    cluster.world.change_files(NodeId(1), StoreOp::Delete { file }).unwrap();
     cluster.act("delete-topic name=t");
     cluster.advance(3);
     create_with_records(&mut cluster, "new", 30);
     cluster.act("start-node node=1");
     cluster.advance(10);
-    cluster.act("reassign topic=t partition=0 replicas=1,2,3");
+    assert_eq!(values_read_from_broker_1(&mut cluster), (30, 0));
+}
+
+#[test]
+fn a_longer_log_without_a_topic_id_wins_no_election_and_does_not_join_the_isr() {
+    for killed in [&[][..], &[101, 2, 3]] {
+        let mut cluster = Cluster::with_configs(1, &[]);
+        create_with_records(&mut cluster, "old", 50);
+        cluster.act("stop-node node=1");
+        cluster.advance(3);
+        cluster.world.change_files(NodeId(1), StoreOp::Delete { file: "n1/d0/t-0/partition.metadata".into() }).unwrap();
+        cluster.act("delete-topic name=t");
+        cluster.advance(3);
+        create_with_records(&mut cluster, "new", 20);
+        for node in killed {
+            cluster.act(&format!("kill-node node={node}"));
+        }
+        for node in [1].iter().chain(killed) {
+            cluster.act(&format!("start-node node={node}"));
+        }
+        cluster.advance(30);
+        assert_eq!(values_read_from_broker_1(&mut cluster), (20, 0), "{killed:?}: {:#?}", cluster.log);
+    }
+}
+
+#[test]
+fn directories_of_a_topic_that_the_metadata_log_has_lost_survive_a_new_topic_with_its_name() {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    cluster.act("create-topic name=t partitions=3 replication=3");
     cluster.advance(1);
-    cluster.act("elect-leader topic=t partition=0");
-    cluster.advance(1);
-    cluster.act("add-consumer name=books group=readers topics=t");
-    cluster.advance(15);
-    assert_eq!(cluster.state(1, "t"), "1:1,2,3");
-    assert_eq!(cluster.consumed().keys().filter(|value| value.starts_with("new")).count(), 30);
+    cluster.act("send topic=t partition=2 value=old");
+    cluster.advance(2);
+    let restart = |cluster: &mut Cluster, loses_metadata: bool| {
+        for node in [1, 2, 3, 101] {
+            cluster.act(&format!("stop-node node={node}"));
+            cluster.advance(2);
+            let directory = format!("n{node}/d0/__cluster_metadata-0").as_str().into();
+            if loses_metadata {
+                cluster.world.change_files(NodeId(node), StoreOp::DeleteDirectory { directory }).unwrap();
+            }
+        }
+        for node in [101, 1, 2, 3] {
+            cluster.act(&format!("start-node node={node}"));
+        }
+        cluster.advance(10);
+    };
+    restart(&mut cluster, true);
+    cluster.act("create-topic name=t partitions=1 replication=3");
+    cluster.advance(5);
+    restart(&mut cluster, false);
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    assert!(files.len_of(&format!("n1/d0/t-2/{:020}.log", 0).as_str().into()) > 0, "{:#?}", cluster.log);
+    assert!(cluster.log.iter().any(|line| line.contains("t-2: it does not have the id of the topic t")));
 }
 
 #[test]
@@ -83,6 +129,19 @@ fn committed_offsets_do_not_outlive_a_topic_that_is_deleted_while_their_coordina
         cluster.advance(15);
         assert_eq!(cluster.consumed().keys().filter(|value| value.starts_with("new")).count(), 30, "{reader}");
     }
+}
+
+/// Returns the number of records of the new topic and of the old one.
+fn values_read_from_broker_1(cluster: &mut Cluster) -> (usize, usize) {
+    cluster.act("reassign topic=t partition=0 replicas=1,2,3");
+    cluster.advance(1);
+    cluster.act("elect-leader topic=t partition=0");
+    cluster.advance(1);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(15);
+    assert_eq!(cluster.state(1, "t"), "1:1,2,3");
+    let count = |prefix: &str| cluster.consumed().keys().filter(|value| value.starts_with(prefix)).count();
+    (count("new"), count("old"))
 }
 
 /// Creates the topic `t`, with broker 3 as its preferred leader.

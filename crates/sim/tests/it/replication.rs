@@ -78,6 +78,11 @@ impl Cluster {
         self.partitions(node, topic).into_iter().map(describe).collect::<Vec<_>>().join(" ")
     }
 
+    /// The number of requests that all nodes have received.
+    pub fn requests(&self) -> usize {
+        self.events.iter().filter(|event| matches!(event.kind, EventKind::Request { .. })).count()
+    }
+
     /// How often each value was consumed.
     pub fn consumed(&self) -> BTreeMap<String, usize> {
         let mut counts = BTreeMap::new();
