@@ -94,7 +94,7 @@ impl Worker {
             (ToWorker::Query { id, query }, Some(cluster)) => cluster.handle_query(id, &query),
             (ToWorker::Query { id, .. }, None) => {
                 let details = Details::Unavailable { reason: "No cluster is running.".into() };
-                port::post(&FromWorker::Details { id, details });
+                port::post(&FromWorker::Details { id, details: Box::new(details) });
             }
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),

@@ -98,7 +98,7 @@ pub fn respond(
             })
         }
     };
-    FromWorker::Details { id, details }
+    FromWorker::Details { id, details: Box::new(details) }
 }
 
 fn unavailable(reason: &str) -> Details {

@@ -86,7 +86,7 @@ pub enum FromWorker {
     },
     Details {
         id: u32,
-        details: Details,
+        details: Box<Details>,
     },
     /// A terminal starts a file of the Code tab. Without a file, it stops that process.
     Program {

@@ -495,25 +495,7 @@ impl App {
                 self.progress = progress;
             }
             FromWorker::CommandResult { id, result } => self.handle_command_result(id, result),
-            FromWorker::Details { details: Details::Configs { topic, configs }, .. } => match topic {
-                Some(topic) => self.configs = Some((topic, Rc::new(configs))),
-                None => self.defaults = Some(Rc::new(configs)),
-            },
-            FromWorker::Details { details: Details::Share(share), .. } => self.share = Some(Rc::new(share)),
-            FromWorker::Details { id, details: Details::Records(page) } => self.records = Some((id, Rc::new(page))),
-            FromWorker::Details { details: Details::Sent(page), .. } => self.sent = Some(Rc::new(page)),
-            FromWorker::Details { details: Details::Metrics(charts), .. } => self.charts = Some(Rc::new(charts)),
-            FromWorker::Details { details: Details::History(record, history), .. } => {
-                self.history = Some((record, history.map(Rc::new)));
-            }
-            FromWorker::Details { details: Details::Tape(tape), .. } => {
-                self.tapes.retain(|(topic, _), _| self.screen.topic(topic).is_some());
-                self.tapes.insert((tape.topic.clone(), tape.partition), Rc::new(tape));
-            }
-            FromWorker::Details { details: Details::Completion { terminal, line, completion }, .. } => {
-                Rc::make_mut(&mut self.terminals).complete(terminal, &line, completion);
-            }
-            FromWorker::Details { details, .. } => self.details = Some(Rc::new(details)),
+            FromWorker::Details { id, details } => self.apply_details(id, *details),
             FromWorker::Crashed { trace } => {
                 self.crash = Some(Crash { trace, lost: self.screen.storage.memory_only.is_some() });
                 self.worker_state = WorkerState::Starting;
@@ -521,6 +503,30 @@ impl App {
                     command.error = Some("The cluster crashed before the command was done.".into());
                 }
             }
+        }
+    }
+
+    fn apply_details(&mut self, id: u32, details: Details) {
+        match details {
+            Details::Configs { topic, configs } => match topic {
+                Some(topic) => self.configs = Some((topic, Rc::new(configs))),
+                None => self.defaults = Some(Rc::new(configs)),
+            },
+            Details::Share(share) => self.share = Some(Rc::new(share)),
+            Details::Records(page) => self.records = Some((id, Rc::new(page))),
+            Details::Sent(page) => self.sent = Some(Rc::new(page)),
+            Details::Metrics(charts) => self.charts = Some(Rc::new(charts)),
+            Details::History(record, history) => {
+                self.history = Some((record, history.map(Rc::new)));
+            }
+            Details::Tape(tape) => {
+                self.tapes.retain(|(topic, _), _| self.screen.topic(topic).is_some());
+                self.tapes.insert((tape.topic.clone(), tape.partition), Rc::new(tape));
+            }
+            Details::Completion { terminal, line, completion } => {
+                Rc::make_mut(&mut self.terminals).complete(terminal, &line, completion);
+            }
+            details => self.details = Some(Rc::new(details)),
         }
     }
 

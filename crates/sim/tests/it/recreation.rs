@@ -72,7 +72,7 @@ fn a_longer_log_without_a_topic_id_wins_no_election_and_does_not_join_the_isr() 
 
 #[test]
 fn directories_of_a_topic_that_the_metadata_log_has_lost_survive_a_new_topic_with_its_name() {
-    let mut cluster = Cluster::with_configs(1, &[]);
+    let mut cluster = Cluster::with_configs(1, &[("auto.create.topics.enable", "false")]);
     cluster.act("create-topic name=t partitions=3 replication=3");
     cluster.advance(1);
     cluster.act("send topic=t partition=2 value=old");
