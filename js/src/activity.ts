@@ -47,7 +47,8 @@ export interface RunningConsumer {
 export interface Observer {
   calling(caller: Caller): void;
   rejecting(caller: Caller, error: unknown): void;
-  sending(caller: Caller, clientId: string, destination: TopicPartition): void;
+  /** Returns whether a fault makes every attempt of this send fail. */
+  sending(caller: Caller, clientId: string, destination: TopicPartition): boolean;
   handling(handler: Handler): void;
   handled(handler: Handler): void;
   /** A client has opened in the core. */

@@ -256,3 +256,26 @@ test('a crash loses a pending send, and the story says so', async () => {
   assert.match(story, /the service relay crashed, with 1 send pending/);
   assert.match(story, /relay was closed without a result for a record for invoices-0\n/);
 });
+
+const forwards = (retries, onError) => async (shore) => {
+  await shore.createTopic('invoices');
+  await send(1);
+  await shore.service('billing', async (service) => {
+    const kafka = service.kafka({ logLevel: 0, retry: { retries } });
+    const producer = await connect(kafka.producer());
+    const eachMessage = ({ message }) => producer.send(invoiceFor(message)).catch((error) => onError(error, service));
+    await runConsumer(kafka, { eachMessage });
+  });
+  await shore.waitUntilConsumed('billing');
+  assert.notEqual((await shore.records('invoices')).length, 0);
+};
+const REFUSED_SEND = 'seed=1 refuse-sends@service-send:1';
+
+test('a swallowed send error is found although the backoffs would outlast the session', async () => {
+  for (const retries of [8, 20]) {
+    const story = await storyOf(REFUSED_SEND, forwards(retries, () => undefined));
+    assert.match(story, /billing gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
+    await explore({ replay: REFUSED_SEND }, forwards(retries, (error) => Promise.reject(error)));
+  }
+  await explore({ replay: REFUSED_SEND }, forwards(Number.MAX_SAFE_INTEGER, () => undefined));
+});

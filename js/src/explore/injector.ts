@@ -84,11 +84,15 @@ export class Injector implements Observer {
     for (const strike of this.#strikes.values()) strike.reactions.rejecting?.(caller, error);
   }
 
-  sending(caller: Caller, clientId: string, partition: TopicPartition): void {
+  sending(caller: Caller, clientId: string, partition: TopicPartition): boolean {
     const target = { clientId, partition, process: caller.process, consumer: caller.handler?.consumer };
     this.#reach('send', target);
-    if (caller === TEST) this.testSends.add(`${clientId} ${partition.topic}`);
-    else this.#reach(caller.process ? 'service-send' : 'handler-send', target);
+    if (caller === TEST) {
+      this.testSends.add(`${clientId} ${partition.topic}`);
+      return false;
+    }
+    this.#reach(caller.process ? 'service-send' : 'handler-send', target);
+    return [...this.#strikes.values()].some((strike) => strike.failedSend === target);
   }
 
   handling({ consumer, delivery }: Handler): void {

@@ -33,6 +33,8 @@ export class Strike {
   hasFired = (): boolean => false;
   /** What a fault in progress does when the program continues. */
   reactions: Partial<Observer> = {};
+  /** The send whose attempts this fault makes fail. */
+  failedSend: Target | undefined;
   readonly #injector: Injector;
   readonly #host: ClusterHost;
   readonly #target: Target;
@@ -86,6 +88,7 @@ export class Strike {
     if (this.#injector.testSends.has(`${clientId} ${topic}`)) return;
     const rule = `fail-request api=Produce topic=${quote(topic)} error=${error} applied=${isApplied} times=forever`;
     const hasHit = this.#addRule(rule);
+    this.failedSend = this.#target;
     this.#tell(`the Produce requests of ${clientId} for ${topic} began to fail with ${error}`, hasHit);
     const end = (): void => {
       if (!this.reactions.rejecting) return;

@@ -1,5 +1,5 @@
 import { TEST, isStopped, type Caller } from '../caller.js';
-import type { StartResult, ClientEvent, TransactionStep } from '../wasm/kafka_shore.js';
+import type { StartResult, ClientEvent, ProducerOptions, TransactionStep } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';
 import { CompressionCodecs, CompressionTypes, builtInCodec } from './constants.js';
@@ -28,6 +28,9 @@ interface SendArgs {
 /** Provides the client for a send. */
 type ClientSource = Pick<LazyClient, 'current' | 'get'>;
 type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, logStartOffset: number];
+
+/** A producer with more retries is meant to outlast any outage, so `explore` does not use them up. */
+const MAX_RETRIES_WITHOUT_BACKOFF = 100;
 
 export class ProducerClient extends Client<ProducerEvents> implements Producer {
   readonly #config: ProducerConfig;
@@ -217,16 +220,33 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     for (const [topic, messages] of topics) {
       const partitions = withRandomSource(drawRandom, () => this.#partitionsOf(topic, messages));
       const records = encodeMessages(messages, partitions);
-      client.host.activity?.observer?.sending(caller, clientId, { topic, partition: partitions[0] ?? 0 });
-      encoded.push({ topic, records: topics.size > 1 ? records.slice() : records });
+      const destination = { topic, partition: partitions[0] ?? 0 };
+      const isBoundToFail = client.host.activity?.observer?.sending(caller, clientId, destination);
+      encoded.push({ topic, records: topics.size > 1 ? records.slice() : records, isBoundToFail });
     }
     const batches = [];
-    for (const { topic, records } of encoded) {
-      const started = client.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
-      for (const call of callsOf(started)) batches.push(client.expect<SentBatch>(call).then((sent) => metadataOf(topic, sent)));
+    for (const { topic, records, isBoundToFail } of encoded) {
+      const sender = isBoundToFail ? this.#withoutBackoffs(client) : client;
+      const started = sender.use((cluster, id) => cluster.send(id, topic, records, acks, compression, timeout));
+      for (const call of callsOf(started)) {
+        batches.push(sender.expect<SentBatch>(call).then((sent) => metadataOf(topic, sent)));
+      }
+      if (sender !== client) void sender.close();
     }
     client.host.runEarlyIteration();
     return batches;
+  }
+
+  /**
+   * A client for one send that `explore` makes fail. Backoffs could outlast the session of the consumer whose handler
+   * sends, and the redelivery would then hide a swallowed error. A transaction keeps its client: it cannot commit
+   * after a failed send, so it cannot swallow the error either.
+   */
+  #withoutBackoffs(client: CoreClient): CoreClient {
+    const { retry } = this.session.context;
+    if (client !== this.#plain.current || retry.retries > MAX_RETRIES_WITHOUT_BACKOFF) return client;
+    const options = { ...this.#optionsOf(null), retry: { ...retry, initialRetryTime: 1, maxRetryTime: 1 } };
+    return this.session.openOn(client.host, (cluster) => cluster.openProducer(options));
   }
 
   #partitionsOf(topic: string, messages: readonly Message[]): number[] {
@@ -250,8 +270,14 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   #lazyClient(transactionalId: string | null): LazyClient {
+    const options = this.#optionsOf(transactionalId);
+    const listener = (event: ClientEvent): void => this.#handle(event);
+    return new LazyClient(() => this.session.open((cluster) => cluster.openProducer(options), listener));
+  }
+
+  #optionsOf(transactionalId: string | null): ProducerOptions {
     const { options: client, retry } = this.session.context;
-    const options = {
+    return {
       client,
       retry,
       transactionalId,
@@ -260,7 +286,6 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       maxInFlight: readNumber('maxInFlightRequests', this.#config.maxInFlightRequests ?? 100, 1),
       transactionTimeout: readNumber('transactionTimeout', this.#config.transactionTimeout ?? 60_000),
     };
-    return new LazyClient(() => this.session.open((cluster) => cluster.openProducer(options), (event) => this.#handle(event)));
   }
 
   #handle(event: ClientEvent): void {

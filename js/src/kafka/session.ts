@@ -132,7 +132,15 @@ export class Session {
 
   async open(open: (cluster: core.Cluster) => number, listener?: (event: core.ClientEvent) => void): Promise<CoreClient> {
     const host = await this.host();
-    if (this.hasEnded) return never();
+    return this.hasEnded ? never() : this.openOn(host, open, listener);
+  }
+
+  /** Like `open`, on a cluster that is known to run. */
+  openOn(
+    host: ClusterHost,
+    open: (cluster: core.Cluster) => number,
+    listener?: (event: core.ClientEvent) => void,
+  ): CoreClient {
     const client: CoreClient = new CoreClient(host, this.context.retry, open, {
       clientId: this.context.options.clientId,
       kind: this.context.kind,
