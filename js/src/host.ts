@@ -63,8 +63,6 @@ export class ClusterHost implements ClusterCallbacks {
   readonly services = new Map<string, Supervisor>();
   /** The last error of each handler and service, by its description. It often explains why a wait has timed out. */
   readonly programErrors = new Map<string, string>();
-  /** The number of iterations so far. The clock advances only if this does. */
-  iterations = 0;
   readonly #platform: Platform;
   readonly #store: Store;
   readonly #events: HostEvents;
@@ -77,6 +75,7 @@ export class ClusterHost implements ClusterCallbacks {
   #slept = { millis: 0, since: NaN };
   /** When the clients were first seen idle, or `Infinity` once they have been named. */
   #idleSince: number | undefined;
+  #iterations = 0;
   #isIterationScheduled = false;
   #isEarlyIterationScheduled = false;
   #earlyIterations = 0;
@@ -462,9 +461,9 @@ export class ClusterHost implements ClusterCallbacks {
     if (hasSlept) this.#nameIdleClients();
     if (!this.activity) return this.#startSleep(millis);
     // The program's promise callbacks must run first, because they can start or finish calls.
-    const iterations = this.iterations;
+    const iterations = this.#iterations;
     this.#platform.soon(() => {
-      if (this.#isIterationScheduled || iterations !== this.iterations) return;
+      if (this.#isIterationScheduled || iterations !== this.#iterations) return;
       const maySkip = (this.activity!.waitsForCluster || this.#stopping) && this.#connections.size + this.#httpRequests.size === 0;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();
       else this.#startSleep(millis);
@@ -472,7 +471,7 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   #iterate(hasSlept: boolean): number | undefined {
-    this.iterations += 1;
+    this.#iterations += 1;
     // The cluster's own work must not count as that of the caller which has scheduled it.
     return runAs(TEST, () => this.#call((cluster) => cluster.runIteration(hasSlept)));
   }
@@ -530,7 +529,7 @@ export class ClusterHost implements ClusterCallbacks {
     for (const [name, saved] of this.#rules) saved.hits = this.#cluster.ruleHits(name) ?? saved.hits;
     this.#rules.clear();
     this.#cluster.kill();
-    this.iterations += 1;
+    this.#iterations += 1;
     this.#cancelSleep();
     for (const done of this.#actions.values()) done.reject(new ClosedError('The cluster stopped before the action was done.'));
     this.#actions.clear();

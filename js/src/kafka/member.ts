@@ -1,6 +1,6 @@
 import type { RunningConsumer } from '../activity.js';
 import { toBuffer } from '../bytes.js';
-import type { ClusterHost } from '../host.js';
+import type { ClusterHost, Timer } from '../host.js';
 import type { ClientEvent, ConsumerOptions, OffsetEntry } from '../wasm/kafka_shore.js';
 import { check, readName } from './arguments.js';
 import type { CoreClient } from './core-client.js';
@@ -31,6 +31,8 @@ export interface Progress extends TopicPartition {
 
 /** The id of the call that waits for the first assignment. Commits count from 0. */
 const JOIN_CALL = -1;
+/** How often a heartbeat without a response is tried again. The core reports neither an unsent nor a lost one. */
+const HEARTBEAT_RETRY_MILLIS = 100;
 
 /** A member of a group: its partitions, their offsets, and its consumer in the core. */
 export class Member {
@@ -43,6 +45,8 @@ export class Member {
   generation = -1;
   /** The time of the last commit or assignment. */
   lastCommit = 0;
+  /** The time of the last response to a heartbeat, or of the last assignment. */
+  lastHeartbeat = 0;
   readonly #session: Session;
   readonly #membership: Membership;
   readonly #ids: { readonly groupId: string; memberId: string };
@@ -54,8 +58,8 @@ export class Member {
   #joinedAt = 0;
   #isStopping = false;
   #isAborted = false;
-  /** The host's iteration at the last chance for a heartbeat. */
-  #heartbeatIteration = 0;
+  /** One for each caller that waits for a heartbeat. */
+  readonly #heartbeatTimers = new Set<Timer>();
   #sentCommits = 0;
   #completedCommits = 0;
 
@@ -73,9 +77,10 @@ export class Member {
     if (!this.#isStopping) await this.#client.expect(JOIN_CALL);
   }
 
-  /** Makes a pending `join` return. */
-  stopJoining(): void {
+  /** Makes a pending `join` or `heartbeat` return. */
+  stopWaiting(): void {
     this.#isStopping = true;
+    this.#wakeHeartbeats();
     this.#client?.settle(JOIN_CALL, null);
   }
 
@@ -99,11 +104,24 @@ export class Member {
     return this.#client!.host;
   }
 
-  /** As in kafkajs, nothing else sends heartbeats while records are processed. */
-  heartbeatIfDue(): void {
-    if (this.#heartbeatIteration === this.host.iterations) return;
-    this.#heartbeatIteration = this.host.iterations;
-    this.#client!.useIfOpen((cluster, id) => cluster.heartbeat(id));
+  get isHeartbeatDue(): boolean {
+    return this.#session.now() - this.lastHeartbeat >= this.#membership.options.heartbeatInterval;
+  }
+
+  /**
+   * Waits for the response, which tells whether the member still has its partitions. As in kafkajs, nothing else sends
+   * heartbeats while records are processed.
+   */
+  async heartbeat(): Promise<void> {
+    const { lastHeartbeat } = this;
+    while (this.lastHeartbeat === lastHeartbeat && !this.failure) {
+      this.#client!.useIfOpen((cluster, id) => cluster.heartbeat(id));
+      if (this.isRebalancing || this.#isStopping) return;
+      const timer = this.host.startTimer(HEARTBEAT_RETRY_MILLIS);
+      this.#heartbeatTimers.add(timer);
+      await timer.done;
+      this.#heartbeatTimers.delete(timer);
+    }
   }
 
   /** Returns the next records. A pending rebalance proceeds once there are none. */
@@ -215,13 +233,24 @@ export class Member {
         const { apiName, nodeId, sentAt } = event.request;
         // kafkajs always reports 0 batches.
         if (apiName === 'Fetch') this.#session.emit('FETCH', { nodeId: nodeId!, duration: this.#session.now() - sentAt, numberOfBatches: 0 });
-        if (apiName === 'Heartbeat') this.#session.emit('HEARTBEAT', { ...this.#ids, groupGenerationId: this.generation });
+        if (apiName === 'Heartbeat') this.#onHeartbeat();
       }
     }
   }
 
+  #onHeartbeat(): void {
+    this.lastHeartbeat = this.#session.now();
+    this.#session.emit('HEARTBEAT', { ...this.#ids, groupGenerationId: this.generation });
+    this.#wakeHeartbeats();
+  }
+
+  #wakeHeartbeats(): void {
+    for (const timer of this.#heartbeatTimers) timer.finish();
+  }
+
   #fail(error: Error): void {
     this.failure ??= error;
+    this.#wakeHeartbeats();
     this.#client!.settle(JOIN_CALL, error);
     this.onChange();
   }
@@ -253,6 +282,7 @@ export class Member {
     this.generation = generation;
     this.isRebalancing = false;
     this.lastCommit = this.#session.now();
+    this.lastHeartbeat = this.lastCommit;
     this.#partitions.clear();
     for (const topicPartition of partitions) {
       const key = keyOf(topicPartition);

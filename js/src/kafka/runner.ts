@@ -54,7 +54,7 @@ export class Runner {
 
   async stop(): Promise<void> {
     this.#isRunning = false;
-    this.member.stopJoining();
+    this.member.stopWaiting();
     this.member.onChange();
     await Promise.race([this.#running?.catch(() => undefined), this.#killed.promise]);
     await this.member.leave();
@@ -165,6 +165,7 @@ export class Runner {
       this.batchesInProgress -= 1;
       await this.#autoCommit();
     }
+    if (this.member.isHeartbeatDue) await this.member.heartbeat();
   }
 
   async #callEachMessage(progress: Progress, { topic, partition, messages }: Batch): Promise<void> {
@@ -177,7 +178,7 @@ export class Runner {
       const payload = { topic, partition, message, heartbeat, pause };
       await this.#callHandler(progress, [message], () => eachMessage!(payload));
       progress.next = next;
-      this.member.heartbeatIfDue();
+      if (this.member.isHeartbeatDue) await this.member.heartbeat();
       if (this.#isCommitDue()) await this.#autoCommit();
     }
   }
@@ -203,7 +204,6 @@ export class Runner {
     };
     await this.#callHandler(progress, batch.messages, () => eachBatch(payload));
     if (eachBatchAutoResolve) progress.next = position;
-    member.heartbeatIfDue();
   }
 
   #callHandler({ topic, partition }: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
@@ -216,8 +216,8 @@ export class Runner {
 
   readonly #heartbeat = async (): Promise<void> => {
     if (this.#session.hasEnded) return never();
+    if (this.member.isHeartbeatDue) await this.#session.track(() => this.member.heartbeat());
     if (this.member.failure) throw this.member.failure;
-    this.member.heartbeatIfDue();
     if (this.member.isRebalancing) throw errorOf(REBALANCE);
   };
 

@@ -36,7 +36,7 @@ export interface ClusterSource {
 
 export type Listener = (event: InstrumentationEvent<any>) => unknown;
 
-/** These events need a report about each request, which the core makes only if they have a listener. */
+/** These events need a report about each request, which the core makes only on demand. */
 const REQUEST_EVENTS = ['REQUEST', 'REQUEST_QUEUE_SIZE', 'HEARTBEAT', 'FETCH_START', 'FETCH'] as const;
 /** Even a client without retries waits this long for a new topic or coordinator, in milliseconds. */
 const MIN_RETRY_TIME = 1_000;
@@ -229,7 +229,9 @@ export class Session {
   }
 
   #updateReportLevel(): void {
-    const isEnabled = REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
+    // A consumer learns from these reports that its heartbeat has a response.
+    const isConsumer = 'HEARTBEAT' in this.#names;
+    const isEnabled = isConsumer || REQUEST_EVENTS.some((key) => this.#listeners.get(this.#names[key])?.length);
     for (const client of this.#clients) client.useIfOpen((cluster, id) => cluster.reportRequests(id, isEnabled));
   }
 

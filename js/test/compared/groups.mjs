@@ -1,4 +1,4 @@
-import { byPartition, collect, describeError, failure, offsetsOf, shapeOf, until } from './sides.mjs';
+import { byPartition, collect, describeError, failure, offsetsOf, on, shapeOf, until } from './sides.mjs';
 
 /**
  * A case whose topic has three partitions. `join` adds a member; its client id determines its order among the members.
@@ -33,6 +33,21 @@ const userDataAssigner = ({ AssignerProtocol: { MemberMetadata, MemberAssignment
 const observed = (api, before) => (context) => {
   const roundRobin = api.PartitionAssigners.roundRobin(context);
   return { ...roundRobin, assign: (group) => before(context, group).then(() => roundRobin.assign(group)) };
+};
+
+/** The first handler outlives the session, and then calls `after`. */
+const outlivingSession = (after) => {
+  const run = withGroup(async ({ join, fill, admin }) => {
+    await fill(3);
+    let result;
+    const isEvicted = async () => (await admin.describeGroups(['g'])).groups[0].members.length === 0;
+    const outlive = (payload) => until(isEvicted).then(async () => (result = await after(payload)));
+    const eachMessage = (payload, number) => number === 1 && outlive(payload);
+    const a = await join('a', { sessionTimeout: 1_000 }, { eachMessage, autoCommit: false });
+    await until(() => a.joins.length > 1 && a.messages.at(-1)?.offset === '2');
+    return [offsetsOf(a.messages), result];
+  });
+  return on({ config: { 'group.min.session.timeout.ms': 1_000 } }, run);
 };
 
 export const CASES = {
@@ -81,6 +96,10 @@ export const CASES = {
     await until(() => b.messages.at(-1)?.offset === '3');
     return [rejection, offsetsOf(a.messages), offsetsOf(b.messages)];
   }),
+  'a member that has lost its session ends its batch': outlivingSession(() => undefined),
+  'the first heartbeat of a handler that has lost its session fails': outlivingSession(({ heartbeat }) =>
+    heartbeat().catch(() => 'failed'),
+  ),
   'new partitions are assigned when the metadata has expired': withGroup(async ({ join, admin }) => {
     const a = await join('a', { metadataMaxAge: 50 });
     await admin.createPartitions({ topicPartitions: [{ topic: 't', count: 5 }] });
