@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 
 import { Kafka, explore } from '../dist/node.js';
 
@@ -278,4 +280,11 @@ test('a swallowed send error is found although the backoffs would outlast the se
     await explore({ replay: REFUSED_SEND }, forwards(retries, (error) => Promise.reject(error)));
   }
   await explore({ replay: REFUSED_SEND }, forwards(Number.MAX_SAFE_INTEGER, () => undefined));
+});
+
+test('a directory that cannot be written does not hide the failure', async () => {
+  const directory = join(fileURLToPath(import.meta.url), 'runs');
+  const message = /Then the test threw: wrong.*error\.recording\nThe file could not be written.*option directory/s;
+  const expected = { code: 'RUN_FAILED', replay: 'seed=1', file: undefined, message };
+  await assert.rejects(explore({ directory }, () => assert.fail('wrong')), expected);
 });

@@ -46,7 +46,7 @@ export class ExploreError extends KafkaShoreError {
   declare readonly replay: string;
   /** The number of faults that the failure needs. */
   declare readonly faults: number;
-  /** The file that opens the run on the page. Browsers have only its bytes. */
+  /** The file that opens the run on the page. Without it, as in browsers, `recording` has its bytes. */
   declare readonly file: string | undefined;
   declare readonly recording: Uint8Array;
 
@@ -90,8 +90,8 @@ const REPETITION_MILLIS = 3_000;
 let queue: Promise<unknown> = Promise.resolve();
 
 /**
- * Runs a test on many new clusters, each with other faults. If a run fails, finds the fewest faults that the failure
- * needs, and throws an `ExploreError` that describes them.
+ * Runs a test on many new clusters, each with other faults. If a run fails, removes faults until the failure
+ * needs each of the rest, and throws an `ExploreError` that describes them. It also tries each fault alone.
  */
 export function explore(test: Test): Promise<ExploreResult>;
 export function explore(options: ExploreOptions, test: Test): Promise<ExploreResult>;
@@ -181,6 +181,11 @@ class Search {
       failure = smaller ?? failure;
     }
     shrinker.free();
+    // One fault can hide the effect of another, so removing them one by one can miss a fault that is enough by itself.
+    for (const fault of failure.faults.length > 1 ? faults : []) {
+      const { failure: single } = await this.#runOnce({ seed, faults: [fault] });
+      if (single) return single;
+    }
     return failure;
   }
 
@@ -205,8 +210,7 @@ class Search {
   #report(title: string, failure: Failure, repeatability: string): ExploreError {
     const { seed, faults, fired, error, ending, story, recording } = failure;
     const replay = formatRun(seed, faults);
-    const checksum = recording.reduce((sum, byte) => (Math.imul(sum, 31) + byte) >>> 0, 0).toString(16);
-    const file = currentPlatform().saveFile?.(this.#options.directory, `seed-${seed}-${checksum}.shore-run`, recording);
+    const { file, problem } = this.#save(failure);
     const lines = [
       `${title}, ${fired.length > 0 ? `with ${plural(fired.length, 'fault')}` : 'without any fault'}:`,
       ...story,
@@ -217,8 +221,20 @@ class Search {
       '  1. Run `cargo xtask serve` in the clone of the kafka-shore repository that has built this package.',
       '  2. Open http://localhost:8080, and press Share.',
       `  3. Under "Open a run from a file", choose ${file ?? 'a file with the bytes of error.recording'}`,
+      problem,
     ];
     return new ExploreError(lines.filter(Boolean).join('\n'), error, { replay, faults: fired.length, file, recording });
+  }
+
+  /** A file that cannot be written must not hide the failure. */
+  #save({ seed, recording }: Failure): { file?: string; problem?: string } {
+    const checksum = recording.reduce((sum, byte) => (Math.imul(sum, 31) + byte) >>> 0, 0).toString(16);
+    const name = `seed-${seed}-${checksum}.shore-run`;
+    try {
+      return { file: currentPlatform().saveFile?.(this.#options.directory, name, recording) };
+    } catch (error) {
+      return { problem: `The file could not be written (${messageOf(error)}). Change the option directory.` };
+    }
   }
 
   async #runOnce({ seed, faults }: Run): Promise<{ injector: Injector; fired: PlannedFault[]; failure?: Failure }> {
