@@ -1,4 +1,5 @@
 import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
+import type { Member } from './kafka/member.js';
 import type { Session } from './kafka/session.js';
 import type { TopicPartition } from './kafka/types/common.js';
 import type { ServiceProcess } from './service.js';
@@ -37,8 +38,11 @@ export interface RunningConsumer {
   readonly topics: ReadonlyMap<string, boolean>;
   /** Where it has started to read partitions without a committed offset, by `topic-partition`. */
   readonly startOffsets: ReadonlyMap<string, number>;
-  memberId(): string | undefined;
+  /** Its member of the group. A restart has a new one. */
+  member(): Pick<Member, 'id' | 'lastHeartbeat'> | undefined;
+  /** Whether a batch is in progress, even between two of its handlers. */
   isHandling(): boolean;
+  hasRunningHandler(): boolean;
   /** Ends it at once. Returns the handlers that it has interrupted. */
   kill(options: { restarts: boolean }): Handler[];
 }

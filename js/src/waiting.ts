@@ -66,7 +66,7 @@ export function consumedWait(host: ClusterHost, group: string): Wait<void> {
       const progress = await inspector.groupProgress(group);
       if (progress.partitions.length === 0 && progress.members === 0) return 'It has no members and no committed offsets: its consumers have stopped, or have another groupId.';
       const lags = (await lagsOf(inspector, progress)).map(({ name, offset, lag }) => `${plural(lag, 'record')} of ${name} from offset ${offset} on`);
-      return `It is ${progress.state} with ${plural(progress.members, 'member')}${lags.length > 0 ? `, and has not committed ${lags.join(', ')}` : ''}.${isHandling() ? ' A handler is still running.' : ''}`;
+      return `It is ${progress.state} with ${plural(progress.members, 'member')}${lags.length > 0 ? `, and has not committed ${lags.join(', ')}` : ''}.`;
     },
   };
 }
@@ -122,16 +122,21 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
     if (done) return done.result;
     const state = (wait.describeState && (await inspect(wait.describeState))) ?? problem?.message ?? 'The brokers do not respond.';
     if (problem && !wait.describeState) throw problem;
-    const errors = describeProgramErrors(host);
-    throw new WaitTimeoutError(`Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${errors}`);
+    const program = describeProgram(host);
+    throw new WaitTimeoutError(`Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${program}`);
   } finally {
     inspector?.close();
   }
 }
 
-/** One line for each, with a line break in front. */
-export function describeProgramErrors(host: ClusterHost): string {
-  return [...host.programErrors].map(([source, message]) => `\n${source} last threw: ${message}`).join('');
+/** The running handlers and the last errors. One line for each, with a line break in front. */
+export function describeProgram(host: ClusterHost): string {
+  const busy = [...host.consumers].filter((consumer) => consumer.hasRunningHandler());
+  const handlers = [...new Set(busy.map(({ groupId }) => groupId))].map(
+    (group) => `\nA handler of the group '${group}' is still running. Does it wait for a lock or a fake timer?`,
+  );
+  const errors = [...host.programErrors].map(([source, message]) => `\n${source} last threw: ${message}`);
+  return [...handlers, ...errors].join('');
 }
 
 /** The partitions with records that the group has not committed. */

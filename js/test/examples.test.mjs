@@ -15,7 +15,7 @@ const STORIES = {
   'partition-order': /paid before it was created/,
   'acks-one': /offset \d+ of orders-\d was lost, because its new leader/,
   'memory-dedup': /the service shipping started again.*the group shipping got offset \d+ of orders-\d again/s,
-  'swallowed-error': /billing gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/,
+  'swallowed-error': /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/,
   'pending-sends': /the service relay crashed.*started again/s,
   'concurrent-sends': /'created'/,
   'stale-cache': /lost all its partitions.*was assigned orders-\d/s,

@@ -276,7 +276,7 @@ const REFUSED_SEND = 'seed=1 refuse-sends@service-send:1';
 test('a swallowed send error is found although the backoffs would outlast the session', async () => {
   for (const retries of [8, 20]) {
     const story = await storyOf(REFUSED_SEND, forwards(retries, () => undefined));
-    assert.match(story, /billing gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
+    assert.match(story, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
     await explore({ replay: REFUSED_SEND }, forwards(retries, (error) => Promise.reject(error)));
   }
   await explore({ replay: REFUSED_SEND }, forwards(Number.MAX_SAFE_INTEGER, () => undefined));
@@ -287,4 +287,68 @@ test('a directory that cannot be written does not hide the failure', async () =>
   const message = /Then the test threw: wrong.*error\.recording\nThe file could not be written.*option directory/s;
   const expected = { code: 'RUN_FAILED', replay: 'seed=1', file: undefined, message };
   await assert.rejects(explore({ directory }, () => assert.fail('wrong')), expected);
+});
+
+test('the story has a failed send before the crash that it has caused, and no line twice', async () => {
+  const story = await storyOf(REFUSED_SEND, async (shore) => {
+    await shore.createTopic('invoices', { partitions: 1 });
+    await shore.service('billing', async ({ kafka, crash }) => {
+      const producer = await connect(kafka(QUIET).producer());
+      await producer.send({ topic: 'invoices', messages: [{ value: 'a' }, { value: 'b' }, { value: 'c' }] }).catch(crash);
+    });
+    assert.fail('the end');
+  });
+  assert.match(story, /began to fail.*\n.*gave up on a record.*\(and 2 more like this\)\n.*because it called crash/);
+});
+
+test('the story tells of a handler that has outlived its session, and names who got its record again', async () => {
+  const worksFor40Seconds = (commitsMeanwhile) => async (shore) => {
+    await shore.createTopic('orders', { partitions: 1 });
+    await send(1);
+    let handled = 0;
+    await shore.service('worker', async ({ kafka, sleep }) => {
+      const consumer = await runConsumer(kafka(QUIET), {
+        async eachMessage({ topic, partition }) {
+          if (++handled > 1) return;
+          await sleep(20_000);
+          if (commitsMeanwhile) await consumer.commitOffsets([{ topic, partition, offset: '0' }]);
+          await sleep(20_000);
+        },
+      });
+    });
+    await shore.waitUntilConsumed('billing');
+    assert.fail(`handled ${handled}`);
+  };
+  const story = await storyOf('seed=1', worksFor40Seconds(false));
+  assert.match(story, /worker was still handling offset 0 of orders-0 after 40.\d s without a heartbeat, and lost its/);
+  assert.match(story, /the group billing got offset 0 of orders-0 again, in the service worker\n/);
+  assert.match(await storyOf('seed=1', worksFor40Seconds(true)), /any fault:\nThen the test threw: handled 1/);
+});
+
+test('a wait that times out mentions a handler that is stuck', async () => {
+  const isStuck = async (shore) => {
+    await send(1);
+    await new Promise((started) => runConsumer(shore.kafka(QUIET), { eachMessage: () => new Promise(() => started()) }));
+    await shore.waitForRecords('orders', { count: 2, timeout: 50 });
+  };
+  assert.match(await storyOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);
+});
+
+test('a fault that is enough by itself is found, although no pair with it fails', async () => {
+  const failsWithOneOrThree = async (shore) => {
+    await shore.createTopic('invoices', { partitions: 1 });
+    const producer = await connect(shore.kafka({ logLevel: 0, retry: { initialRetryTime: 1 } }).producer());
+    let wasSlow = false;
+    for (const value of 'abcde') {
+      const start = shore.now();
+      await producer.send(invoiceFor({ value }));
+      // A lost response takes much longer than a slow link, and a broken connection much less.
+      const millis = shore.now() - start;
+      wasSlow ||= millis > 200 && millis < 10_000;
+    }
+    const duplicates = (await shore.records('invoices')).length - 5;
+    assert.notEqual(duplicates, wasSlow ? 2 : 1);
+  };
+  const options = { runs: 2, seed: 3, faults: ['lostResponses', 'slowLinks'] };
+  await assert.rejects(explore(options, failsWithOneOrThree), { faults: 1 });
 });

@@ -75,12 +75,14 @@ export class Injector implements Observer {
     return this.#rejections.get(error) ?? (cause ? this.#rejections.get(cause) : undefined);
   }
 
-  calling({ process }: Caller): void {
+  calling({ process, handler }: Caller): void {
+    if (handler?.isRunning) this.story.addWork(handler);
     if (process) this.#reach('service-step', { process });
   }
 
   rejecting(caller: Caller, error: unknown): void {
     this.#rejections.set(error, caller);
+    if (caller.handler?.isRunning) this.story.addWork(caller.handler);
     for (const strike of this.#strikes.values()) strike.reactions.rejecting?.(caller, error);
   }
 
@@ -106,13 +108,14 @@ export class Injector implements Observer {
     this.host.use((cluster) => {
       for (const offset of offsets) cluster.reportConsumed(groupId, topic, partition, BigInt(offset));
     });
-    this.story.addDelivery(groupId, delivery);
+    this.story.addDelivery(consumer, delivery);
     this.#reach('handler', target);
     const hasPeer = [...this.host.consumers].some((other) => other !== consumer && other.groupId === groupId);
     if (hasPeer) this.#reach('shared-handler', target);
   }
 
   handled(handler: Handler): void {
+    this.story.addWork(handler);
     for (const strike of this.#strikes.values()) strike.reactions.handled?.(handler);
   }
 
@@ -121,11 +124,12 @@ export class Injector implements Observer {
   }
 
   isDrained(memberId: string): boolean {
-    return [...this.drained].some((consumer) => consumer.memberId() === memberId);
+    return [...this.drained].some((consumer) => consumer.member()?.id === memberId);
   }
 
   assigned(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void {
     this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
+    this.story.addAssignment(consumer, partitions);
     for (const strike of this.#strikes.values()) strike.reactions.assigned?.(consumer, partitions);
   }
 

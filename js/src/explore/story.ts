@@ -31,6 +31,10 @@ export class Story {
   readonly #host: ClusterHost;
   readonly #lines: Line[] = [];
   readonly #delivered = new Set<string>();
+  /** Who was last assigned a partition, by the key of the partition. */
+  readonly #owners = new Map<string, RunningConsumer>();
+  /** The handlers that have worked after more than a session timeout without a heartbeat. */
+  readonly #overdue = new Set<Handler>();
   /** By the key of their last record, until that is delivered again. */
   readonly #interruptions = new Map<string, Interruption>();
 
@@ -42,13 +46,37 @@ export class Story {
     this.#lines.push({ at: this.#uptime(), text, isTrue });
   }
 
-  addDelivery(group: string, delivery: Delivery): void {
+  addDelivery(consumer: RunningConsumer, delivery: Delivery): void {
+    const group = consumer.groupId;
     for (const offset of delivery.offsets) {
       const key = keyOf(group, delivery, offset);
       this.#interruptions.delete(key);
-      if (this.#delivered.has(key)) this.add(`the group ${group} got offset ${offset} of ${nameOf(delivery)} again`);
+      if (this.#delivered.has(key)) {
+        const record = `offset ${offset} of ${nameOf(delivery)}`;
+        this.add(`the group ${group} got ${record} again, in ${describeConsumer(consumer)}`);
+      }
       this.#delivered.add(key);
     }
+  }
+
+  addAssignment(consumer: RunningConsumer, partitions: readonly TopicPartition[]): void {
+    for (const partition of partitions) this.#owners.set(keyOf(consumer.groupId, partition), consumer);
+  }
+
+  /** A handler shows that it is at work. Tells that if its consumer turns out to have lost its session. */
+  addWork(handler: Handler): void {
+    const { consumer, delivery } = handler;
+    const member = consumer.member();
+    if (!member || this.#overdue.has(handler)) return;
+    const silence = this.#host.wall - member.lastHeartbeat;
+    if (silence <= consumer.sessionTimeout) return;
+    this.#overdue.add(handler);
+    // A commit or a new coordinator also extends a session, so the time alone proves nothing.
+    const { id } = member;
+    const isReplaced = this.#owners.get(keyOf(consumer.groupId, delivery)) !== consumer;
+    const work = `${describeConsumer(consumer)} was still handling ${describeDelivery(delivery)}`;
+    const text = `${work} after ${(silence / 1_000).toFixed(1)} s without a heartbeat, and lost its session`;
+    this.add(text, () => isReplaced || member.id !== id);
   }
 
   addStart({ groupId: group, topics }: RunningConsumer, partition: TopicPartition, offset: number): void {
@@ -79,18 +107,11 @@ export class Story {
     const observed = this.#lines.filter(({ isTrue }) => isTrue?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
     const incidents = this.#host.use((cluster) => cluster.incidents()).map(([at, text]) => ({ at, text }));
-    const lines = [...observed, ...interruptions, ...incidents].sort((one, other) => one.at - other.at);
-    const kindOf = ({ text }: Line): string => text.replace(/\d+/g, '');
-    const seen = new Map<string, number>();
-    return lines.flatMap((line) => {
-      const kind = kindOf(line);
-      const count = (seen.get(kind) ?? 0) + 1;
-      seen.set(kind, count);
-      if (count > MAX_SIMILAR_LINES) return [];
-      const more = count === MAX_SIMILAR_LINES ? lines.filter((other) => kindOf(other) === kind).length - count : 0;
-      const time = (line.at / 1_000).toFixed(3).padStart(8);
-      return `${time} s  ${line.text}${more > 0 ? ` (and ${more} more like this)` : ''}`;
-    });
+    // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
+    const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
+    const others = incidents.filter((incident) => !failedSends.includes(incident));
+    const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
+    return summarize(lines.map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} s  ${text}`));
   }
 
   #describe({ at, group, delivery, wasRunning, wasCommitted }: Interruption): Line {
@@ -118,6 +139,27 @@ export class Story {
   }
 }
 
+/** Shows the first different lines of each kind. The last of them counts the rest. */
+function summarize(lines: readonly string[]): string[] {
+  const kindOf = (line: string): string => line.trim().replace(/\d+/g, '');
+  const kinds = new Map<string, { shown: string[]; hidden: number }>();
+  for (const line of lines) {
+    const kind = kinds.get(kindOf(line)) ?? { shown: [], hidden: 0 };
+    kinds.set(kindOf(line), kind);
+    if (kind.shown.length < MAX_SIMILAR_LINES && !kind.shown.includes(line)) kind.shown.push(line);
+    else kind.hidden += 1;
+  }
+  return [...new Set(lines)].flatMap((line) => {
+    const { shown, hidden } = kinds.get(kindOf(line))!;
+    if (!shown.includes(line)) return [];
+    return hidden > 0 && line === shown.at(-1) ? `${line} (and ${hidden} more like this)` : line;
+  });
+}
+
+export function describeConsumer({ process, clientId }: RunningConsumer): string {
+  return process ? `the service ${process.name}` : `the consumer ${clientId}`;
+}
+
 export function describeDelivery(delivery: Delivery): string {
   const { offsets } = delivery;
   if (offsets.length === 1) return `offset ${offsets[0]} of ${nameOf(delivery)}`;
@@ -128,6 +170,6 @@ export function nameOf({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 
-function keyOf(group: string, partition: TopicPartition, offset: string): string {
+function keyOf(group: string, partition: TopicPartition, offset = ''): string {
   return `${group} ${nameOf(partition)} ${offset}`;
 }

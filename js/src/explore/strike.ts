@@ -6,7 +6,7 @@ import type { CoreClient } from '../kafka/core-client.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
 import type { Injector } from './injector.js';
-import { describeDelivery, nameOf } from './story.js';
+import { describeConsumer, describeDelivery, nameOf } from './story.js';
 
 /** What the program does when a fault begins. The moment determines which fields are set. */
 export interface Target {
@@ -229,8 +229,4 @@ export class Strike {
       throw error;
     }
   }
-}
-
-function describeConsumer({ process, clientId }: RunningConsumer): string {
-  return process ? `the service ${process.name}` : `the consumer ${clientId}`;
 }

@@ -1,5 +1,5 @@
 import { Deferred } from '../deferred.js';
-import { describeProgramErrors } from '../waiting.js';
+import { describeProgram } from '../waiting.js';
 import type { Injector } from './injector.js';
 
 const INTERVAL_MILLIS = 20;
@@ -65,6 +65,6 @@ export class Watchdog {
   #timeoutError(): Error {
     const { host, hasCrashedService } = this.#injector;
     const problem = `The test has not finished within ${this.#timeout} ms, the option timeout of explore().`;
-    return new RunTimeoutError(problem + (hasCrashedService ? CRASH_HINT : '') + describeProgramErrors(host));
+    return new RunTimeoutError(problem + (hasCrashedService ? CRASH_HINT : '') + describeProgram(host));
   }
 }

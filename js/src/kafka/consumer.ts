@@ -65,8 +65,9 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       sessionTimeout,
       topics: this.#topics,
       startOffsets,
-      memberId: () => this.#runner?.member.id,
+      member: () => this.#runner?.member,
       isHandling: () => Boolean(this.#runner?.batchesInProgress),
+      hasRunningHandler: () => Boolean(this.#runner?.runningHandlers),
       kill: ({ restarts }) => this.#kill(restarts),
     };
     context.process?.consumers.add(this.#control);

@@ -24,6 +24,7 @@ export class Runner {
   readonly member: Member;
   readonly incarnation = new Incarnation();
   batchesInProgress = 0;
+  runningHandlers = 0;
   readonly #consumer: RunningConsumer;
   readonly #session: Session;
   readonly #config: ConsumerRunConfig;
@@ -206,12 +207,18 @@ export class Runner {
     if (eachBatchAutoResolve) progress.next = position;
   }
 
-  #callHandler({ topic, partition }: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
+  async #callHandler(progress: Progress, messages: KafkaMessage[], handler: () => Promise<void>): Promise<void> {
     const { activity } = this.member.host;
     const { process } = this.#consumer;
-    if (!activity) return process ? runAs({ process }, handler) : handler();
-    const delivery = { topic, partition, offsets: messages.map(({ offset }) => offset) };
-    return activity.handle({ consumer: this.#consumer, incarnation: this.incarnation, delivery }, handler);
+    this.runningHandlers += 1;
+    try {
+      if (!activity) return await (process ? runAs({ process }, handler) : handler());
+      const { topic, partition } = progress;
+      const delivery = { topic, partition, offsets: messages.map(({ offset }) => offset) };
+      await activity.handle({ consumer: this.#consumer, incarnation: this.incarnation, delivery }, handler);
+    } finally {
+      this.runningHandlers -= 1;
+    }
   }
 
   readonly #heartbeat = async (): Promise<void> => {
