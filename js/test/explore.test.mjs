@@ -294,7 +294,7 @@ test('the story has a failed send before the crash that it has caused, and no li
     await shore.createTopic('invoices', { partitions: 1 });
     await shore.service('billing', async ({ kafka, crash }) => {
       const producer = await connect(kafka(QUIET).producer());
-      await producer.send({ topic: 'invoices', messages: [{ value: 'a' }, { value: 'b' }, { value: 'c' }] }).catch(crash);
+      await producer.send({ topic: 'invoices', messages: Array(3).fill({ value: 'a' }) }).catch(crash);
     });
     assert.fail('the end');
   });
@@ -328,7 +328,8 @@ test('the story tells of a handler that has outlived its session, and names who 
 test('a wait that times out mentions a handler that is stuck', async () => {
   const isStuck = async (shore) => {
     await send(1);
-    await new Promise((started) => runConsumer(shore.kafka(QUIET), { eachMessage: () => new Promise(() => started()) }));
+    const kafka = shore.kafka(QUIET);
+    await new Promise((started) => runConsumer(kafka, { eachMessage: () => new Promise(() => started()) }));
     await shore.waitForRecords('orders', { count: 2, timeout: 50 });
   };
   assert.match(await storyOf('seed=1', isStuck), /It has 1.*\nA handler of the group 'billing' is still running/);

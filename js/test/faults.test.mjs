@@ -187,8 +187,8 @@ test('a wait that times out describes the state', async (context) => {
   await consume(() => new Promise(() => {}));
   const timeout = 300;
   const cases = [
-    [() => shore.waitForRecords('t', { count: 3, timeout }), /for 3 records in t, .* It has 1 \(1 in partition 0, 0 in partition 1\)\.$/],
-    [() => shore.waitForRecords('u', { timeout }), /The topic 'u' does not exist/],
+    [() => shore.waitForRecords('t', { count: 3, timeout }), /for 3 records in t, .* It has 1 \(1 in partition 0, 0 in partition 1\)\.\n/],
+    [() => shore.waitForRecords('u', { timeout }), /The topic 'u' does not exist.*\nA handler of the group 'g' is/],
     [() => shore.waitUntilConsumed('g', { timeout }), /It is Stable with 1 member, and has not committed 1 record of t-0 from offset 0 on/],
     [() => shore.waitUntilConsumed('h', { timeout }), /It has no members and no committed offsets/],
   ];

@@ -239,8 +239,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   /**
    * A client for one send that `explore` makes fail. Backoffs could outlast the session of the consumer whose handler
-   * sends, and the redelivery would then hide a swallowed error. A transaction keeps its client: it cannot commit
-   * after a failed send, so it cannot swallow the error either.
+   * sends, and the redelivery would then hide a swallowed error. A transaction keeps its client, because a second
+   * one with its transactional id would fence it.
    */
   #withoutBackoffs(client: CoreClient): CoreClient {
     const { retry } = this.session.context;
