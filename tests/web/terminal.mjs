@@ -144,7 +144,10 @@ export const terminal = {
     await topic(page, 'three').waitFor();
     await run(page, read('program.cjs'));
     await waitForOutput(page, 'Finished');
-    assert.deepEqual(await entries(page), [...read('program.txt').trim().split('\n'), 'Finished']);
+    const printed = await entries(page);
+    const isHint = (line) => line.startsWith('Hint: ');
+    assert.deepEqual(printed.filter((line) => !isHint(line)), [...read('program.txt').trim().split('\n'), 'Finished']);
+    assert.deepEqual(printed.filter(isHint), ['Hint: The topic one has no partition 1. Its last partition is 0.']);
 
     // The real package can commit only to ZooKeeper.
     await run(page, `const { KafkaClient, Consumer } = require('kafka-node');
