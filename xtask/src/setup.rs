@@ -142,7 +142,10 @@ fn compile(package: &str, options: &[String], usual_time: &str) -> Outcome {
             .show()
     };
     // Some registries lack a version that the package's own lock file names.
-    install(Some("--locked")).or_else(|_| install(None))
+    install(Some("--locked")).or_else(|_| {
+        eprintln!("Trying again without the lock file of {package}");
+        install(None)
+    })
 }
 
 /// Installs the npm packages of a directory if its lock file has changed.
