@@ -25,6 +25,8 @@ export const evidence = {
     await producer.getByRole('button', { name: /acknowledged, then lost/ }).waitFor();
     await page.getByRole('button', { name: `Reconnect broker ${leader}` }).click();
     await showTab(page, 'Events');
+    // The list draws only its newest rows, and a slow run has more events after the loss.
+    await page.getByPlaceholder('Find').fill('risky');
     const truncation = rows(page).filter({ hasText: /risky-0.*truncated/ });
     await truncation.waitFor();
     await stopProducer(page, producer);
