@@ -85,7 +85,7 @@ fn compile(profile: Profile) -> Outcome {
     Ok(())
 }
 
-/// Installs wasm-bindgen if its lack is why Trunk has failed. Only Trunk knows whether it can download wasm-bindgen or
+/// Installs wasm-bindgen if Trunk failed to download it. Only Trunk knows whether it can download wasm-bindgen or
 /// has it in its cache.
 fn install_wasm_bindgen_after(trunk_error: String) -> Outcome {
     if !(trunk_error.contains("running wasm-bindgen") && trunk_error.contains("download")) {

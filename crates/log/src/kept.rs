@@ -106,7 +106,7 @@ impl Log {
         end.offset <= self.start_offset || (end.offset <= self.durable_end && is_same_epoch)
     }
 
-    /// Returns the ops that keep all segments that were set aside for good.
+    /// Returns the ops that permanently keep all segments that were set aside.
     pub fn keep_repair_files(&mut self) -> Vec<StoreOp> {
         let files: Vec<KeptFile> = self.kept.0.extract_if(.., |file| file.old_end.is_some()).collect();
         let rename = |file: KeptFile| {
@@ -181,7 +181,7 @@ struct Cursor {
     next_offset: Option<i64>,
 }
 
-/// What the bytes at a position of a kept file are.
+/// The result of parsing a kept file at one position.
 enum Content {
     Intact(BatchHeader),
     /// The start of a batch that may be intact, with its size.

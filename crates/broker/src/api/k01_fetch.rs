@@ -527,7 +527,7 @@ fn read_partition(
     let is_lost = |offsets: &Range<i64>| {
         is_follower && partition.leadership().is_some_and(|leadership| leadership.has_lost_any(offsets))
     };
-    // Nobody must skip records that another replica may have.
+    // A fetch must not skip a gap while another replica may have the missing records.
     let gap = log.gap_at(requested.fetch_offset);
     if partition.is_replicated && gap.is_some_and(|gap| !is_lost(gap)) {
         return refuse(ErrorCode::CorruptMessage);

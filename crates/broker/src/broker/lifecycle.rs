@@ -60,7 +60,7 @@ impl Broker {
         self.lifecycle.epoch()
     }
 
-    /// What the broker waits for before it can serve clients, given that it reaches the active controller.
+    /// Describes the startup step that the broker is waiting for. Assumes that it can reach the active controller.
     pub fn describe_start(&self) -> String {
         match self.lifecycle {
             Lifecycle::Registering if self.duplicate_since.is_some() => {

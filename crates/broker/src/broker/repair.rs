@@ -67,7 +67,7 @@ impl Broker {
     }
 
     /// Whether a recovered log may belong to a deleted topic with the same name: it has records, but no topic id. It
-    /// must then neither win an election nor join the ISR, unless nothing better can be had.
+    /// must then neither win an election nor join the ISR, except as a last resort.
     pub(super) fn is_of_unknown_topic(&self, id: PartitionId, log: &Log) -> bool {
         let has_other_replicas = |record: &PartitionRecord| record.replicas.len() > 1;
         let is_unidentified = log.topic_id().is_none() && log.size_bytes() > 0;
@@ -193,7 +193,7 @@ impl Broker {
         }
     }
 
-    /// Keeps the segments that were set aside for good, because they may have records that no log has.
+    /// Permanently keeps the segments that were set aside, because they may have records that no log has.
     pub(super) fn keep_repair_files(&mut self, id: PartitionId, reason: &str) {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let directory = partition.log.directory().clone();

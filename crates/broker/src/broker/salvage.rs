@@ -48,7 +48,8 @@ impl Broker {
                 return None;
             }
             if self.salvages.get(&id).is_some_and(|salvage| salvage.search.has_passed_damage) {
-                let (first, last) = (skipped.start, skipped.end - 1);
+                let first = skipped.start;
+                let last = skipped.end - 1;
                 let reason = format!("no replica has supplied intact records at offsets {first} to {last}");
                 self.keep_repair_files(id, &reason);
             }
@@ -122,7 +123,8 @@ impl Broker {
             return;
         }
         if let Ok(appended) = partition.append_fetched(batches, wall) {
-            let (first, last) = (appended.base_offset, appended.last_offset);
+            let first = appended.base_offset;
+            let last = appended.last_offset;
             self.log_line(format!(
                 "the leader cannot supply offset {offset}, so the offsets {first} to {last} are taken from {}",
                 source.file

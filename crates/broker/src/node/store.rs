@@ -20,7 +20,7 @@ pub(super) struct Store {
     pub request_bytes: usize,
     /// The purpose of each load in flight.
     pub loads: BTreeMap<Token, LoadFor>,
-    /// The directories that the broker wants to have listed.
+    /// The directories for which the broker has requested a listing.
     pub listings: BTreeMap<PartitionId, FileName>,
     /// Writes that belong to no log, such as checkpoints and deleted directories. After a failure they are repeated.
     pub other_ops: Vec<StoreOp>,

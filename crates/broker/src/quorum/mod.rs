@@ -182,7 +182,7 @@ impl Quorum {
         matches!(self.state, State::Leader(_))
     }
 
-    /// What this node waits for, unless it is in contact with the leader.
+    /// Describes why this node has no leader. Returns `None` if it is the leader or has fetched from the leader.
     pub fn describe_missing_leader(&self) -> Option<String> {
         if matches!(self.state, State::Leader(_) | State::Follower { has_fetched: true, .. }) {
             return None;

@@ -296,7 +296,7 @@ fn a_wrong_base_offset_neither_moves_the_end_of_the_log_nor_removes_batches() {
         let (mut reopened, report) = recover(store, LogConfig::default());
         let offset = batch as i64 * 2;
         assert_eq!((reopened.log.end_offset(), report.truncated_bytes, report.damaged_batch), (20, 0, Some(offset)));
-        // Of two batches whose offsets are out of order, a read returns neither.
+        // If the offsets of two batches are out of order, the read of one of them fails.
         let before = (offset - 2).max(0);
         let mut fails_from = |from: i64| reopened.read(from, 20, 100_000, true).0.is_err();
         assert!(fails_from(before) || fails_from(offset), "batch {batch}, bits {bits:#x}");
