@@ -27,7 +27,7 @@ pub(crate) struct KeptFiles(Vec<KeptFile>);
 struct KeptFile {
     entry: FileEntry,
     base_offset: i64,
-    /// Where the damaged log ended. `None` if the file is kept for good.
+    /// Where the damaged log ended. `None` if the file is kept permanently.
     old_end: Option<EpochEnd>,
 }
 
@@ -122,7 +122,7 @@ impl KeptFiles {
         Self(files.iter().filter_map(KeptFile::parse).collect())
     }
 
-    /// Adds a file that is kept for good, and returns its name.
+    /// Adds a file that is kept permanently, and returns its name.
     pub fn add_damaged(&mut self, directory: &FileName, base_offset: i64, len: u64) -> FileName {
         self.add(directory, base_offset, len, None)
     }
