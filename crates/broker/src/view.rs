@@ -98,6 +98,8 @@ pub struct LogView {
     /// Records before this offset are durable, in the sense of the configured [`Durability`](crate::Durability).
     pub durable_end: i64,
     pub end_offset: i64,
+    /// Whether the log is known to have a batch that cannot be read.
+    pub is_damaged: bool,
     /// Leader epochs and their start offsets, oldest first.
     pub epochs: Vec<(i32, i64)>,
     pub size_bytes: u64,
@@ -261,6 +263,7 @@ fn log(broker: &Broker, partition: &Partition) -> LogView {
         last_stable_offset: log.last_stable_offset(),
         durable_end: log.durable_end(),
         end_offset: log.end_offset(),
+        is_damaged: log.damaged_from().is_some(),
         epochs: log.epochs().to_vec(),
         size_bytes: log.size_bytes(),
         cached_bytes: log.cached_bytes(),

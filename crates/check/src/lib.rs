@@ -79,6 +79,7 @@
 //! - 36 accepts the offsets of aborted transactions. 36 and 45 skip coordinators that do not know of their successor.
 //! - 28, 39 and 41 skip the transactions and processors of topics from which the memory ceiling has deleted records.
 //! - 44 skips logs that were not read completely, and accepts lists that are longer than necessary.
+//! - 49 allows deleted records to return after a crash, and with a new leader that has been fenced.
 //! - 45 skips AddPartitionsToTxn and AddOffsetsToTxn. The coordinator's own tests cover them.
 
 mod auditor;

@@ -40,6 +40,7 @@ mod tests {
             aborted: Vec::new(),
             cleaning: None,
             waiting_fetches: 0,
+            is_damaged: false,
         }
     }
 

@@ -18,6 +18,7 @@ use shore_broker::group::{GroupEvent, StateName};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventId, EventKind};
 use shore_sim::{ClientAction, LinkAction, NodeAction, NodeClock};
 use shore_wire::error::ErrorCode;
+use shore_wire::records::metadata::MetadataRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::counts::Counts;
@@ -192,6 +193,7 @@ impl Checker {
                 if is_internal(topic) {
                     self.wire.on_coordinator_elected(node, topic_partition.clone(), *leader_epoch);
                 }
+                self.wire.on_leader_elected(node, topic, *partition, *start_offset);
                 let broker = self.wire.broker(node);
                 broker.on_leader_epoch(topic_partition, *start_offset, *high_watermark);
                 // The transaction coordinator loads its state again in each leader epoch.
@@ -241,6 +243,11 @@ impl Checker {
             NodeEvent::Transaction(event) => {
                 let broken = self.wire.broker(node).transactions.observe(event);
                 self.report(at, broken);
+            }
+            NodeEvent::MetadataRecord { record: MetadataRecord::BrokerRegistrationChange(change) }
+                if change.fenced == 1 || change.in_controlled_shutdown == 1 =>
+            {
+                self.wire.on_broker_inactive(NodeId(change.broker_id));
             }
             NodeEvent::LogCleaned { .. } => self.counts.cleanings += 1,
             NodeEvent::Group(event) => {

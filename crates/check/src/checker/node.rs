@@ -125,7 +125,9 @@ fn stable_offset_of_batches(log: &LogView, markers_end: i64) -> Option<i64> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
     let has_gap = log.batches.windows(2).any(|pair| pair[0].last_offset + 1 < pair[1].base_offset)
         || log.batches.last().is_some_and(|last| last.last_offset + 1 < log.end_offset);
-    if first > 0 || has_gap || log.start_offset > 0 || log.cleaning.is_some() {
+    // The producer state cannot know a damaged batch. No consumer gets past it.
+    let is_complete = first == 0 && log.start_offset == 0 && !has_gap && !log.is_damaged;
+    if !is_complete || log.cleaning.is_some() {
         return None;
     }
     let mut open: BTreeMap<i64, i64> = BTreeMap::new();

@@ -324,6 +324,7 @@ fn leader(leader_epoch: i32, epochs: &[(i32, i64)], batch: (i64, i32)) -> NodeVi
         aborted: Vec::new(),
         cleaning: None,
         waiting_fetches: 0,
+        is_damaged: false,
     };
     let partition = PartitionView {
         partition: 0,

@@ -22,6 +22,8 @@ pub struct PartitionLedger {
     /// The broker that has led the newest leader epoch. It may be down by now.
     leader: NodeId,
     leader_epoch: i32,
+    /// The newest epoch that each broker has led. A deposed leader still appends in its epoch.
+    led_epochs: BTreeMap<NodeId, i32>,
     /// Where the log of the leader ended when it became the leader.
     epoch_start: i64,
     pub start_offset: i64,
@@ -116,6 +118,7 @@ impl Ledger {
         let partitions = &mut self.topics.entry(name.0.into()).or_default().partitions;
         let is_new = !partitions.contains_key(&name.1);
         let partition = partitions.entry(name.1).or_insert_with(|| PartitionLedger::new(topic_id, node));
+        partition.led_epochs.insert(node, epoch);
         if epoch < partition.leader_epoch {
             return;
         }
@@ -240,7 +243,7 @@ impl Ledger {
             return;
         }
         let log = replica.map(|(_, log)| log);
-        let known_epoch = (partition.leader == broker).then_some(partition.leader_epoch);
+        let known_epoch = partition.led_epochs.get(&broker).copied();
         let Some(leader_epoch) = log.map_or(known_epoch, |log| log.epoch_at(base_offset)) else { return };
         self.metrics.traffic_at(now, name.0).written += ids.len() as u64;
         // A deposed leader appends until it learns of its successor.
@@ -501,6 +504,7 @@ impl PartitionLedger {
             topic_id,
             leader,
             leader_epoch: -1,
+            led_epochs: BTreeMap::new(),
             epoch_start: 0,
             start_offset: 0,
             deleted_to: 0,

@@ -95,7 +95,7 @@ impl WireChecker {
             broken.push((STALE_EPOCH, details));
         }
         let Ok(first) = BatchView::parse(records) else { return broken };
-        let deleted = self.deleted_up_to.get(&key).copied().unwrap_or(0);
+        let deleted = self.deleted_before(key);
         let start = request.log_starts.get(&key).copied().unwrap_or(0).max(deleted);
         if first.last_offset() < start {
             broken

@@ -55,7 +55,9 @@ pub(crate) struct WireChecker {
     /// A hash of each acknowledged or fetched record, by topic id, partition and offset.
     contents: BTreeMap<(Uuid, i32), BTreeMap<i64, u64>>,
     /// The log starts that DeleteRecords returned, by topic id and partition.
-    deleted_up_to: BTreeMap<(Uuid, i32), i64>,
+    deletions: BTreeMap<(Uuid, i32), Deletion>,
+    /// The brokers that a controller has fenced or has allowed to shut down, at any time of the run.
+    once_inactive: BTreeSet<NodeId>,
     /// The checksums of all fetched batches, by topic id, partition and base offset.
     fetched_batches: BTreeMap<(Uuid, i32), BTreeMap<i64, u32>>,
     /// The request that a node is serving, and the event that delivered it.
@@ -215,7 +217,7 @@ impl WireChecker {
         let encoded = EncodedResponse { api, version, frame };
         Ok(match details {
             RequestDetails::DeleteRecords => {
-                self.on_records_deleted(&encoded.decode()?);
+                self.on_records_deleted(node, &encoded.decode()?);
                 Vec::new()
             }
             RequestDetails::EndTxn { fenced } => {
@@ -335,7 +337,7 @@ impl WireChecker {
                 broker.has_followers |= partition.replicas.len() > 1;
                 broker.record_high_watermark(&topic.name, index, log.high_watermark);
                 broker.record_log_start(&topic.name, index, log.start_offset);
-                let deleted = self.deleted_up_to.get(&(topic.id, index)).copied().unwrap_or(0);
+                let deleted = self.deleted_before((topic.id, index));
                 if log.start_offset < deleted {
                     let details = format!(
                         "{}-{index} starts at {}, but its records before {deleted} were deleted",
@@ -386,7 +388,26 @@ impl WireChecker {
     /// A crash may bring deleted records back. The response to DeleteRecords does not wait for the store: like Apache
     /// Kafka, the node writes the log starts once a minute.
     pub fn on_crash(&mut self) {
-        self.deleted_up_to.clear();
+        self.deletions.clear();
+    }
+
+    pub fn on_broker_inactive(&mut self, node: NodeId) {
+        self.once_inactive.insert(node);
+    }
+
+    /// As in Apache Kafka, DeleteRecords does not wait for an inactive replica. If that replica is elected before it has
+    /// fetched again, the records come back.
+    pub fn on_leader_elected(&mut self, node: NodeId, topic: &str, partition: i32, log_start: i64) {
+        let deletion = self.topics.id(topic).and_then(|id| self.deletions.get_mut(&(id, partition)));
+        if let Some(deletion) = deletion.filter(|deletion| deletion.leader != node)
+            && self.once_inactive.contains(&node)
+        {
+            deletion.before = deletion.before.min(log_start);
+        }
+    }
+
+    fn deleted_before(&self, partition: (Uuid, i32)) -> i64 {
+        self.deletions.get(&partition).map_or(0, |deletion| deletion.before)
     }
 
     /// Called when a node stops or crashes. Its connections are closed next.
@@ -417,15 +438,23 @@ impl WireChecker {
             .then(|| ("29: producer ids are unique", format!("{} was returned twice", response.producer_id)))
     }
 
-    fn on_records_deleted(&mut self, response: &DeleteRecordsResponse) {
+    fn on_records_deleted(&mut self, leader: NodeId, response: &DeleteRecordsResponse) {
         for topic in &response.topics {
             let Some(id) = self.topics.id(topic.name.as_str()) else { continue };
             for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
-                let start = self.deleted_up_to.entry((id, partition.partition_index)).or_default();
-                *start = partition.low_watermark.max(*start);
+                let key = (id, partition.partition_index);
+                let before = partition.low_watermark.max(self.deleted_before(key));
+                self.deletions.insert(key, Deletion { before, leader });
             }
         }
     }
+}
+
+/// A successful DeleteRecords request.
+struct Deletion {
+    before: i64,
+    /// The broker that has responded.
+    leader: NodeId,
 }
 
 struct EncodedResponse<'a> {
