@@ -56,7 +56,12 @@ impl WireChecker {
         state
     }
 
-    pub(super) fn check_fetch(&mut self, request: &FetchRequestState, response: FetchResponse) -> Vec<BrokenRule> {
+    pub(super) fn check_fetch(
+        &mut self,
+        node: NodeId,
+        request: &FetchRequestState,
+        response: FetchResponse,
+    ) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         for topic in response.responses {
             let name = topic.topic.as_str();
@@ -70,7 +75,12 @@ impl WireChecker {
                     broken.push((STALE_EPOCH, details));
                 }
                 if let Some(id) = id.filter(|_| !has_new_id) {
-                    broken.extend(self.check_fetched_partition(request, (id, partition.partition_index), partition));
+                    broken.extend(self.check_fetched_partition(
+                        node,
+                        request,
+                        (id, partition.partition_index),
+                        partition,
+                    ));
                 }
             }
         }
@@ -79,6 +89,7 @@ impl WireChecker {
 
     fn check_fetched_partition(
         &mut self,
+        node: NodeId,
         request: &FetchRequestState,
         key: (Uuid, i32),
         response: &PartitionData,
@@ -95,7 +106,7 @@ impl WireChecker {
             broken.push((STALE_EPOCH, details));
         }
         let Ok(first) = BatchView::parse(records) else { return broken };
-        let deleted = self.deleted_before(key);
+        let deleted = self.deleted_before(node, key);
         let start = request.log_starts.get(&key).copied().unwrap_or(0).max(deleted);
         if first.last_offset() < start {
             broken

@@ -224,7 +224,7 @@ impl WireChecker {
                 let response: EndTxnResponse = encoded.decode()?;
                 self.transaction_logs.check_transaction_end(fenced, response.error_code).into_iter().collect()
             }
-            RequestDetails::Fetch(request) => self.check_fetch(&request, encoded.decode()?),
+            RequestDetails::Fetch(request) => self.check_fetch(node, &request, encoded.decode()?),
             RequestDetails::Heartbeat { arrived, group, member } => {
                 let response: HeartbeatResponse = encoded.decode()?;
                 // The coordinator extends the session during a rebalance too.
@@ -337,7 +337,7 @@ impl WireChecker {
                 broker.has_followers |= partition.replicas.len() > 1;
                 broker.record_high_watermark(&topic.name, index, log.high_watermark);
                 broker.record_log_start(&topic.name, index, log.start_offset);
-                let deleted = self.deleted_before((topic.id, index));
+                let deleted = self.deleted_before(node, (topic.id, index));
                 if log.start_offset < deleted {
                     let details = format!(
                         "{}-{index} starts at {}, but its records before {deleted} were deleted",
@@ -398,16 +398,20 @@ impl WireChecker {
     /// As in Apache Kafka, DeleteRecords does not wait for an inactive replica. If that replica is elected before it has
     /// fetched again, the records come back.
     pub fn on_leader_elected(&mut self, node: NodeId, topic: &str, partition: i32, log_start: i64) {
-        let deletion = self.topics.id(topic).and_then(|id| self.deletions.get_mut(&(id, partition)));
-        if let Some(deletion) = deletion.filter(|deletion| deletion.leader != node)
-            && self.once_inactive.contains(&node)
-        {
-            deletion.before = deletion.before.min(log_start);
+        let Some(key) = self.topics.id(topic).map(|id| (id, partition)) else { return };
+        if let Some(&deletion) = self.deletions.get(&key).filter(|deletion| self.may_have_missed(node, deletion)) {
+            self.deletions.insert(key, Deletion { before: deletion.before.min(log_start), leader: node });
         }
     }
 
-    fn deleted_before(&self, partition: (Uuid, i32)) -> i64 {
-        self.deletions.get(&partition).map_or(0, |deletion| deletion.before)
+    /// The offset before which a leader must have no records. A deposed leader may not have heard of the deletion.
+    fn deleted_before(&self, node: NodeId, partition: (Uuid, i32)) -> i64 {
+        let deletion = self.deletions.get(&partition).filter(|deletion| !self.may_have_missed(node, deletion));
+        deletion.map_or(0, |deletion| deletion.before)
+    }
+
+    fn may_have_missed(&self, node: NodeId, deletion: &Deletion) -> bool {
+        node != deletion.leader && self.once_inactive.contains(&node)
     }
 
     /// Called when a node stops or crashes. Its connections are closed next.
@@ -441,9 +445,13 @@ impl WireChecker {
     fn on_records_deleted(&mut self, leader: NodeId, response: &DeleteRecordsResponse) {
         for topic in &response.topics {
             let Some(id) = self.topics.id(topic.name.as_str()) else { continue };
+            // A broker that is behind still has an earlier topic with this name.
+            if !self.broker(leader).topics.contains(&id) {
+                continue;
+            }
             for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
                 let key = (id, partition.partition_index);
-                let before = partition.low_watermark.max(self.deleted_before(key));
+                let before = partition.low_watermark.max(self.deleted_before(leader, key));
                 self.deletions.insert(key, Deletion { before, leader });
             }
         }
@@ -451,9 +459,10 @@ impl WireChecker {
 }
 
 /// A successful DeleteRecords request.
+#[derive(Clone, Copy)]
 struct Deletion {
     before: i64,
-    /// The broker that has responded.
+    /// A broker that is known to have deleted the records.
     leader: NodeId,
 }
 
