@@ -64,7 +64,20 @@ export interface Observer {
   positioned(consumer: RunningConsumer, partition: TopicPartition, offset: number): void;
   crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void;
   restarted(process: ServiceProcess): void;
+  /** A program continues a transaction after its timeout. */
+  transactionOverdue(clientId: string, openMillis: number): void;
 }
+
+/** A transaction of the program, as far as the clock must know it. */
+export interface Transaction {
+  readonly owner: Caller;
+  isOpen(): boolean;
+  /** Whether half of its timeout has passed. */
+  isOld(): boolean;
+}
+
+/** How many real milliseconds the clock waits for the owner of an old transaction. Then it counts as abandoned. */
+const TRANSACTION_WAIT_MILLIS = 2_000;
 
 /** A `wait` only watches the program. A `sleep` does so too if the test makes it, and otherwise stands for `work`. */
 export type CallKind = 'work' | 'sleep' | 'wait';
@@ -87,6 +100,8 @@ export class Activity {
   readonly #onChange: () => void;
   readonly #running = new Set<Handler>();
   readonly #calls = new Set<Call>();
+  /** Each with the real time at which the clock has begun to wait for it. */
+  readonly #transactions = new Map<Transaction, number | undefined>();
   #isFrozen = false;
 
   constructor(onChange: () => void) {
@@ -95,7 +110,7 @@ export class Activity {
 
   /** Whether a call is pending, and every running handler has one. */
   get waitsForCluster(): boolean {
-    if (this.#calls.size === 0) return false;
+    if (this.#calls.size === 0 || this.#waitsForTransaction()) return false;
     // A handler without a call may wait for a lock whose holder has one. `explore` cannot sit out its faults in real
     // time.
     if (this.observer) for (const call of this.#calls) if (call.isWork) return true;
@@ -143,6 +158,10 @@ export class Activity {
     if (!handler.isStopped) this.observer?.handled(handler);
   }
 
+  addTransaction(transaction: Transaction): void {
+    this.#transactions.set(transaction, undefined);
+  }
+
   /** Forgets the handlers and calls that a crash has stopped. */
   forgetStopped(): void {
     for (const handler of this.#running) if (handler.isStopped) this.#running.delete(handler);
@@ -154,6 +173,23 @@ export class Activity {
   freeze(): void {
     this.#isFrozen = true;
     this.#calls.clear();
+  }
+
+  /** The owner of a transaction that makes no call may wait for a database. Skipping on would let it expire. */
+  #waitsForTransaction(): boolean {
+    for (const [transaction, since] of this.#transactions) {
+      const { owner } = transaction;
+      if (!transaction.isOpen() || isStopped(owner)) {
+        this.#transactions.delete(transaction);
+        continue;
+      }
+      const isOwnCall = ({ caller }: Call): boolean => caller.process === owner.process;
+      if (!transaction.isOld() || [...this.#calls].some(isOwnCall)) continue;
+      const now = performance.now();
+      this.#transactions.set(transaction, since ?? now);
+      if (now - (since ?? now) < TRANSACTION_WAIT_MILLIS) return true;
+    }
+    return false;
   }
 
   #startCall<T>(call: Call, start: () => Promise<T>): Promise<T> {

@@ -208,6 +208,56 @@ test('a send error that nothing handles crashes its service, or else fails the r
   assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
 });
 
+test('send errors end when their service crashes', async () => {
+  const replay = 'seed=14 refuse-sends@service-send:7 crash@service-step:8+5ms';
+  const result = await explore({ replay }, async (shore) => {
+    await shore.createTopic('invoices');
+    await shore.service('billing', async ({ kafka }) => {
+      const producer = await connect(kafka({ logLevel: 0 }).producer());
+      for (const value of '01234567') await producer.send({ topic: 'invoices', messages: [{ value }] });
+    });
+  });
+  assert.equal(result.faults, 2);
+});
+
+/** A service that waits for `work` within a transaction, while the test waits for the record. */
+const transactionAround = (work) => async (shore) => {
+  await shore.createTopic('invoices');
+  await shore.service('relay', async (context) => {
+    const config = { transactionalId: 'relay', transactionTimeout: 10_000 };
+    const producer = await connect(context.kafka({ logLevel: 0 }).producer(config));
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 'invoices', messages: [{ value: 'a' }] });
+    void work(context).then(() => transaction.commit());
+  });
+  await shore.waitForRecords('invoices');
+};
+
+test('skipped time does not end a transaction whose service waits for real I/O', async () => {
+  await explore({ replay: 'seed=1' }, transactionAround(() => sleep(1_000)));
+});
+
+test('the story tells of a transaction that has outlived its timeout', async () => {
+  const story = await storyOf('seed=1', transactionAround((context) => context.sleep(30_000)));
+  assert.match(story, /the transaction of relay had been open for 30\.\d s, longer than its transactionTimeout/);
+});
+
+test('a service that continues after the end of its run gets no errors', async () => {
+  const results = [];
+  let resume;
+  await explore({ replay: 'seed=1' }, async (shore) => {
+    await shore.service('relay', async ({ kafka }) => {
+      const producer = await connect(kafka({ logLevel: 0 }).producer({ transactionalId: 'relay' }));
+      const transaction = await producer.transaction();
+      const resumed = new Promise((resolve) => (resume = resolve));
+      void resumed.then(() => transaction.commit()).catch((error) => results.push(error.message));
+    });
+  });
+  resume();
+  await sleep(50);
+  assert.deepEqual(results, []);
+});
+
 test('a wait outlasts the session of a crashed consumer, however long it is', async () => {
   await explore({ replay: 'seed=1 crash-after@handler:1', brokers: 1 }, async (shore) => {
     await send(1);

@@ -85,6 +85,8 @@ const CLUSTER_CONFIG = {
 const REPETITIONS = 10;
 /** After this time no further repetition begins, so that the report comes before a test runner gives up. */
 const REPETITION_MILLIS = 3_000;
+/** If a report takes longer than this, a warning has the failed run. */
+const SLOW_REPORT_MILLIS = 10_000;
 
 /** Runs take turns, because `new Kafka` uses the newest cluster of the process. */
 let queue: Promise<unknown> = Promise.resolve();
@@ -145,10 +147,7 @@ class Search {
     for (let index = 0; index < runs; index += 1) {
       const seed = firstSeed + index;
       const result = await this.#runOnce({ seed, faults: first ? planFaults(seed, kinds, first.counts) : [] });
-      if (result.failure) {
-        const failure = await this.#shrink(result.failure);
-        throw this.#report(`Run ${index + 1} of ${runs} has failed`, failure, await this.#describeRepeatability(failure));
-      }
+      if (result.failure) throw await this.#investigate(`Run ${index + 1} of ${runs} has failed`, result.failure);
       first ??= result.injector;
       faults += result.fired.length;
       if (first.progress === 0) {
@@ -159,6 +158,19 @@ class Search {
     const skipped = first!.describeSkipped(kinds);
     if (skipped.length > 0) console.warn(['kafka-shore: explore() has skipped', ...skipped].join('\n  - '));
     return { runs, faults, skipped };
+  }
+
+  async #investigate(title: string, found: Failure): Promise<ExploreError> {
+    // The test runner may give up before the report is ready.
+    const replay = formatRun(found.seed, found.faults);
+    const warning = `kafka-shore: ${title}. explore() is still removing faults from replay: '${replay}'`;
+    const timer = setTimeout(() => console.warn(warning), SLOW_REPORT_MILLIS);
+    try {
+      const failure = await this.#shrink(found);
+      return this.#report(title, failure, await this.#describeRepeatability(failure));
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #replay(run: Run): Promise<ExploreResult> {

@@ -141,6 +141,12 @@ export class Injector implements Observer {
     this.hasCrashedService = true;
     this.disturb(0);
     this.story.addCrash(process, interrupted, cause);
+    for (const strike of this.#strikes.values()) strike.reactions.crashed?.(process, interrupted, cause);
+  }
+
+  transactionOverdue(clientId: string, openMillis: number): void {
+    const seconds = (openMillis / 1_000).toFixed(1);
+    this.story.add(`the transaction of ${clientId} had been open for ${seconds} s, longer than its transactionTimeout`);
   }
 
   restarted({ name }: ServiceProcess): void {

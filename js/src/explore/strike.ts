@@ -80,7 +80,7 @@ export class Strike {
     this.#tell(`the response to the next Produce of ${this.#target.clientId} was lost`, hasHit);
   }
 
-  /** Lasts until the program has seen an error. */
+  /** Lasts until the program has seen an error, or has crashed. */
   failSends(error: string, { isApplied }: { isApplied: boolean }): void {
     const { clientId, partition, process, consumer } = this.#target;
     const { topic } = partition!;
@@ -98,6 +98,9 @@ export class Strike {
     };
     this.reactions.rejecting = (caller) => {
       if (process ? caller.process === process : caller.handler?.consumer === consumer) end();
+    };
+    this.reactions.crashed = (crashed) => {
+      if (crashed === process) end();
     };
     this.#injector.after(MAX_ERROR_MILLIS, end);
   }

@@ -1,4 +1,4 @@
-import { TEST, isStopped, type Caller } from '../caller.js';
+import { TEST, isStopped, type Caller, type Caller } from '../caller.js';
 import type { StartResult, ClientEvent, ProducerOptions, TransactionStep } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';
@@ -31,6 +31,7 @@ type SentBatch = [partition: number, baseOffset: number, logAppendTime: number, 
 
 /** A producer with more retries is meant to outlast any outage, so `explore` does not use them up. */
 const MAX_RETRIES_WITHOUT_BACKOFF = 100;
+const DEFAULT_TRANSACTION_TIMEOUT = 60_000;
 
 export class ProducerClient extends Client<ProducerEvents> implements Producer {
   readonly #config: ProducerConfig;
@@ -93,7 +94,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     // A restarted process would have a new producer, which fences the one that has crashed.
     if (isStopped(this.#transactionOwner)) this.#transactional.current?.abort();
     else if (this.#isInTransaction()) throw new KafkaJSNonRetriableError('This producer has an ongoing transaction. End it before you begin another one.');
-    this.#transactionOwner = this.session.caller;
+    const owner = this.session.caller;
+    this.#transactionOwner = owner;
     let client: CoreClient | undefined;
     let hasEnded = false;
     const isActive = (this.#isInTransaction = () => !hasEnded && !client?.failure);
@@ -130,15 +132,33 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       await sent;
       for (const listener of this.session.context.offsetListeners) listener(groupId, offsets);
     };
-    const { session } = this;
+    const track = this.#watchTransaction(owner, isActive);
     return {
-      send: (record) => session.track(() => send(record, [record])),
-      sendBatch: (batch) => session.track(() => send(batch, batch?.topicMessages)),
-      sendOffsets: (offsets) => session.track(() => sendOffsets(offsets)),
-      commit: () => session.track(() => end('commit')),
-      abort: () => session.track(() => end('abort')),
+      send: (record) => track(() => send(record, [record])),
+      sendBatch: (batch) => track(() => send(batch, batch?.topicMessages)),
+      sendOffsets: (offsets) => track(() => sendOffsets(offsets)),
+      commit: () => track(() => end('commit')),
+      abort: () => track(() => end('abort')),
       isActive,
     };
+  }
+
+  /** Tells the clock and `explore` about a transaction that has just begun. Returns the function that runs its calls. */
+  #watchTransaction(owner: Caller, isOpen: () => boolean): <T>(call: () => Promise<T>) => Promise<T> {
+    const { session } = this;
+    const timeout = this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT;
+    const begunAt = session.now();
+    const age = (): number => session.now() - begunAt;
+    session.activity?.addTransaction({ owner, isOpen, isOld: () => age() > timeout / 2 });
+    let isReported = false;
+    return (call) =>
+      session.track(() => {
+        if (age() > timeout && !isReported) {
+          isReported = true;
+          session.activity?.observer?.transactionOverdue(session.context.options.clientId, age());
+        }
+        return call();
+      });
   }
 
   async #send(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'], source: ClientSource): Promise<RecordMetadata[]> {
@@ -284,7 +304,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       isIdempotent: transactionalId !== null || this.isIdempotent(),
       deliveryTimeout: this.session.maxRequestTime,
       maxInFlight: readNumber('maxInFlightRequests', this.#config.maxInFlightRequests ?? 100, 1),
-      transactionTimeout: readNumber('transactionTimeout', this.#config.transactionTimeout ?? 60_000),
+      transactionTimeout: readNumber('transactionTimeout', this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT),
     };
   }
 

@@ -16,7 +16,12 @@ if (typeof jest === 'object') {
   // Node has had hooks for `import` since 18.19 and 20.6.
   const url = JSON.stringify(pathToFileURL(join(__dirname, 'node.js')).href);
   const hook = `export const resolve = (name, context, next) => next(${pattern}.test(name) ? ${url} : name, context);`;
-  Module.register?.(`data:text/javascript,${encodeURIComponent(hook)}`);
+  try {
+    Module.register?.(`data:text/javascript,${encodeURIComponent(hook)}`);
+  } catch (cause) {
+    const problem = "kafka-shore/register cannot replace kafkajs here, for example in Vitest's pools vmForks and vmThreads";
+    throw new Error(`${problem}. Use another pool, or the setting alias: { kafkajs: 'kafka-shore' } instead.`, { cause });
+  }
 }
 
 function isInstalled(name) {
