@@ -145,9 +145,8 @@ fn start_stored(Opened { mirror, layout, .. }: &Opened, is_full: bool) -> Result
         let disk = Disk::Files(disk_model(is_full), mirror.disk(config.node_id));
         world.boot(config, disk);
     }
-    world.start(&[], |_, _| {})?;
     world.restore_shell_files(mirror.shell_files());
-    let (observer, errors) = restore::resume(&mut world, actions);
+    let (observer, errors) = restore::resume(&mut world, actions)?;
     for reason in errors {
         gloo::console::warn!(reason);
     }

@@ -65,7 +65,7 @@ const MAX_DETAILED_PARTITIONS: usize = 12;
 /// The room for the name of a topic. A longer name ends with an ellipsis.
 const NAME_WIDTHS: RangeInclusive<f64> = 72.0..=132.0;
 const NAME_CHAR_WIDTH: f64 = 8.2;
-const COUNTS_WIDTH: f64 = 92.0;
+const COUNTS_WIDTH: f64 = 104.0;
 /// The maximum width of a column, in pixels.
 const MAX_WIDTH: f64 = 460.0;
 
@@ -247,7 +247,7 @@ mod tests {
             ("1e 3a 6a", 720.0, "batches 1x72, batches 3x72, batches 6x72"),
             ("1s 3a 6a", 720.0, "full 1x270, batches 3x50, batches 6x50"),
             ("3a 3a 3a", 780.0, "batches 3x86, batches 3x86, batches 3x86"),
-            ("3i 50a", 780.0, "full 3x229, counts 1x92"),
+            ("3i 50a", 780.0, "full 3x225, counts 1x104"),
             ("3a 5s", 780.0, "marks 3x24, full 5x141"),
             ("12a 8a 6a 4a", 768.0, "marks 12x14, marks 8x14, marks 6x14, batches 4x101"),
         ];
@@ -258,9 +258,9 @@ mod tests {
 
     #[test]
     fn a_big_cluster_has_batches_only_in_a_few_partitions() {
-        assert_eq!(text(&lay_out(&topics("24i 3a 1e"), 720.0, true)), "counts 1x92, full 3x185, marks 1x72");
+        assert_eq!(text(&lay_out(&topics("24i 3a 1e"), 720.0, true)), "counts 1x104, full 3x181, marks 1x72");
         assert_eq!(text(&lay_out(&topics("24a 3a 1a"), 740.0, true)), "marks 24x23, marks 3x33, marks 1x81");
-        assert_eq!(text(&lay_out(&topics("24a 3s 1a"), 720.0, true)), "counts 1x92, full 3x185, marks 1x72");
+        assert_eq!(text(&lay_out(&topics("24a 3s 1a"), 720.0, true)), "counts 1x104, full 3x181, marks 1x72");
     }
 
     #[test]

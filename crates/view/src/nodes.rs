@@ -35,13 +35,37 @@ impl Nodes {
             };
             self.0.insert(node.id, Rc::new(new));
         }
+        self.add_changes_of_controller(world);
+    }
+
+    /// While no broker runs, only the controller knows which of them it has fenced, and what became of their partitions.
+    fn add_changes_of_controller(&mut self, world: &World) -> Option<()> {
+        let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
+        let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());
+        let controller = controllers.max_by_key(|entry| entry.view.controller.epoch)?;
+        let node = world.node(controller.node.id)?;
+        let mut updated = broker.clone();
+        updated.view.brokers.clone_from(&controller.view.brokers);
+        for topic in &mut updated.view.topics {
+            for partition in &mut topic.partitions {
+                let Some(record) = node.controller_partition(topic.id, partition.partition) else { continue };
+                partition.leader = record.leader;
+                partition.leader_epoch = record.leader_epoch;
+                partition.isr.clone_from(&record.isr);
+            }
+        }
+        self.0.insert(updated.node.id, Rc::new(updated));
+        Some(())
     }
 
     /// The view of the broker with the most recent metadata.
     pub fn metadata(&self) -> Option<&NodeView> {
-        let brokers = self.0.values().filter(|entry| entry.node.is_broker);
-        let newest = brokers.max_by_key(|entry| (entry.is_running(), entry.view.controller.high_watermark));
-        newest.map(|entry| &entry.view)
+        self.newest_broker().map(|entry| &entry.view)
+    }
+
+    fn newest_broker(&self) -> Option<&NodeEntry> {
+        let brokers = self.0.values().map(Rc::as_ref).filter(|entry| entry.node.is_broker);
+        brokers.max_by_key(|entry| (entry.is_running(), entry.view.controller.high_watermark))
     }
 
     /// The leader, the epoch and the log of the quorum, as a node knows them.
@@ -110,14 +134,15 @@ impl Nodes {
     }
 
     /// Collects groups or transactions from their coordinators. A broker that is down remains a coordinator until it is
-    /// fenced.
+    /// fenced. One that is fenced while it runs may not know of its successor, so the other running brokers come first.
     fn collect_from_coordinators<T>(&self, items: fn(&NodeView) -> &Vec<T>, name: fn(&T) -> &Arc<str>) -> Vec<&T> {
         let registered = self.metadata().map_or(&[][..], |view| &view.brokers);
         let is_fenced = |id: NodeId| registered.iter().any(|broker| broker.id == id.0 && broker.is_fenced);
-        let running = self.0.values().filter(|entry| entry.is_running());
+        let mut running: Vec<_> = self.0.values().filter(|entry| entry.is_running()).collect();
+        running.sort_by_key(|entry| is_fenced(entry.node.id));
         let unfenced_down = self.0.values().filter(|entry| !entry.is_running() && !is_fenced(entry.node.id));
         let mut found = BTreeMap::new();
-        for item in running.chain(unfenced_down).flat_map(|entry| items(&entry.view)) {
+        for item in running.into_iter().chain(unfenced_down).flat_map(|entry| items(&entry.view)) {
             found.entry(name(item)).or_insert(item);
         }
         found.into_values().collect()
@@ -125,6 +150,10 @@ impl Nodes {
 }
 
 impl NodeEntry {
+    fn is_active_controller(&self) -> bool {
+        self.view.controller.leader == Some(self.node.id.0)
+    }
+
     fn is_running(&self) -> bool {
         matches!(self.node.state, NodeState::Ready | NodeState::Stopping)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use shore_base::{Duration, NodeId};
 use shore_sim::snapshot::NodeState;
 use shore_sim::timeline::Watcher;
-use shore_sim::{Action, Event, HOST_CLIENT_ID, NodeAction, World};
+use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
 use shore_wire::frame::encode_request;
 use shore_wire::messages::leave_group_request::MemberIdentity;
 use shore_wire::messages::{LeaveGroupRequest, StrBytes};
@@ -16,6 +16,9 @@ use crate::share;
 const STEP: Duration = Duration::from_millis(50);
 /// The start continues after this time, even if what it waits for has not happened.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Longer than the session of a broker. A partition has no leader after this time if it needs an absent broker.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(12);
+const ELECTION_STEP: Duration = Duration::from_millis(250);
 /// The time that a new coordinator gets to load its groups, and then to store that their members have left.
 const SETTLE_TIME: Duration = Duration::from_millis(300);
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -29,9 +32,11 @@ pub fn actions(world: &World) -> Vec<Action> {
     [world.rack_actions(), faults, world.client_actions()].concat()
 }
 
-/// Applies [`actions`] to a world whose nodes have just started on their old disks. Returns the observer of that world,
-/// and the errors of the actions.
-pub fn resume(world: &mut World, actions: Vec<Action>) -> (Observer, Vec<String>) {
+/// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of that
+/// world, and the errors of the actions. Fails if a node cannot start.
+pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), String> {
+    elect_leaders_without(world, &absent_brokers(world, &actions))?;
+    world.start(&[], |_, _| {})?;
     remove_old_members(world);
     if actions.iter().any(is_fault) {
         wait_for_full_isrs(world);
@@ -46,7 +51,52 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> (Observer, Vec<String>
             errors.extend(world.act(action).err());
         }
     }
-    (observer, errors)
+    Ok((observer, errors))
+}
+
+/// The brokers that were down, or cut off from a controller.
+fn absent_brokers(world: &World, actions: &[Action]) -> Vec<NodeId> {
+    let (controllers, brokers): (Vec<_>, Vec<_>) = world.snapshot().nodes.into_iter().partition(|it| it.is_controller);
+    let is_controller = |id: &NodeId| controllers.iter().any(|controller| controller.id == *id);
+    let makes_absent = |action: &Action, broker: &NodeId| match action {
+        Action::Node(node, NodeAction::Kill) => node == broker,
+        Action::Link(LinkAction::Cut { from: LinkEnd::Node(from), to: LinkEnd::Node(to), .. }) => {
+            (from == broker && is_controller(to)) || (to == broker && is_controller(from))
+        }
+        _ => false,
+    };
+    let ids = brokers.iter().map(|broker| broker.id);
+    ids.filter(|id| actions.iter().any(|action| makes_absent(action, id))).collect()
+}
+
+/// After a crash of all brokers, the longest log wins the election. That of an absent broker would bring back the
+/// records that the cluster has lost, so these brokers start later.
+fn elect_leaders_without(world: &mut World, absent: &[NodeId]) -> Result<(), String> {
+    let nodes = world.snapshot().nodes;
+    let present = nodes.iter().find(|node| node.is_broker && !absent.contains(&node.id));
+    let Some(present) = present.filter(|_| !absent.is_empty()) else { return Ok(()) };
+    for &broker in absent {
+        world.act(Action::Node(broker, NodeAction::Kill))?;
+    }
+    let has_all_leaders = |world: &World| {
+        let Some(view) = world.node(present.id).map(|node| node.view()) else { return false };
+        let mut leaders = view.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
+        view.is_ready && leaders.all(|leader| leader >= 0 && !absent.contains(&NodeId(leader)))
+    };
+    let deadline = world.now() + ELECTION_TIMEOUT;
+    while world.now() < deadline && !has_all_leaders(world) {
+        world.advance(world.now() + ELECTION_STEP);
+        while let Some(output) = world.poll() {
+            if let WorldOutput::BootFailed { reason, .. } = output {
+                return Err(reason);
+            }
+        }
+        world.events();
+    }
+    for &broker in absent {
+        world.act(Action::Node(broker, NodeAction::Start))?;
+    }
+    Ok(())
 }
 
 fn is_fault(action: &Action) -> bool {

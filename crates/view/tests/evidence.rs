@@ -11,6 +11,7 @@ use shore_view::observer::{Observer, ledger};
 use shore_view::record_tape::{self, Cell, TapeQuery};
 use shore_view::records::RecoveredLogs;
 use shore_view::rolling_restart::RollingRestart;
+use shore_view::screen::NO_COORDINATOR;
 use shore_view::sent::{self, FateFilter, SentQuery};
 use shore_view::{command_line, key_hues, metrics, racks, restore};
 
@@ -304,6 +305,47 @@ fn a_reload_keeps_faults_and_shows_each_consumer_once() {
 }
 
 #[test]
+fn a_reload_does_not_bring_back_the_records_of_an_isolated_leader() {
+    let cluster = Cluster::run(3, &ISOLATED_LEADER[..5]);
+    let end = cluster.screen().partition("t", 0).unwrap().log_end;
+    assert!(end < 10, "the new leader has all records");
+    let screen = cluster.reload(3).screen();
+    let partition = screen.partition("t", 0).unwrap();
+    assert_ne!(partition.leader, 1);
+    assert_eq!(partition.log_end, end);
+}
+
+#[test]
+fn a_cluster_without_a_running_broker_has_no_leaders_and_no_coordinators() {
+    let script = [
+        ("create-topic name=t partitions=3 replication=3", 1),
+        ("add-consumer name=a group=billing topics=t", 6),
+        ("kill-node node=1", 0),
+        ("kill-node node=2", 0),
+        ("kill-node node=3", 20),
+    ];
+    let screen = Cluster::run(3, &script).screen();
+    assert!(screen.brokers().all(|broker| broker.is_fenced));
+    assert!(screen.topic("t").unwrap().partitions.iter().all(|partition| partition.leader == -1));
+    assert_eq!(&*screen.groups[0].state, NO_COORDINATOR);
+}
+
+#[test]
+fn a_group_is_shown_as_its_new_coordinator_has_it() {
+    // One of these brokers is the first coordinator.
+    for broker in 1..=3 {
+        let isolate = format!("isolate of={broker}");
+        let script = [
+            ("create-topic name=t partitions=3 replication=3", 1),
+            ("add-producer name=shop topic=t rate=5", 0),
+            ("add-consumer name=a group=billing topics=t", 6),
+            (&isolate, 150),
+        ];
+        assert_eq!(&*Cluster::run(3, &script).screen().groups[0].state, "Stable", "broker {broker}");
+    }
+}
+
+#[test]
 fn a_cluster_that_was_down_keeps_its_topics_and_can_be_started() {
     for (brokers, nodes) in [(1, &[1][..]), (3, &[1, 2, 3]), (3, &[101, 102, 2])] {
         let kills: Vec<String> = nodes.iter().map(|node| format!("kill-node node={node}")).collect();
@@ -321,7 +363,7 @@ fn a_cluster_that_was_down_keeps_its_topics_and_can_be_started() {
     }
 }
 
-fn start_nodes(brokers: i32, disk: impl Fn(NodeId) -> Disk) -> World {
+fn boot_nodes(brokers: i32, disk: impl Fn(NodeId) -> Disk) -> World {
     let mut world = World::new(1);
     world.keep_ledger();
     let layout = Layout::new(brokers);
@@ -330,7 +372,6 @@ fn start_nodes(brokers: i32, disk: impl Fn(NodeId) -> Disk) -> World {
         let disk = disk(config.node_id);
         world.boot(config, disk);
     }
-    world.start(&[], |_, _| {}).expect("the nodes start");
     world
 }
 
@@ -339,7 +380,8 @@ struct Cluster(Timeline<Observer>);
 impl Cluster {
     /// Each action is followed by some seconds.
     fn run(brokers: i32, script: &[(&str, u64)]) -> Self {
-        let world = start_nodes(brokers, |_| Disk::Model(DiskModel::default()));
+        let mut world = boot_nodes(brokers, |_| Disk::Model(DiskModel::default()));
+        world.start(&[], |_, _| {}).expect("the nodes start");
         let mut timeline = Timeline::new(world, Observer::default(), u64::MAX, || 0);
         for (action, seconds) in script {
             timeline.input(Input::Act(action.parse().expect("an action"))).expect("a valid action");
@@ -352,8 +394,8 @@ impl Cluster {
     fn reload(&self, brokers: i32) -> Self {
         let old = self.0.world();
         let disk = |node| Disk::Files(DiskModel::default(), old.files_of(node).unwrap().clone());
-        let mut world = start_nodes(brokers, disk);
-        let (observer, errors) = restore::resume(&mut world, restore::actions(old));
+        let mut world = boot_nodes(brokers, disk);
+        let (observer, errors) = restore::resume(&mut world, restore::actions(old)).expect("the nodes start");
         assert_eq!(errors, [""; 0]);
         assert_eq!(restore::actions(&world), restore::actions(old));
         Self(Timeline::new(world, observer, u64::MAX, || 0))

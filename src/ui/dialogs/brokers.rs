@@ -20,7 +20,9 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
         let typed = typed.setter();
         Callback::from(move |event: InputEvent| typed.set(event.target_unchecked_into::<HtmlInputElement>().value()))
     };
-    let divided = racks::divide(&props.brokers, &names).unwrap_or_default();
+    let divided = racks::divide(&props.brokers, &names);
+    let problem = divided.clone().err();
+    let divided = divided.unwrap_or_default();
     let preview = divided.chunk_by(|one, next| one.1 == next.1).map(|rack| {
         let brokers: Vec<i32> = rack.iter().map(|(id, _)| *id).collect();
         let name = rack[0].1.as_ref().map_or("No rack".to_owned(), |name| format!("Rack {name}"));
@@ -36,9 +38,12 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
                 <small>{ "Separate the names with commas." }</small>
             </label>
             <ul class="small">{ for preview }</ul>
+            if let Some(problem) = problem {
+                <p class="small muted">{ format!("No preview: {problem}.") }</p>
+            }
             <p class="small muted">
                 { "The brokers restart one after the other to read broker.rack. " }
-                { "New topics spread their replicas over the racks. Existing replicas stay where they are." }
+                { "New topics spread their replicas over the racks. For existing topics, press Spread replicas afterwards." }
             </p>
         </Frame>
     }

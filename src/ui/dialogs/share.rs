@@ -37,7 +37,10 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 <h3>{ "This run" }</h3>
                 { run(share) }
                 <h3>{ "A new cluster like this one" }</h3>
-                <p>{ "It has the same topics, clients and faults, but no records and no history." }</p>
+                <p>
+                    { "It has the same topics, clients and faults, but no records, history, broker configs or quotas. " }
+                    { "Its replicas may be on other brokers, so a fault can have another effect." }
+                </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
                 <label class="field"><span>{ "Open a run from a file" }</span><input type="file" accept=".shore-run" onchange={open_file} /></label>
             }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use shore_view::event::Subject;
 use shore_view::model::{Assigned, Group, Member, Ownership};
+use shore_view::screen::NO_COORDINATOR;
 use shore_view::state::{App, Dialog};
 use shore_view::text;
 use yew::prelude::*;
@@ -15,12 +16,14 @@ use crate::ui::stage::rebalance;
 pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
     let events = events::latest(app, &Subject::Group(id.clone()));
-    let mut rows = vec![
-        ("State", group.state.to_string()),
-        ("Generation", group.generation.to_string()),
-        ("Assignor", if group.protocol.is_empty() { "none yet".into() } else { group.protocol.to_string() }),
-        ("Rebalances", if group.cooperative { "cooperative" } else { "eager" }.into()),
-    ];
+    let mut rows = vec![("State", group.state.to_string())];
+    if has_coordinator(group) {
+        rows.extend([
+            ("Generation", group.generation.to_string()),
+            ("Assignor", if group.protocol.is_empty() { "none yet".into() } else { group.protocol.to_string() }),
+            ("Rebalances", if group.cooperative { "cooperative" } else { "eager" }.into()),
+        ]);
+    }
     rows.push(("Records handled twice", text::format_number(group.handled_twice as i64)));
     if let Some(since) = group.since_millis {
         rows.push(("In this state since", text::timestamp(since)));
@@ -35,6 +38,11 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
             { events::list(&events) }
         </Sheet>
     }
+}
+
+/// Only the coordinator knows the offsets and the generation of a group.
+fn has_coordinator(group: &Group) -> bool {
+    &*group.state != NO_COORDINATOR
 }
 
 fn members(group: &Group) -> Html {
@@ -97,7 +105,9 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
     html! {
         <section>
             <h3>{ "Committed offsets" }</h3>
-            if group.committed.is_empty() {
+            if !has_coordinator(group) {
+                <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
+            } else if group.committed.is_empty() {
                 <p class="muted">{ "None yet" }</p>
             } else {
                 <table class="table">

@@ -149,6 +149,10 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
             if !ui.guide.is_lesson && brokers > 1 {
                 <div class="group all-brokers">
                     <button class="button slim" onclick={ui.on_open(Dialog::AssignRacks)}>{ "Assign racks" }</button>
+                    <button class="button slim" title="Moves replicas until the racks and the brokers have even shares"
+                        onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>
+                        { "Spread replicas" }
+                    </button>
                     <button class="button slim" onclick={ui.on_open(Dialog::RollingRestart)}>
                         { "Rolling restart" }
                     </button>

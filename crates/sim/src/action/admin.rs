@@ -44,7 +44,7 @@ actions! {
         /// Sets the next offset that a group without members reads in each partition of a topic. -2 is the first
         /// offset, -1 the high watermark.
         "reset-offsets" => ResetOffsets { group: String, topic: String, offset: i64 },
-        /// Spreads all partitions evenly over the running brokers.
+        /// Spreads all partitions evenly over the running brokers, and the replicas of each over the racks.
         "spread-partitions" => SpreadPartitions,
     }
 }
@@ -158,12 +158,13 @@ impl World {
     /// The partitions that have to move to balance the running brokers.
     pub(super) fn spread_partitions(&self) -> Placement {
         let Some(view) = self.newest_view() else { return Vec::new() };
-        let running: Vec<i32> =
-            view.brokers.iter().filter(|broker| !broker.is_fenced).map(|broker| broker.id).collect();
+        let rack = |broker: i32| self.nodes.get(&NodeId(broker)).and_then(NodeSlot::rack);
+        let running = view.brokers.iter().filter(|broker| !broker.is_fenced);
+        let racks = running.map(|broker| (broker.id, rack(broker.id))).collect();
         let partitions = view.topics.iter().flat_map(|topic| {
             let at = |index| TopicPartition::new(&*topic.name, index);
             topic.partitions.iter().map(move |partition| (at(partition.partition), partition.replicas.clone()))
         });
-        spread(&partitions.collect(), &running)
+        spread(&partitions.collect(), &racks)
     }
 }
