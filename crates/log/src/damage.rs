@@ -25,6 +25,22 @@ impl Log {
         &self.damage.gaps
     }
 
+    /// The next offset at which a read can succeed, after a read at `offset` has found damage. If a batch header is
+    /// damaged, the batches up to the next index entry are out of reach too.
+    pub fn offset_after_damage(&self, offset: i64) -> i64 {
+        let segment = &self.segments[self.segment_at(offset)];
+        let batch = segment.seek(&self.dir, offset).ok().flatten();
+        let batch_end = batch.map(|(_, header)| header.last_offset.saturating_add(1));
+        let next_entry = || {
+            let (entries, _) = segment.indexes(&self.dir).ok()?;
+            let offset_of = |relative: u32| segment.base_offset + i64::from(relative);
+            let entry = entries.get(entries.count_matching(|entry| offset_of(entry.relative_offset) <= offset))?;
+            Some(offset_of(entry.relative_offset))
+        };
+        let next = batch_end.filter(|end| *end <= segment.end_offset).or_else(next_entry);
+        next.unwrap_or(segment.end_offset).max(offset + 1)
+    }
+
     pub fn gap_at(&self, offset: i64) -> Option<&Range<i64>> {
         self.damage.gaps.iter().find(|gap| gap.contains(&offset))
     }

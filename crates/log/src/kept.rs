@@ -2,7 +2,7 @@
 //!
 //! - `BASE.END.EPOCH.repair` is a segment of a log that is being fetched again. That log ended at offset `END`, with a
 //!   record of leader epoch `EPOCH`. The file is deleted once the log has these records again.
-//! - `BASE.damaged` has bytes for which no replacement is known. Nothing deletes it.
+//! - `BASE.damaged` has bytes for which no replacement is known. Only the deletion of its topic deletes it.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -115,6 +115,11 @@ impl Log {
         };
         files.into_iter().map(rename).collect()
     }
+}
+
+/// The kept files in the listing of a partition's directory.
+pub fn kept_files_among(files: &[FileEntry]) -> Vec<FileName> {
+    KeptFiles::among(files).0.into_iter().map(|file| file.entry.file).collect()
 }
 
 impl KeptFiles {
@@ -300,10 +305,8 @@ impl Cursor {
         let Some(header) = bytes.first_chunk() else {
             return if remaining < BATCH_HEADER as u64 { Content::Damaged } else { Content::Incomplete(BATCH_HEADER) };
         };
-        // Offsets within a segment differ by less than 2^31. This rules out most positions without a checksum.
-        let is_plausible = |header: &BatchHeader| {
-            header.base_offset - self.file.base_offset <= i32::MAX.into() && u64::from(header.size) <= remaining
-        };
+        let is_plausible =
+            |header: &BatchHeader| header.fits_segment(self.file.base_offset) && u64::from(header.size) <= remaining;
         let Some(header) = BatchHeader::parse(header).filter(is_plausible) else { return Content::Damaged };
         match bytes.get(..header.size as usize) {
             None => Content::Incomplete(header.size as usize),

@@ -93,6 +93,8 @@ pub enum StoreOp {
     /// Deletes a file. A no-op if the file is missing.
     Delete { file: FileName },
     /// Deletes all files in the directory and its subdirectories.
+    ///
+    /// A kill must not leave a part of the files under their names: a later topic with the same name would adopt them.
     DeleteDirectory { directory: FileName },
     /// Makes all earlier ops on the files in the directory and its subdirectories survive a power loss, once the store
     /// has replied to the call.

@@ -42,6 +42,8 @@ const MAX_SINGLE_SYNCS: usize = 256;
 const WRITEBACK_TIME: Duration = Duration::from_secs(120);
 /// The suffix of the temporary file that `Replace` writes and then renames.
 const TEMP_SUFFIX: &str = ".unfinished";
+/// The name of a directory while it is being deleted. Our brokers and Apache Kafka's delete it when they start.
+const DELETED_DIRECTORY: &str = "deleted-0.00000000000000000000000000000000-delete";
 
 impl FileStore {
     pub fn new(root: &Path, buffers: Buffers) -> Self {
@@ -177,7 +179,7 @@ impl FileStore {
         for dirty in self.dirty_directories_below(&path) {
             self.dirty_directories.remove(&dirty);
         }
-        match fs::remove_dir_all(&path) {
+        match remove_directory_atomically(&path) {
             Ok(()) => {
                 self.mark_parent_dirty(&path);
                 Ok(())
@@ -372,6 +374,18 @@ fn write_at(file: &mut File, position: u64, parts: &[&Bytes]) -> io::Result<()> 
         }
     }
     Ok(())
+}
+
+fn remove_directory_atomically(path: &Path) -> io::Result<()> {
+    let deleted = path.with_file_name(DELETED_DIRECTORY);
+    if deleted != path {
+        // A kill may have left it behind.
+        if deleted.exists() {
+            fs::remove_dir_all(&deleted)?;
+        }
+        fs::rename(path, &deleted)?;
+    }
+    fs::remove_dir_all(&deleted)
 }
 
 fn temp_path(path: &Path) -> PathBuf {
@@ -573,6 +587,24 @@ mod tests {
             let loaded = files.load(&ReadRange { file: name.clone(), position, len }).expect("a load");
             assert_eq!(loaded, content.slice(position as usize..position as usize + expected), "{position}, {len}");
         }
+    }
+
+    #[test]
+    fn a_directory_disappears_with_all_its_files_at_once() {
+        let (dir, mut files) = open_store(TempDir::new());
+        let partition = dir.0.join("t-0");
+        fs::create_dir_all(&partition).expect("a directory");
+        let paths: Vec<PathBuf> = (0..1_000).map(|number| partition.join(number.to_string())).collect();
+        for path in &paths {
+            fs::write(path, b"x").expect("written");
+        }
+        let deletion = vec![StoreOp::DeleteDirectory { directory: "t-0".into() }];
+        let deleting = std::thread::spawn(move || store(&mut files, deletion));
+        for path in paths.iter().cycle().take_while(|_| !deleting.is_finished()) {
+            assert!(path.exists() || !partition.exists(), "a kill now would leave a part of the directory");
+        }
+        assert_eq!(deleting.join().expect("no panic"), Ok(()));
+        assert_eq!(fs::read_dir(&dir.0).expect("a listing").count(), 0);
     }
 
     #[test]

@@ -209,6 +209,11 @@ fn brokers(serve: &Serve, directory: Option<&Directory>) -> Result<Vec<(NodeId, 
     if configured.is_some() && serve.brokers.len() > 1 {
         return Err(Failure::Usage("--config node.id needs a single broker; use --broker ID:PORT".to_owned()));
     }
+    if let Some(id) = configured.filter(|id| CONTROLLERS.contains(id)) {
+        return Err(Failure::Usage(format!(
+            "--config node.id={id}: this id is reserved for a controller; choose another"
+        )));
+    }
     let mut stored = directory.map(Directory::nodes).transpose()?.unwrap_or_default();
     stored.retain(|id| !CONTROLLERS.contains(id));
     let path = || directory.map_or_else(String::new, |directory| directory.path().display().to_string());

@@ -83,7 +83,8 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
     // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.
     if missing.len() * 2 >= voters.len() {
         return Err(format!(
-            "the cluster has {} controllers, and needs the metadata logs of a majority, but these are missing: {}",
+            "the cluster has {} controllers, and needs __cluster_metadata-0 with its quorum-state from a majority, \
+             but these are missing: {}",
             voters.len(),
             missing.join(", ")
         ));

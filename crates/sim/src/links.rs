@@ -63,6 +63,8 @@ pub(crate) struct Link {
     pub cut: bool,
 }
 
+const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
+
 /// Sender and receiver of messages.
 type Route = (Endpoint, Endpoint);
 type HeldMessage = (Direction, Pending, Option<EventId>);
@@ -79,6 +81,8 @@ pub(crate) struct Links {
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
     /// responses of all nodes.
     responses_left: BTreeMap<(Endpoint, Option<Endpoint>), u64>,
+    /// The size of the requests from outside that have not reached their node yet. Has no entries of 0.
+    bytes_in_transit: BTreeMap<ConnId, usize>,
     /// Whether any link has ever had a fault. Until then, messages of outside clients skip the queue, which saves a
     /// copy of each response.
     pub has_had_faults: bool,
@@ -94,6 +98,7 @@ impl Links {
             links: BTreeMap::new(),
             held: BTreeMap::new(),
             responses_left: BTreeMap::new(),
+            bytes_in_transit: BTreeMap::new(),
             has_had_faults: false,
             random: Random::stream(seed, "links"),
         }
@@ -131,7 +136,28 @@ impl Links {
     }
 
     pub fn remove(&mut self, conn: ConnId) -> Option<Connection> {
+        self.bytes_in_transit.remove(&conn);
         self.conns.remove(&conn)
+    }
+
+    /// Counts a request from outside until [`Self::end_transit`].
+    pub fn begin_transit(&mut self, conn: ConnId, bytes: usize) {
+        *self.bytes_in_transit.entry(conn).or_default() += bytes;
+    }
+
+    pub fn end_transit(&mut self, conn: ConnId, bytes: usize) {
+        let Some(total) = self.bytes_in_transit.get_mut(&conn) else { return };
+        *total = total.saturating_sub(bytes);
+        if *total == 0 {
+            self.bytes_in_transit.remove(&conn);
+        }
+    }
+
+    /// Whether the link from outside to a node holds as many requests as it may, like a full TCP window.
+    pub fn is_full(&self, node: NodeId) -> bool {
+        let is_to_node = |conn: &ConnId| self.conns.get(conn).is_some_and(|connection| connection.node == node);
+        let in_transit = self.bytes_in_transit.iter().filter(|(conn, _)| is_to_node(conn));
+        in_transit.map(|(_, bytes)| bytes).sum::<usize>() >= MAX_BYTES_IN_TRANSIT
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (ConnId, &Connection)> {

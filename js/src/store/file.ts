@@ -11,6 +11,8 @@ const MAX_OPEN_FILES = 128;
 /** The maximum number of buffers in one `writev`. Operating systems allow about a thousand. */
 const MAX_BUFFERS = 64;
 const TEMPORARY_SUFFIX = '.unfinished';
+/** The name of a directory while it is being deleted. Our brokers and Apache Kafka's delete it when they start. */
+const DELETED_DIRECTORY = 'deleted-0.00000000000000000000000000000000-delete';
 const CLUSTER_ID = 'cluster.id';
 
 interface OpenFile {
@@ -196,7 +198,14 @@ export class FileStore implements Files {
   async #deleteDirectory(directory: string): Promise<void> {
     await this.#closeBelow(directory);
     for (const file of this.#dirtyFiles) if (file.startsWith(`${directory}/`)) this.#dirtyFiles.delete(file);
-    await fs.rm(this.#path(directory), { recursive: true, force: true });
+    // After the rename, a kill cannot leave a part of the files under their old names.
+    const original = this.#path(directory);
+    const deleted = path.join(path.dirname(original), DELETED_DIRECTORY);
+    if (original !== deleted) {
+      await fs.rm(deleted, { recursive: true, force: true });
+      await orIfMissing(fs.rename(original, deleted), undefined);
+    }
+    await fs.rm(deleted, { recursive: true, force: true });
     this.#dirtyDirectories.add(path.dirname(this.#path(directory)));
   }
 

@@ -128,7 +128,9 @@ impl Broker {
             if load.next_offset >= end {
                 break;
             }
-            match log.read(load.next_offset, end, LOAD_BYTES, true) {
+            // A long read can fail because of a later batch.
+            let read = |max_bytes| log.read(load.next_offset, end, max_bytes, true);
+            match read(LOAD_BYTES).or_else(|_| read(1)) {
                 Ok(Read::Load(ranges)) => {
                     let reads = ranges.clone();
                     return self.load(LoadFor::Coordinator { load, ranges }, reads);
@@ -138,15 +140,13 @@ impl Broker {
                     self.replay(coordinator, partition, &slices.concat());
                 }
                 Ok(Read::Ready { .. }) => break,
+                Err(ReadError::Corrupt { .. }) => match self.skip_damaged_state(&load) {
+                    Some(offset) => load.next_offset = offset,
+                    // Clients retry until the next leader has loaded the complete state.
+                    None => return,
+                },
                 Err(error) => {
                     self.log_line(format!("cannot load {}-{partition}: {error:?}", coordinator.topic()));
-                    if matches!(error, ReadError::Corrupt { .. }) {
-                        self.report_damage(load.id, load.next_offset);
-                        // Clients retry until the next leader has loaded the complete state.
-                        if self.replicas.get(load.id).is_some_and(|partition| partition.is_replicated) {
-                            return;
-                        }
-                    }
                     break;
                 }
             }
@@ -162,6 +162,22 @@ impl Broker {
                 self.drain_transactions();
             }
         }
+    }
+
+    /// Returns the offset at which a load continues after a damaged batch. `None` if another replica may have the batch.
+    fn skip_damaged_state(&mut self, load: &CoordinatorLoad) -> Option<i64> {
+        let first = load.next_offset;
+        self.report_damage(load.id, first);
+        let partition = self.replicas.get_mut_in_memory(load.id).filter(|partition| !partition.is_replicated)?;
+        let next_offset = partition.log.offset_after_damage(first);
+        // The next load might not find new batches behind a damaged header.
+        if !partition.log.rolls_between(first, partition.log.end_offset()) {
+            partition.log.roll_before_next_append();
+        }
+        let directory = partition.log.directory().clone();
+        let last = next_offset - 1;
+        self.log_line(format!("{directory}: the coordinator skips the damaged offsets {first} to {last}"));
+        Some(next_offset)
     }
 
     pub(super) fn handle_coordinator_load(&mut self, load: CoordinatorLoad, ranges: Vec<ReadRange>, bytes: &[Bytes]) {

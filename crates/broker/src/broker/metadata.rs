@@ -296,12 +296,9 @@ impl Broker {
         let is_deleted = self.deleted_topics.contains(&found);
         self.forget_foreign_offsets(id, &directory, is_deleted);
         if !is_deleted && (log.size_bytes() > 0 || log.has_kept_files()) {
-            let stray = FileName::new(format!("{directory}.{found}-stray"));
             let segments = log.segments().map(|segment| directory.join(&format!("{:020}.log", segment.base_offset)));
-            for from in segments.chain(log.kept_files().cloned()) {
-                let to = stray.join(from.base_name());
-                self.outputs.push_back(BrokerOutput::Store(StoreOp::Rename { from, to }));
-            }
+            let files = segments.chain(log.kept_files().cloned()).collect();
+            let stray = self.move_to_stray_directory(&directory, found, files);
             self.log_line(format!(
                 "{directory}/partition.metadata has the unknown topic id {found}, so the segments are now in {stray}; \
                  delete them, or stop the broker and move them back if they belong to the topic {topic}"
@@ -353,6 +350,10 @@ impl Broker {
         self.replicas.forget_checkpoints(directory.base_name());
         self.reset_cleaning(id, &directory);
         self.salvages.remove(&id);
+        let is_reassigned = self.image.topics.contains_key(&id.topic);
+        if let Some(partition) = partition.as_ref().filter(|_| is_reassigned) {
+            self.rescue_kept_files(&directory, id.topic, partition.log.kept_files().cloned().collect());
+        }
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         if let Some(mut partition) = partition.map(Arc::unwrap_or_clone) {
             for request in partition.fetches.iter().copied().chain(self.follower_fetches_of(id)) {

@@ -328,8 +328,7 @@ impl Recovery {
 
 fn starts_with_valid_batch(bytes: &[u8], min_offset: i64) -> bool {
     let header = bytes.first_chunk().and_then(BatchHeader::parse);
-    // Offsets within a segment differ by less than 2^31. This rules out most positions without a checksum.
-    let header = header.filter(|header| header.base_offset - min_offset <= i32::MAX.into());
+    let header = header.filter(|header| header.fits_segment(min_offset));
     let batch = header.and_then(|header| bytes.get(..header.size as usize));
     batch.is_some_and(|batch| validate::read_stored_batch(batch, min_offset).is_some())
 }

@@ -217,7 +217,7 @@ impl<'a> Host<'a> {
 
     /// How long to wait for events.
     fn poll_timeout(&self) -> Duration {
-        if self.to_receive.iter().any(|&conn| !self.world.has_store_backlog(conn)) && !self.is_request_queue_full() {
+        if self.to_receive.iter().any(|&conn| !self.world.has_backlog(conn)) && !self.is_request_queue_full() {
             return Duration::ZERO;
         }
         let is_acting = self.resources.actions.as_ref().is_some_and(Actions::is_running);
@@ -313,7 +313,7 @@ impl<'a> Host<'a> {
         conns.dedup();
         for &conn in &conns {
             let Some(connection) = self.connections.get_mut(&conn) else { continue };
-            if self.world.has_store_backlog(conn) {
+            if self.world.has_backlog(conn) {
                 self.to_receive.push(conn);
                 continue;
             }

@@ -113,7 +113,7 @@ fn a_controller_whose_folder_is_lost_stays_a_voter() {
     std::fs::remove_dir_all(directory.path().join("n103/d0/__cluster_metadata-0")).unwrap();
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
-    assert!(log.contains("needs the metadata logs of a majority, but these are missing: n101, n103"), "{log}");
+    assert!(log.contains("from a majority, but these are missing: n101, n103"), "{log}");
 }
 
 #[test]

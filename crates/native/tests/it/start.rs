@@ -41,6 +41,13 @@ fn an_unknown_option_is_a_usage_error() {
 }
 
 #[test]
+fn a_broker_cannot_have_the_id_of_a_controller() {
+    let (code, log) = start_and_fail(&["--config", "node.id=102"]);
+    assert_eq!(code, Some(2));
+    assert!(log.contains("reserved for a controller"), "{log}");
+}
+
+#[test]
 fn the_ready_line_has_address_cluster_and_data() {
     let broker = Broker::start(&["--topic", "orders:3", "--topic", "clicks:1"]);
     let words: Vec<&str> = broker.ready_line.trim_end().split(' ').collect();

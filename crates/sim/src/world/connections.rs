@@ -37,14 +37,19 @@ impl World {
     pub fn receive(&mut self, conn: ConnId, frame: Bytes) {
         match self.links.get(conn) {
             Some(connection) if self.links.is_direct(connection) => self.deliver_request(connection.node, conn, frame),
-            _ => self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame }),
+            Some(_) => {
+                self.links.begin_transit(conn, frame.len());
+                self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame });
+            }
+            None => {}
         }
     }
 
-    /// Whether the host should stop reading from a connection for now: see [`shore_broker::Node::has_store_backlog`].
-    pub fn has_store_backlog(&self, conn: ConnId) -> bool {
-        let node = self.links.get(conn).and_then(|connection| self.node(connection.node));
-        node.is_some_and(|node| node.has_store_backlog())
+    /// Whether the host should stop reading from a connection for now, because requests wait on a cut or slow link, or
+    /// for the store of the node. A host cannot see that for requests with `acks=0`.
+    pub fn has_backlog(&self, conn: ConnId) -> bool {
+        let Some(id) = self.links.get(conn).map(|connection| connection.node) else { return false };
+        self.links.is_full(id) || self.node(id).is_some_and(|node| node.has_store_backlog())
     }
 
     /// Closes a connection from outside, after its client did.
@@ -109,6 +114,7 @@ impl World {
 
     /// Delivers a request that has crossed its link, unless the connection has closed meanwhile.
     pub(crate) fn deliver_sent_request(&mut self, conn: ConnId, frame: Bytes) {
+        self.links.end_transit(conn, frame.len());
         let Some(connection) = self.links.get(conn) else { return };
         let (node, is_open) = (connection.node, !connection.is_node_closed && !connection.dropped);
         if is_open && let Some(frame) = self.apply_rules_to_request(conn, frame) {

@@ -371,6 +371,95 @@ fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
 }
 
 #[test]
+fn a_coordinator_with_the_only_replica_loads_the_commits_after_a_damaged_batch() {
+    // The position of the flipped bit in the third batch: in a record, in the format version, and in the offset.
+    for byte in [70, 16, 2] {
+        let configs = [("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "1")];
+        let mut cluster = Cluster::with_configs(1, &configs);
+        cluster.act("create-topic name=t partitions=1");
+        cluster.advance(1);
+        cluster.act("add-producer name=shop topic=t rate=100 limit=300");
+        cluster.advance(5);
+        let commit = |cluster: &mut Cluster, offset: i64| {
+            cluster.act(&format!("reset-offsets group=readers topic=t offset={offset}"));
+            cluster.advance(2);
+        };
+        for offset in 1..=5 {
+            commit(&mut cluster, offset);
+        }
+        let segment = |node: i32| FileName::new(format!("n{node}/d0/__consumer_offsets-0/{:020}.log", 0));
+        let has_segment = |node: &i32| cluster.world.files_of(NodeId(*node)).unwrap().len_of(&segment(*node)) > 0;
+        let node = (1..=3).find(has_segment).unwrap();
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+        let mut bytes = read(cluster.world.files_of(NodeId(node)).unwrap(), &segment(node));
+        let position: usize = batches(&bytes).take(2).map(|batch| batch.unwrap().size()).sum();
+        bytes[position + byte] ^= 1;
+        cluster
+            .world
+            .change_files(NodeId(node), StoreOp::Replace { file: segment(node), bytes: bytes.into() })
+            .unwrap();
+        cluster.act(&format!("start-node node={node}"));
+        cluster.advance(10);
+        commit(&mut cluster, 290);
+        for verb in ["stop", "start"] {
+            cluster.act(&format!("{verb}-node node={node}"));
+            cluster.advance(10);
+        }
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(10);
+        assert_eq!(cluster.consumed().len(), 10, "byte {byte}: {:#?}", cluster.log);
+    }
+}
+
+#[test]
+fn a_reassignment_does_not_delete_damaged_files() {
+    for is_down in [false, true] {
+        let mut cluster = cluster_with_records(&[1, 2]);
+        let kept = |_: &MemoryStore, _: &[FileName]| StoreOp::Replace {
+            file: FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0)),
+            bytes: "the last copy".into(),
+        };
+        restart_with_damage(&mut cluster, &[1], kept);
+        if is_down {
+            cluster.act("stop-node node=1");
+        }
+        cluster.advance(5);
+        cluster.act("reassign topic=t partition=0 replicas=2,3");
+        cluster.advance(10);
+        if is_down {
+            cluster.act("start-node node=1");
+            cluster.advance(10);
+        }
+        let mut files = cluster.world.files_of(NodeId(1)).unwrap().list(&FileName::new("n1/d0"));
+        files.retain(|entry| entry.file.as_str().starts_with("n1/d0/t-0"));
+        let is_rescued = |name: &str| name.contains("-stray/") && name.ends_with(".damaged");
+        assert!(matches!(&files[..], [only] if is_rescued(only.file.as_str())), "{files:?}");
+    }
+}
+
+#[test]
+fn a_backup_beside_a_partition_is_not_deleted() {
+    for (backup, problem) in [("t-backup-0", "has no topic t-backup"), ("t-7", "the topic t has no partition 7")] {
+        let mut cluster = cluster_with_records(&[1]);
+        cluster.act("stop-node node=1");
+        cluster.advance(3);
+        let directory = FileName::new(format!("n1/d0/{backup}"));
+        let files = cluster.world.files_of(NodeId(1)).unwrap().clone();
+        let originals = files.list(&FileName::new("n1/d0/t-0"));
+        for original in &originals {
+            let file = directory.join(original.file.base_name());
+            let bytes = read(&files, &original.file).into();
+            cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes }).unwrap();
+        }
+        cluster.act("start-node node=1");
+        cluster.advance(10);
+        assert_eq!(cluster.world.files_of(NodeId(1)).unwrap().list(&directory).len(), originals.len());
+        assert!(cluster.log.iter().any(|line| line.contains(problem)), "{:#?}", cluster.log);
+    }
+}
+
+#[test]
 fn a_start_offset_beyond_the_end_of_a_log_deletes_nothing() {
     let mut cluster = cluster_with_records(&[1]);
     let complete = records(&cluster, 1);

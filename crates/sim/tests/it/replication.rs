@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use shore_base::NodeId;
 use shore_broker::view::PartitionView;
-use shore_broker::{CONTROLLERS, Durability};
+use shore_broker::{CONTROLLERS, Durability, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
 use shore_wire::frame::encode_request;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
-use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersRequest, KafkaRequest};
+use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersRequest, KafkaRequest, ProduceRequest};
 
 /// Three brokers, 1 to 3, and controllers with the ids 101 and up.
 pub struct Cluster {
@@ -184,6 +184,26 @@ fn without_controlled_shutdown_a_stopped_broker_leads_until_its_session_expires(
         cluster.advance(30);
         cluster.check_replicas("t");
     }
+}
+
+#[test]
+fn a_cut_link_takes_only_so_many_requests_from_outside() {
+    let mut cluster = Cluster::start();
+    let [cut, open] = [1, 2].map(|node| cluster.world.connect_client((NodeId(node), Role::Broker), "127.0.0.1"));
+    cluster.act("cut-link from=outside to=1");
+    let mut request = ProduceRequest::default();
+    request.topic_data.push_mut(Default::default()).partition_data.push_mut(Default::default()).records =
+        Some(vec![0; 1 << 20].into());
+    let frame = encode_request(1, None, 9, &request).unwrap().body();
+    for _ in 0..32 {
+        assert!(!cluster.world.has_backlog(cut));
+        cluster.world.receive(cut, frame.clone());
+    }
+    assert!(cluster.world.has_backlog(cut) && !cluster.world.has_backlog(open));
+    cluster.act("heal-link from=outside to=1");
+    cluster.advance(1);
+    let next = cluster.world.connect_client((NodeId(1), Role::Broker), "127.0.0.1");
+    assert!(!cluster.world.has_backlog(next));
 }
 
 #[test]

@@ -1,10 +1,14 @@
 //! The REST proxy with faults and with extreme records. `js/test/rest.test.mjs` tests its API and its port.
 
-use shore_base::Duration;
+use bytes::Bytes;
+use shore_base::{Duration, NodeId};
 use shore_broker::Durability;
 use shore_sim::rest::{HttpRequest, HttpResponse};
 use shore_sim::testing::node_config;
 use shore_sim::{Disk, DiskModel, World, WorldOutput};
+use shore_wire::batch::{BatchBuilder, BatchOptions};
+use shore_wire::frame::encode_request;
+use shore_wire::messages::ProduceRequest;
 
 const PARTITION: &str = r#"{"topic": "t", "partition": 0}"#;
 const FAIL_COMMIT: &str = "fail-request api=OffsetCommit error=OFFSET_METADATA_TOO_LARGE";
@@ -59,6 +63,35 @@ fn compressed_records_cannot_make_a_response_large() {
 }
 
 #[test]
+fn a_commit_skips_a_record_that_is_too_large_for_a_response() {
+    let mut world = cluster_with_one_record();
+    act(&mut world, "alter-configs topic=t config.max.message.bytes=10000000");
+    // JSON needs six bytes for each of these.
+    let value = vec![1; 3 << 20];
+    let mut batch = BatchBuilder::new(BatchOptions::default());
+    batch.append(world.wall().as_millis(), None, Some(&value[..]), []);
+    let conn = world.connect(NodeId(1));
+    world.receive(conn, produce_frame(batch.finish()));
+    act(&mut world, "send topic=t value=milk");
+    assert_eq!(offsets(&consume(&mut world, true)), [0]);
+    assert_eq!(consume(&mut world, true).status, 413);
+    assert_eq!(post(&mut world, "/commit/g/i", r#"{"topic": "t", "partition": 0, "offset": 2}"#).status, 200);
+    assert_eq!(offsets(&consume(&mut world, true)), [2]);
+}
+
+#[test]
+fn an_instance_reads_a_recreated_topic_from_its_start() {
+    let mut world = cluster_with_one_record();
+    assert!(consume(&mut world, false).body.contains("tea"));
+    for action in ["delete-topic name=t", "create-topic name=t partitions=1", "send topic=t value=milk"] {
+        act(&mut world, action);
+    }
+    assert_eq!(post(&mut world, "/commit/g/i", "").status, 200);
+    assert!(!post(&mut world, "/committed/g/i", PARTITION).body.contains(r#""offset":1"#));
+    assert!(consume(&mut world, false).body.contains("milk"));
+}
+
+#[test]
 fn names_that_exceed_the_protocol_are_refused() {
     let mut world = cluster();
     let long = "a".repeat(40_000);
@@ -83,6 +116,15 @@ fn cluster_with_one_record() -> World {
     let mut world = cluster();
     act(&mut world, "send topic=t value=tea");
     world
+}
+
+fn produce_frame(batch: impl Into<Bytes>) -> Bytes {
+    let mut request = ProduceRequest::default();
+    request.acks = 1;
+    let topic = request.topic_data.push_mut(Default::default());
+    topic.name = "t".into();
+    topic.partition_data.push_mut(Default::default()).records = Some(batch.into());
+    encode_request(1, None, 9, &request).unwrap().body()
 }
 
 fn act(world: &mut World, action: &str) {

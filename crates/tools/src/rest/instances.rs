@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::json;
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, Commit, Consumer, ConsumerConfig, ConsumerEvent, TopicPartition, calls};
+use shore_wire::messages::Uuid;
 
 use super::messages::Messages;
 use super::request::{InstanceCall, InstanceName};
@@ -19,6 +20,8 @@ pub(super) struct Instances(BTreeMap<InstanceName, Instance>);
 struct Instance {
     consumer: ClientId,
     topics: Vec<String>,
+    /// The ids of the topics that the positions and `consumed` belong to.
+    topic_ids: BTreeMap<String, Uuid>,
     auto_commit: Option<Duration>,
     next_auto_commit: Option<Instant>,
     /// The offsets after the records that requests have returned, until the coordinator has confirmed their commit.
@@ -57,22 +60,19 @@ impl Instances {
                 max_buffered_bytes: Some(MAX_BUFFERED_BYTES),
                 ..ConsumerConfig::default()
             };
-            let (consumer, (topics, consumed, waiting, commits)) =
-                (context.clients.open_consumer(config), Default::default());
-            self.0.insert(
-                name.clone(),
-                Instance {
-                    consumer,
-                    topics,
-                    auto_commit,
-                    next_auto_commit: None,
-                    consumed,
-                    has_lost_offsets: false,
-                    waiting,
-                    commits,
-                    last_request_at: now,
-                },
-            );
+            let instance = Instance {
+                consumer: context.clients.open_consumer(config),
+                topics: Vec::new(),
+                topic_ids: BTreeMap::new(),
+                auto_commit,
+                next_auto_commit: None,
+                consumed: BTreeMap::new(),
+                has_lost_offsets: false,
+                waiting: Vec::new(),
+                commits: VecDeque::new(),
+                last_request_at: now,
+            };
+            self.0.insert(name.clone(), instance);
         }
         let Some(instance) = self.0.get_mut(&name) else {
             let message = format!("The group {} has no instance {}. A request to /consume creates it.", name.0, name.1);
@@ -83,6 +83,7 @@ impl Instances {
             InstanceCall::Consume { topics, timeout, .. } => {
                 if topics != instance.topics {
                     context.clients.consumer(instance.consumer).subscribe(now, &topics);
+                    instance.topic_ids.retain(|topic, _| topics.contains(topic));
                     instance.topics = topics;
                 }
                 instance.has_lost_offsets = false;
@@ -98,6 +99,9 @@ impl Instances {
                 context.responses.push_back((id, HttpResponse::error(400, "An offset must not be negative.")));
             }
             InstanceCall::Commit(positions) => {
+                for position in &positions {
+                    instance.skip_to(context, &position.tp(), position.offset);
+                }
                 instance.commit(context, positions.iter().map(|position| (position.tp(), position.offset)), Some(id))
             }
             InstanceCall::Delete => {
@@ -207,6 +211,7 @@ impl Instances {
 impl Instance {
     fn run(&mut self, context: &mut Context) {
         let now = context.now;
+        self.restart_recreated_topics(context);
         while !self.waiting.is_empty()
             && let Some(polled) = context.clients.consumer(self.consumer).poll_records(now)
         {
@@ -236,6 +241,34 @@ impl Instance {
             self.commit_consumed(context, None);
         }
         resume_polling(context.clients.consumer(self.consumer), now);
+    }
+
+    /// The offsets of a deleted topic would skip the first records of a new topic with its name.
+    fn restart_recreated_topics(&mut self, context: &mut Context) {
+        let consumer = context.clients.consumer(self.consumer);
+        for topic in &self.topics {
+            let id = consumer.cluster().topic_id(topic);
+            if id.is_zero() || self.topic_ids.get(topic) == Some(&id) {
+                continue;
+            }
+            let is_recreated = self.topic_ids.insert(topic.clone(), id).is_some();
+            if is_recreated {
+                self.consumed.retain(|tp, _| tp.topic != *topic);
+                let partitions: Vec<_> = consumer.assignment().filter(|tp| tp.topic == *topic).cloned().collect();
+                for tp in &partitions {
+                    consumer.seek_to_reset(context.now, tp);
+                }
+            }
+        }
+    }
+
+    /// A commit beyond the position skips records, such as one that is too large for a response.
+    fn skip_to(&mut self, context: &mut Context, tp: &TopicPartition, offset: i64) {
+        let consumer = context.clients.consumer(self.consumer);
+        if consumer.position(tp).is_some_and(|position| position < offset) {
+            consumer.seek(context.now, tp, offset);
+            self.consumed.insert(tp.clone(), offset);
+        }
     }
 
     fn commit_consumed(&mut self, context: &mut Context, request: Option<RequestId>) {

@@ -64,9 +64,10 @@ impl Messages {
 
     pub fn into_response(self) -> HttpResponse {
         let Some((tp, offset)) = self.oversized else { return HttpResponse::json(&self.all) };
+        let next = offset + 1;
         let message = format!(
             "The record at offset {offset} of {tp} has more than {MAX_FIRST_RECORD_BYTES} bytes as JSON. Read it \
-             with a Kafka client, or continue after it."
+             with a Kafka client, or skip it: commit the offset {next}, or fetch from there."
         );
         Failure::of_code(ErrorCode::MessageTooLarge, message).into()
     }
