@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::thread;
 
 use crate::crates::wasm_features;
 use crate::runner::{Outcome, Profile, Run, root};
@@ -66,7 +67,12 @@ fn install_trunk() -> Outcome {
 
 /// Trunk's output is captured, so Cargo runs first, where it can show its progress.
 fn run_trunk_build(profile: Profile) -> Outcome {
-    compile(profile)?;
+    // Trunk's hook would install these packages only after the compilation.
+    thread::scope(|scope| {
+        let packages = scope.spawn(|| setup::npm_packages("code"));
+        compile(profile)?;
+        packages.join().expect("the installation does not panic")
+    })?;
     let release = (profile == Profile::Release).then_some("--release");
     trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step("Bundling the page with Trunk")
 }
@@ -74,7 +80,7 @@ fn run_trunk_build(profile: Profile) -> Outcome {
 /// Compiles the wasm modules as Trunk does.
 fn compile(profile: Profile) -> Outcome {
     let (name, usual_time) = match profile {
-        Profile::Dev => ("dev", "4 minutes"),
+        Profile::Dev => ("dev", "3 minutes"),
         Profile::Release => ("wasm", "7 minutes"),
     };
     eprintln!("Compiling the page ({usual_time} the first time)");

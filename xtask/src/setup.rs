@@ -101,10 +101,11 @@ pub fn wasm_bindgen() -> Outcome {
     if binstall(&package) {
         return Ok(());
     }
-    let hot_crates = ["walrus", "wasmparser", "wasm-bindgen-cli-support"];
+    let hot_crates = ["walrus", "wasmparser"];
     let optimize = hot_crates.map(|name| format!("--config=profile.release.package.{name}.opt-level=1"));
     // The default feature is a TLS library in C, which only remote WebDriver servers need.
-    compile(&package, &[&optimize[..], &["--no-default-features".to_owned()]].concat(), "2 minutes")
+    let selection = ["--no-default-features", "--bin=wasm-bindgen", "--bin=wasm-bindgen-test-runner"].map(String::from);
+    compile(&package, &[&optimize[..], &selection].concat(), "1 minute")
 }
 
 pub fn has_wasm_bindgen() -> Outcome<bool> {
