@@ -38,8 +38,8 @@ function buildCore(isDev) {
   run('cargo', ['build', '--locked', ...selection], root);
   const built = join(target, 'wasm32-unknown-unknown', folder, 'shore_js.wasm');
   // Bundlers would try to resolve the default module path.
-  const options = ['--target', 'web', '--remove-name-section', '--omit-default-module-path'];
-  run('wasm-bindgen', [...options, '--out-dir', glue, '--out-name', 'kafka_shore', built], root);
+  const options = ['--target=web', '--remove-name-section', '--omit-default-module-path'];
+  run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=kafka_shore', built], root);
 }
 
 async function buildHost() {

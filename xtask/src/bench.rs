@@ -179,7 +179,7 @@ fn build_wasm(target: &str, directory: &str) -> Outcome {
     setup::wasm_bindgen()?;
     Run::line("cargo build --locked -p bench-wasm --lib --target wasm32-unknown-unknown --profile wasm").go()?;
     let built = target_directory().join("wasm32-unknown-unknown/wasm/bench_wasm.wasm");
-    Run::line(&format!("wasm-bindgen --target {target} --out-dir {directory}")).args([built]).go()
+    Run::line(&format!("wasm-bindgen --target={target} --out-dir={directory}")).args([built]).go()
 }
 
 #[cfg(test)]

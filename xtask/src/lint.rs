@@ -45,6 +45,8 @@ pub fn run(_: &[String]) -> Outcome {
 /// The checks that depend only on the repository. The gate runs these, because new advisories must not fail it.
 pub fn check_sources() -> Outcome {
     Run::line("cargo fmt --all --check").go().map_err(|why| format!("{why}; run `cargo fmt --all`"))?;
+    let separate = Run::line("cargo fmt --check").within(crate::setup::SMALL_WASM_BINDGEN);
+    separate.go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
     dependencies()?;
     page::check_single_compilation()?;
     clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;

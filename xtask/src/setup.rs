@@ -8,6 +8,7 @@ use crate::crates::locked_version;
 use crate::runner::{Outcome, Run, root};
 
 const TRUNK_VERSION: &str = "0.21.14";
+pub const SMALL_WASM_BINDGEN: &str = "xtask/wasm-bindgen";
 
 /// Where Cargo and conda install our tools. Both put programs into `bin`.
 const TOOLS: &str = "target/tools";
@@ -92,34 +93,46 @@ fn is_recent_trunk(printed_version: &str) -> bool {
     printed_version.trim().strip_prefix("trunk ").is_some_and(|version| numbers(version) >= numbers(TRUNK_VERSION))
 }
 
-/// Installs `wasm-bindgen` and its test runner, unless PATH has them in the version of the crate `wasm-bindgen`.
+/// Installs `wasm-bindgen`, unless PATH has it in the version of the crate `wasm-bindgen`.
 pub fn wasm_bindgen() -> Outcome {
-    if has_wasm_bindgen()? {
+    if has_wasm_bindgen()? || binstall(&wasm_bindgen_package()?) {
         return Ok(());
     }
-    let package = format!("wasm-bindgen-cli@{}", locked_version("wasm-bindgen")?);
-    if binstall(&package) {
+    let install = Run::line("cargo install --force --locked --path").args([SMALL_WASM_BINDGEN, "--root", TOOLS]);
+    install.args(["--target-dir", "target/tools/build"]).step("Compiling wasm-bindgen (30 seconds, once)")
+}
+
+pub fn wasm_bindgen_test_runner() -> Outcome {
+    const RUNNER: &str = "wasm-bindgen-test-runner";
+    let package = wasm_bindgen_package()?;
+    if has_version_of_wasm_bindgen(RUNNER)? || binstall(&package) {
         return Ok(());
     }
     let hot_crates = ["walrus", "wasmparser"];
     let optimize = hot_crates.map(|name| format!("--config=profile.release.package.{name}.opt-level=1"));
     // The default feature is a TLS library in C, which only remote WebDriver servers need.
-    let selection = ["--no-default-features", "--bin=wasm-bindgen", "--bin=wasm-bindgen-test-runner"].map(String::from);
+    let selection = ["--no-default-features", "--bin", RUNNER].map(String::from);
     compile(&package, &[&optimize[..], &selection].concat(), "1 minute")
 }
 
 pub fn has_wasm_bindgen() -> Outcome<bool> {
+    has_version_of_wasm_bindgen("wasm-bindgen")
+}
+
+fn has_version_of_wasm_bindgen(program: &str) -> Outcome<bool> {
     let version = locked_version("wasm-bindgen")?;
-    let has_version = |program| {
-        let printed = Run::new(program).args(["--version"]).output();
-        printed.is_ok_and(|text| text.split_whitespace().any(|word| word == version))
-    };
-    Ok(has_version("wasm-bindgen") && has_version("wasm-bindgen-test-runner"))
+    let printed = Run::new(program).args(["--version"]).output();
+    Ok(printed.is_ok_and(|text| text.split_whitespace().any(|word| word == version)))
+}
+
+fn wasm_bindgen_package() -> Outcome<String> {
+    Ok(format!("wasm-bindgen-cli@{}", locked_version("wasm-bindgen")?))
 }
 
 /// Returns whether cargo-binstall is present and has downloaded the package.
 fn binstall(package: &str) -> bool {
-    let install = Run::line("cargo binstall --no-confirm --disable-strategies compile --root").args([TOOLS, package]);
+    let install =
+        Run::line("cargo binstall --force --no-confirm --disable-strategies compile --root").args([TOOLS, package]);
     find("cargo-binstall").is_some() && install.quiet_step(&format!("Downloading {package} (10 seconds, once)")).is_ok()
 }
 
@@ -175,6 +188,15 @@ pub fn chromium() -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_small_wasm_bindgen_has_the_version_of_the_crate() {
+        let version = locked_version("wasm-bindgen").unwrap();
+        let manifest = std::fs::read_to_string(root().join(SMALL_WASM_BINDGEN).join("Cargo.toml")).unwrap();
+        for line in [format!("version = \"{version}\""), format!("wasm-bindgen-cli-support = \"={version}\"")] {
+            assert!(manifest.contains(&line), "{SMALL_WASM_BINDGEN}/Cargo.toml needs `{line}`");
+        }
+    }
 
     #[test]
     fn an_old_trunk_or_another_program_of_that_name_is_not_used() {

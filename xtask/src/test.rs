@@ -73,7 +73,7 @@ pub const GATE: &[Part] = &[
     Part {
         name: "wasm",
         about: "wasm-bindgen-test: the core and the IndexedDB store, in Node and in Chromium",
-        needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen, setup::chromium],
+        needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen_test_runner, setup::chromium],
         run: wasm,
     },
 ];
