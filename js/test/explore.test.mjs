@@ -209,7 +209,7 @@ test('a send error that nothing handles crashes its service, or else fails the r
 });
 
 test('send errors end when their service crashes', async () => {
-  const replay = 'seed=14 refuse-sends@service-send:7 crash@service-step:8+5ms';
+  const replay = 'seed=14 refuse-sends@service-send:7 crash@service-step:8+13ms';
   const result = await explore({ replay }, async (shore) => {
     await shore.createTopic('invoices');
     await shore.service('billing', async ({ kafka }) => {
@@ -237,25 +237,27 @@ test('skipped time does not end a transaction whose service waits for real I/O',
   await explore({ replay: 'seed=1' }, transactionAround(() => sleep(1_000)));
 });
 
-test('the story tells of a transaction that has outlived its timeout', async () => {
-  const story = await storyOf('seed=1', transactionAround((context) => context.sleep(30_000)));
-  assert.match(story, /the transaction of relay had been open for 30\.\d s, longer than its transactionTimeout/);
+test('a crash loop ends a wait, and the story tells of the transaction that causes it', async () => {
+  const story = await storyOf('seed=1', transactionAround((context) => context.sleep(25_000)));
+  assert.match(story, /Timed out waiting for 1 record/);
+  assert.match(story, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
 });
 
-test('a service that continues after the end of its run gets no errors', async () => {
-  const results = [];
-  let resume;
+test('an unhandled error in the last task of a run does not end the process', async (context) => {
+  const escaped = [];
+  const listener = (error) => escaped.push(error.message);
+  process.on('unhandledRejection', listener);
+  context.after(() => process.off('unhandledRejection', listener));
   await explore({ replay: 'seed=1' }, async (shore) => {
-    await shore.service('relay', async ({ kafka }) => {
-      const producer = await connect(kafka({ logLevel: 0 }).producer({ transactionalId: 'relay' }));
-      const transaction = await producer.transaction();
-      const resumed = new Promise((resolve) => (resume = resolve));
-      void resumed.then(() => transaction.commit()).catch((error) => results.push(error.message));
+    await shore.service('shop', async ({ kafka }) => {
+      const producer = await connect(kafka({ logLevel: 0 }).producer());
+      const refused = producer.send({ topic: 'invoices' });
+      void refused.then(() => 'nothing handles the error of this promise');
+      await refused.catch(() => undefined);
     });
   });
-  resume();
   await sleep(50);
-  assert.deepEqual(results, []);
+  assert.deepEqual(escaped, []);
 });
 
 test('a wait outlasts the session of a crashed consumer, however long it is', async () => {

@@ -259,6 +259,8 @@ class Search {
       const outcome = await this.#runTest(shore, injector, timeout);
       activity.freeze();
       activity.observer = undefined;
+      // Unhandled rejections are reported only in the next task. Those of this run must not outlive it.
+      await new Promise<void>((resolve) => currentPlatform().soon(resolve));
       if (outcome?.error instanceof CoreFailedError || outcome?.error instanceof UnsupportedError) throw outcome.error;
       const refusal = host.use((cluster) => cluster.programError());
       if (refusal) throw new UnsupportedError(`explore() cannot record this test: ${refusal}`);

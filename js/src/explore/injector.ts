@@ -8,6 +8,9 @@ import { FAULTS, type FaultKind, type Moment, type PlannedFault } from './faults
 import { Story } from './story.js';
 import { Strike, type Target } from './strike.js';
 
+/** After this many crashes without a fault, waits are no longer extended. A crash loop would otherwise never time out. */
+const MAX_OWN_CRASHES = 10;
+
 /** Follows the program of one run, and begins each fault when the program reaches its moment. */
 export class Injector implements Observer {
   readonly host: ClusterHost;
@@ -21,6 +24,8 @@ export class Injector implements Observer {
   /** The longest session timeout of all consumers so far. */
   sessionTimeout = 0;
   hasCrashedService = false;
+  /** The crashes that services have caused themselves. */
+  #ownCrashes = 0;
   /** The consumers that get no partitions now. */
   readonly drained = new Set<RunningConsumer>();
   /** The consumers and services that are cut off now. */
@@ -139,7 +144,8 @@ export class Injector implements Observer {
 
   crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void {
     this.hasCrashedService = true;
-    this.disturb(0);
+    if (cause !== undefined) this.#ownCrashes += 1;
+    if (cause === undefined || this.#ownCrashes <= MAX_OWN_CRASHES) this.disturb(0);
     this.story.addCrash(process, interrupted, cause);
     for (const strike of this.#strikes.values()) strike.reactions.crashed?.(process, interrupted, cause);
   }
@@ -167,7 +173,8 @@ export class Injector implements Observer {
   #reach(moment: Moment, target: Target): void {
     const number = (this.counts.get(moment) ?? 0) + 1;
     this.counts.set(moment, number);
-    if (moment === 'send' || moment === 'handler') this.host.activity!.progressAt = this.host.wall;
+    const isProgress = (moment === 'send' || moment === 'handler') && this.#ownCrashes <= MAX_OWN_CRASHES;
+    if (isProgress) this.host.activity!.progressAt = this.host.wall;
     for (const fault of this.#faults.filter((fault) => fault.moment === moment && fault.number === number)) {
       const type = FAULTS[fault.name]!;
       const strike = new Strike(this, target, `explore-${this.#strikes.size + 1}`);

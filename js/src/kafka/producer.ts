@@ -1,4 +1,4 @@
-import { TEST, isStopped, type Caller, type Caller } from '../caller.js';
+import { TEST, isStopped, type Caller } from '../caller.js';
 import type { StartResult, ClientEvent, ProducerOptions, TransactionStep } from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber } from './arguments.js';
 import { Client } from './client.js';

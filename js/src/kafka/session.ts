@@ -1,6 +1,6 @@
 import type { Activity } from '../activity.js';
 import { toBuffer } from '../bytes.js';
-import { TEST, currentCaller, isStopped, never, runAs, type Caller } from '../caller.js';
+import { TEST, currentCaller, never, runAs, type Caller } from '../caller.js';
 import { InvalidOptionError } from '../errors.js';
 import type { ClusterHost } from '../host.js';
 import type { ServiceProcess } from '../service.js';
@@ -96,8 +96,6 @@ export class Session {
 
   /** Runs a call of the program. A service may use the clients of the test, but not for a call that `needsOwner`. */
   track<T>(call: () => Promise<T>, needsOwner = false): Promise<T> {
-    // A real timer of a crashed service can fire after its cluster has closed.
-    if (isStopped(currentCaller())) return never();
     const { process } = currentCaller();
     const isForeign = process && !process.hasEnded && process !== this.context.process;
     const isLeftOver = this.hasEnded && this.context.process?.name === process?.name;
