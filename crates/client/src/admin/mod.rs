@@ -186,6 +186,7 @@ impl Admin {
         while let Some(event) = self.network.next_event() {
             match event {
                 NetworkEvent::Disconnected(target) => self.mark_coordinator_unknown(target),
+                NetworkEvent::Unlisted(id) => self.mark_coordinator_unknown(Target::Broker(id)),
                 NetworkEvent::ClusterChanged => {}
                 NetworkEvent::Response { purpose: Purpose::Coordinator(id), version, frame } => {
                     self.handle_coordinator(id, version, frame);

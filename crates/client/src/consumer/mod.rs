@@ -39,7 +39,7 @@ pub use records::read_partition;
 use crate::cluster::{Cluster, TopicPartition};
 use crate::error::ClientError;
 use crate::io::{Input, Output};
-use crate::network::{Network, NetworkEvent, Reports};
+use crate::network::{Network, NetworkEvent, Reports, Target};
 use commits::Commits;
 use coordinator::Coordinator;
 use fetch_session::Sessions;
@@ -412,6 +412,7 @@ impl Consumer {
         while let Some(event) = self.network.next_event() {
             match event {
                 NetworkEvent::Disconnected(target) => self.handle_disconnect(target),
+                NetworkEvent::Unlisted(id) => self.handle_disconnect(Target::Coordinator(id)),
                 NetworkEvent::ClusterChanged => self.rejoin_for_new_partitions(),
                 NetworkEvent::Response { purpose, version, frame } => self.handle_response(purpose, version, frame),
                 NetworkEvent::Failed { purpose } => self.handle_lost_request(purpose),

@@ -97,6 +97,9 @@ impl<T> Network<T> {
                 } else {
                     self.retry_metadata(now);
                 }
+                let needed = core::mem::take(&mut self.unknown_brokers).into_iter();
+                let unlisted = needed.filter(|id| !self.cluster.brokers.contains_key(id));
+                self.events.extend(unlisted.map(NetworkEvent::Unlisted));
                 self.events.push_back(NetworkEvent::ClusterChanged);
             }
             Err(_) => {

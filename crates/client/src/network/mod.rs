@@ -4,7 +4,7 @@ mod metadata;
 mod reports;
 mod versions;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
@@ -41,6 +41,8 @@ pub(crate) enum NetworkEvent<T> {
     Failed { purpose: T },
     /// A connection has closed, or could not be opened. `ClusterChanged` follows.
     Disconnected(Target),
+    /// The client needs a broker that even fresh metadata does not list, because it is fenced.
+    Unlisted(i32),
     /// The metadata or a connection changed. Requests that had to wait may be possible now.
     ClusterChanged,
 }
@@ -51,6 +53,8 @@ pub(crate) struct Network<T> {
     pub cluster: Cluster,
     conns: BTreeMap<ConnId, Connection<T>>,
     targets: BTreeMap<Target, TargetState>,
+    /// The brokers whose addresses the client has needed since the last metadata response, but did not know.
+    unknown_brokers: BTreeSet<i32>,
     next_conn: u64,
     next_correlation: i32,
     next_bootstrap: u32,
@@ -119,6 +123,7 @@ impl<T> Network<T> {
             cluster: Cluster::default(),
             conns: BTreeMap::new(),
             targets: BTreeMap::new(),
+            unknown_brokers: BTreeSet::new(),
             next_conn: 1,
             next_correlation: 0,
             next_bootstrap: 0,
@@ -344,6 +349,9 @@ impl<T> Network<T> {
             // The address is unknown. The client tries again after the metadata is updated.
             self.targets.remove(&target);
             self.metadata.stale = true;
+            if let Target::Broker(id) | Target::Coordinator(id) = target {
+                self.unknown_brokers.insert(id);
+            }
             return;
         };
         let conn = ConnId(self.next_conn);

@@ -352,6 +352,11 @@ impl Producer {
         while let Some(event) = self.network.next_event() {
             match event {
                 NetworkEvent::Disconnected(_) => {}
+                NetworkEvent::Unlisted(id) => {
+                    if let Some(transactions) = &mut self.transactions {
+                        transactions.forget_coordinator(id);
+                    }
+                }
                 NetworkEvent::ClusterChanged => self.add_waiting_records(),
                 NetworkEvent::Response { purpose: Purpose::InitProducerId, version, frame } => {
                     self.handle_producer_id(version, frame);

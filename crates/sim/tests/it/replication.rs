@@ -542,6 +542,29 @@ fn consumers_find_the_successor_of_a_coordinator_that_stays_down() {
     }
 }
 
+/// A broker may be fenced between the response that names it as the coordinator and the next attempt to connect.
+#[test]
+fn consumers_leave_a_coordinator_that_the_metadata_no_longer_lists() {
+    let mut cluster = Cluster::start();
+    cluster.act("create-topic name=t partitions=1");
+    cluster.act("add-producer name=shop topic=t rate=1");
+    const GROUPS: usize = 60;
+    for group in 0..GROUPS {
+        cluster.act(&format!("add-consumer name=c{group} group=g{group} topics=t"));
+    }
+    cluster.act("set-latency latency=20ms jitter=20ms");
+    cluster.advance(5);
+    cluster.act("kill-node node=2");
+    cluster.advance(20);
+    cluster.events.clear();
+    cluster.advance(10);
+    let committing = cluster.events.iter().filter_map(|event| match event.kind {
+        EventKind::Actor { actor, event: ActorEvent::Committed { .. } } => Some(actor),
+        _ => None,
+    });
+    assert_eq!(committing.collect::<BTreeSet<_>>().len(), GROUPS);
+}
+
 #[test]
 fn the_session_of_a_broker_with_a_slow_clock_expires() {
     let mut cluster = Cluster::start();

@@ -97,6 +97,12 @@ impl Transactions {
         }
     }
 
+    /// The next step for this broker finds its coordinator again.
+    pub(in crate::producer) fn forget_coordinator(&mut self, broker: i32) {
+        self.coordinator.take_if(|id| *id == broker);
+        self.group_coordinator.take_if(|id| *id == broker);
+    }
+
     /// Adds a step that finds the coordinator for another step.
     pub(super) fn rediscover_coordinator(&mut self, step: &Step, not_before: Instant) {
         *self.coordinator_of(step) = None;
