@@ -1,4 +1,5 @@
 import { TEST, callUntilStopped, followsAwaits, isStopped, never, runAs, type Caller } from './caller.js';
+import type { CoreClient } from './kafka/core-client.js';
 import type { Member } from './kafka/member.js';
 import type { Session } from './kafka/session.js';
 import type { TopicPartition } from './kafka/types/common.js';
@@ -53,6 +54,8 @@ export interface Observer {
   rejecting(caller: Caller, error: unknown): void;
   /** Returns whether a fault makes every attempt of this send fail. */
   sending(caller: Caller, clientId: string, destination: TopicPartition): boolean;
+  /** Until it has `closed`, another client sends in the name of the program's. */
+  substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void;
   handling(handler: Handler): void;
   handled(handler: Handler): void;
   /** A client has opened in the core. */

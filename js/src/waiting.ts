@@ -11,6 +11,8 @@ const MAX_SKIPPED_MILLIS = 300_000;
 /** Errors that end when a failover does: no leader, a timeout, a broken connection, a coordinator that moves or loads. */
 const TEMPORARY_ERRORS = [5, 6, 7, 13, 14, 15, 16, 56, 78, 88, 100];
 
+const STUCK_HINT = 'Does it wait for a lock, a fake timer, or a call of a crashed handler?';
+
 export interface Wait<T> {
   /** Completes "Timed out waiting for". */
   readonly goal: string;
@@ -133,7 +135,7 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
 export function describeProgram(host: ClusterHost): string {
   const busy = [...host.consumers].filter((consumer) => consumer.hasRunningHandler());
   const handlers = [...new Set(busy.map(({ groupId }) => groupId))].map(
-    (group) => `\nA handler of the group '${group}' is still running. Does it wait for a lock or a fake timer?`,
+    (group) => `\nA handler of the group '${group}' is still running. ${STUCK_HINT}`,
   );
   const errors = [...host.programErrors].map(([source, message]) => `\n${source} last threw: ${message}`);
   return [...handlers, ...errors].join('');

@@ -203,6 +203,13 @@ test('a send error that nothing handles crashes its service, or else fails the r
   const inService = testOf((shore) => shore.service('billing', ({ kafka }) => forgetsSend(kafka)));
   const crash = /the service billing crashed, because nothing handled the error of a call/;
   assert.match(await storyOf('seed=1 refuse-sends@service-send:1', inService), crash);
+  const sendsOnce = testOf((shore) =>
+    shore.service('relay', async ({ kafka }) => {
+      const producer = await connect(kafka({ logLevel: 0 }).producer());
+      await producer.send(invoiceFor({ value: 'a' })).catch(() => undefined);
+    }),
+  );
+  assert.match(await storyOf('seed=1 refuse-sends@service-send:1', sendsOnce), / s {2}relay gave up/);
   const inTest = testOf((shore) => forgetsSend((config) => shore.kafka(config)));
   const failure = /a call failed, and nothing handled its error/;
   assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
@@ -308,7 +315,7 @@ test('a crash loses a pending send, and the story says so', async () => {
     assert.equal((await shore.records('invoices')).length, 1);
   });
   assert.match(story, /the service relay crashed, with 1 send pending/);
-  assert.match(story, /relay was closed without a result for a record for invoices-0\n/);
+  assert.match(story, /relay was closed while it sent a record to invoices-0\n/);
 });
 
 const forwards = (retries, onError) => async (shore) => {

@@ -113,6 +113,20 @@ test('a crash stops the handler at its next call, and the record is delivered ag
   assert.throws(() => shore.client('biling').crash(), /no connected client has the clientId 'biling'; there are: shop, billing/);
 });
 
+test('a lazy connect() of a crashed handler serves the next handler', async (context) => {
+  const { shore, send, consume, kafkaOf } = await start(context);
+  const producer = kafkaOf('bank').producer();
+  let connected;
+  await send();
+  await consume(async (_, number) => {
+    if (number === 1) shore.client('billing').crash();
+    await (connected ??= producer.connect());
+    await producer.send({ topic: 'invoices', messages: [{ value: `${number}` }] });
+  });
+  const invoices = await shore.waitForRecords('invoices', PATIENT);
+  assert.deepEqual(invoices.map(({ value }) => String(value)), ['2']);
+});
+
 test('a crash ends the transaction of its handler', async (context) => {
   const { shore, send, consume, kafkaOf } = await start(context);
   const producer = kafkaOf('bank').producer({ transactionalId: 'bank' });

@@ -147,7 +147,7 @@ impl SealedCluster {
                     };
                     let stored = if entry.fate() == Fate::FailedButStored { ", which a broker has stored" } else { "" };
                     let text = if **error == *ABANDONED {
-                        format!("{producer} was closed without a result for a record for {place}{stored}")
+                        format!("{producer} was closed while it sent a record to {place}{stored}")
                     } else {
                         format!("{producer} gave up on a record for {place}{stored}: {error}")
                     };

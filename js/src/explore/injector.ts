@@ -1,6 +1,7 @@
 import type { Handler, Observer, RunningConsumer } from '../activity.js';
 import { TEST, type Caller } from '../caller.js';
 import type { ClusterHost } from '../host.js';
+import type { CoreClient } from '../kafka/core-client.js';
 import type { Session } from '../kafka/session.js';
 import type { TopicPartition } from '../kafka/types/common.js';
 import type { ServiceProcess } from '../service.js';
@@ -100,6 +101,11 @@ export class Injector implements Observer {
     }
     this.#reach(caller.process ? 'service-send' : 'handler-send', target);
     return [...this.#strikes.values()].some((strike) => strike.failedSend === target);
+  }
+
+  substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void {
+    const [name, alias] = [original, substitute].map(({ id }) => this.host.use((cluster) => cluster.nameOfClient(id)));
+    if (name !== undefined && alias !== undefined) this.story.addAlias(alias, name, closed);
   }
 
   handling({ consumer, delivery }: Handler): void {

@@ -37,6 +37,8 @@ export class Story {
   readonly #overdue = new Set<Handler>();
   /** By the key of their last record, until that is delivered again. */
   readonly #interruptions = new Map<string, Interruption>();
+  /** Clients that have sent for a client of the program, and when. */
+  readonly #aliases: { alias: string; name: string; from: number; to: number }[] = [];
 
   constructor(host: ClusterHost) {
     this.#host = host;
@@ -44,6 +46,13 @@ export class Story {
 
   add(text: string, isTrue?: () => boolean): void {
     this.#lines.push({ at: this.#uptime(), text, isTrue });
+  }
+
+  /** Another client can get the name `alias` once this one has `closed`. */
+  addAlias(alias: string, name: string, closed: Promise<unknown>): void {
+    const entry = { alias, name, from: this.#uptime(), to: Infinity };
+    this.#aliases.push(entry);
+    void closed.then(() => (entry.to = this.#uptime() + 1));
   }
 
   addDelivery(consumer: RunningConsumer, delivery: Delivery): void {
@@ -106,12 +115,19 @@ export class Story {
   tell(): string[] {
     const observed = this.#lines.filter(({ isTrue }) => isTrue?.() ?? true);
     const interruptions = [...this.#interruptions.values()].map((interruption) => this.#describe(interruption));
-    const incidents = this.#host.use((cluster) => cluster.incidents()).map(([at, text]) => ({ at, text }));
+    const incidents = this.#host.use((cluster) => cluster.incidents()).map(([at, text]) => this.#rename(at, text));
     // The program reacts to a failed send within the same millisecond. Other incidents follow from what was observed.
     const failedSends = incidents.filter(({ text }) => text.includes(' gave up on a record '));
     const others = incidents.filter((incident) => !failedSends.includes(incident));
     const lines = [...failedSends, ...observed, ...interruptions, ...others].sort((one, other) => one.at - other.at);
     return summarize(lines.map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} s  ${text}`));
+  }
+
+  #rename(at: number, text: string): Line {
+    for (const { alias, name, from, to } of this.#aliases) {
+      if (from <= at && at <= to) text = ` ${text}`.replace(` ${alias} `, () => ` ${name} `).slice(1);
+    }
+    return { at, text };
   }
 
   #describe({ at, group, delivery, wasRunning, wasCommitted }: Interruption): Line {

@@ -251,7 +251,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       for (const call of callsOf(started)) {
         batches.push(sender.expect<SentBatch>(call).then((sent) => metadataOf(topic, sent)));
       }
-      if (sender !== client) void sender.close();
+      if (sender !== client) {
+        const closed = sender.close();
+        client.host.activity?.observer?.substituted(client, sender, closed);
+      }
     }
     client.host.runEarlyIteration();
     return batches;

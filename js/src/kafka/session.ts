@@ -96,7 +96,9 @@ export class Session {
 
   /** Runs a call of the program. A service may use the clients of the test, but not for a call that `needsOwner`. */
   track<T>(call: () => Promise<T>, needsOwner = false): Promise<T> {
-    const { process } = currentCaller();
+    const { process, handler } = currentCaller();
+    // Programs cache the promise of a lazy connect(), and without a service that cache outlives a crashed handler.
+    if (needsOwner && handler && !process) return runAs(TEST, () => this.track(call));
     const isForeign = process && !process.hasEnded && process !== this.context.process;
     const isLeftOver = this.hasEnded && this.context.process?.name === process?.name;
     if (isForeign && (needsOwner || isLeftOver)) return Promise.reject(this.#foreignClientError(process));
