@@ -126,7 +126,7 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
         chart(
             "under-replicated",
             "Under-replicated partitions",
-            "With a replica outside the ISR",
+            "Without those of internal topics",
             Unit::Count,
             vec![under_replicated],
         ),

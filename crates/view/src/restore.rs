@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use shore_base::{Duration, NodeId};
+use shore_base::{Duration, Instant, NodeId};
 use shore_sim::snapshot::NodeState;
 use shore_sim::timeline::Watcher;
 use shore_sim::{Action, Event, HOST_CLIENT_ID, LinkAction, LinkEnd, NodeAction, World, WorldOutput};
@@ -35,15 +35,20 @@ pub fn actions(world: &World) -> Vec<Action> {
 /// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of that
 /// world, and the errors of the actions. Fails if a node cannot start.
 pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), String> {
-    elect_leaders_without(world, &absent_brokers(world, &actions))?;
+    let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;
     remove_old_members(world);
     if actions.iter().any(is_fault) {
-        wait_for_full_isrs(world);
+        wait_for_full_isrs(world, &cut_off);
     }
     let mut observer = Observer::for_existing_cluster(world);
     observer.check(world);
     stop_killed_brokers(world, &actions, &mut observer);
+    for (from, to) in links_to_other_brokers(world, &cut_off) {
+        world.act(Action::Link(LinkAction::Heal { from, to }))?;
+    }
+    // These actions are not the user's, so they are no events.
+    world.events();
     let mut errors = Vec::new();
     for action in actions {
         let is_done = matches!(action, Action::Node(node, NodeAction::Kill) if world.node(node).is_none());
@@ -69,22 +74,60 @@ fn absent_brokers(world: &World, actions: &[Action]) -> Vec<NodeId> {
     ids.filter(|id| actions.iter().any(|action| makes_absent(action, id))).collect()
 }
 
-/// After a crash of all brokers, the longest log wins the election. That of an absent broker would bring back the
-/// records that the cluster has lost, so these brokers start later.
-fn elect_leaders_without(world: &mut World, absent: &[NodeId]) -> Result<(), String> {
-    let nodes = world.snapshot().nodes;
-    let present = nodes.iter().find(|node| node.is_broker && !absent.contains(&node.id));
-    let Some(present) = present.filter(|_| !absent.is_empty()) else { return Ok(()) };
+/// Starts the absent brokers after the others. After a crash of all brokers, the longest log wins the election, and that
+/// of an absent broker would bring back the records that the cluster has lost.
+///
+/// Returns those that were fenced. They are cut off from the other brokers, so that no log changes.
+fn start_absent_brokers_last(world: &mut World, absent: &[NodeId]) -> Result<Vec<NodeId>, String> {
+    if absent.is_empty() {
+        return Ok(Vec::new());
+    }
     for &broker in absent {
         world.act(Action::Node(broker, NodeAction::Kill))?;
     }
+    let deadline = world.now() + ELECTION_TIMEOUT;
+    run_until(world, deadline, |world| fenced_brokers(world).is_some())?;
+    let mut fenced = fenced_brokers(world).unwrap_or_default();
+    fenced.retain(|broker| absent.contains(broker));
+    let present = brokers(world).into_iter().find(|broker| !absent.contains(broker));
     let has_all_leaders = |world: &World| {
-        let Some(view) = world.node(present.id).map(|node| node.view()) else { return false };
+        let Some(view) = present.and_then(|id| world.node(id)).map(|node| node.view()) else { return true };
         let mut leaders = view.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
         view.is_ready && leaders.all(|leader| leader >= 0 && !absent.contains(&NodeId(leader)))
     };
-    let deadline = world.now() + ELECTION_TIMEOUT;
-    while world.now() < deadline && !has_all_leaders(world) {
+    run_until(world, deadline, has_all_leaders)?;
+    for (from, to) in links_to_other_brokers(world, &fenced) {
+        world.act(Action::Link(LinkAction::Cut { from, to, oneway: false }))?;
+    }
+    for &broker in absent {
+        world.act(Action::Node(broker, NodeAction::Start))?;
+    }
+    Ok(fenced)
+}
+
+/// `None` until a controller is active.
+fn fenced_brokers(world: &World) -> Option<Vec<NodeId>> {
+    let mut views = world.files().filter_map(|(node, _)| Some(world.node(node)?.view_with(false)));
+    let controller = views.find(|view| view.controller.leader == Some(view.node_id.0) && !view.brokers.is_empty())?;
+    Some(controller.brokers.iter().filter(|broker| broker.is_fenced).map(|broker| NodeId(broker.id)).collect())
+}
+
+fn brokers(world: &World) -> Vec<NodeId> {
+    world.snapshot().nodes.iter().filter(|node| node.is_broker).map(|node| node.id).collect()
+}
+
+/// Leaves out the links to brokers that are controllers too, because a broker cannot start without them.
+fn links_to_other_brokers(world: &World, of: &[NodeId]) -> Vec<(LinkEnd, LinkEnd)> {
+    let mut links = Vec::new();
+    for other in world.snapshot().nodes.iter().filter(|node| !node.is_controller) {
+        let brokers = of.iter().filter(|broker| **broker != other.id);
+        links.extend(brokers.map(|broker| (LinkEnd::Node(*broker), LinkEnd::Node(other.id))));
+    }
+    links
+}
+
+fn run_until(world: &mut World, deadline: Instant, is_done: impl Fn(&World) -> bool) -> Result<(), String> {
+    while world.now() < deadline && !is_done(world) {
         world.advance(world.now() + ELECTION_STEP);
         while let Some(output) = world.poll() {
             if let WorldOutput::BootFailed { reason, .. } = output {
@@ -92,9 +135,6 @@ fn elect_leaders_without(world: &mut World, absent: &[NodeId]) -> Result<(), Str
             }
         }
         world.events();
-    }
-    for &broker in absent {
-        world.act(Action::Node(broker, NodeAction::Start))?;
     }
     Ok(())
 }
@@ -107,11 +147,15 @@ fn is_fault(action: &Action) -> bool {
 }
 
 /// After a crash of all brokers, an ISR has only its leader. A fault of that broker would take the partition offline.
-fn wait_for_full_isrs(world: &mut World) {
+fn wait_for_full_isrs(world: &mut World, cut_off: &[NodeId]) {
     let is_under_replicated = |world: &World| {
         let views = world.files().filter_map(|(node, _)| Some(world.node(node)?.view()));
         let mut partitions = views.flat_map(|view| view.topics).flat_map(|topic| topic.partitions);
-        partitions.any(|partition| partition.isr.len() < partition.replicas.len())
+        let can_fetch = |broker: i32| !cut_off.contains(&NodeId(broker));
+        partitions.any(|partition| {
+            let mut missing = partition.replicas.iter().filter(|replica| !partition.isr.contains(replica));
+            can_fetch(partition.leader) && missing.any(|replica| can_fetch(*replica))
+        })
     };
     let deadline = world.now() + TIMEOUT;
     while world.now() < deadline && is_under_replicated(world) {

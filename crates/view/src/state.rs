@@ -635,7 +635,9 @@ impl App {
         let clock = self.screen.clock;
         let interval_micros =
             if clock.paused { 1 } else { interval_millis * 10 * u64::from(clock.percent.clamp(1, 1_000)) };
-        (self.jumps, clock.now_micros / interval_micros)
+        // A fork changes the run without moving the clock.
+        let changes = self.jumps.wrapping_add(self.screen.history.branch);
+        (changes, clock.now_micros / interval_micros)
     }
 
     /// The events that match the filter, newest first.

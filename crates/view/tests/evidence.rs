@@ -316,6 +316,30 @@ fn a_reload_does_not_bring_back_the_records_of_an_isolated_leader() {
 }
 
 #[test]
+fn brokers_that_are_down_do_not_replicate_during_a_reload() {
+    let start = [("create-topic name=t partitions=3 replication=3", 1), ("add-producer topic=t rate=5 limit=150", 2)];
+    // The faults, and whether the partitions have leaders after them.
+    let cases: [(&[(&str, u64)], bool); 3] = [
+        (&[("kill-node node=3", 35)], true),
+        (&[("kill-node node=3", 12), ("kill-node node=2", 25)], true),
+        (
+            &[("kill-node node=3", 12), ("kill-node node=2", 12), ("kill-node node=1", 12), ("start-node node=3", 5)],
+            false,
+        ),
+    ];
+    for (faults, has_leaders) in cases {
+        let describe = |cluster: &Cluster| {
+            let screen = cluster.screen();
+            let partitions = &screen.topic("t").unwrap().partitions;
+            assert!(partitions.iter().all(|partition| (partition.leader >= 0) == has_leaders), "{faults:?}");
+            Vec::from_iter(partitions.iter().flat_map(|partition| &partition.replicas).map(|replica| replica.log_end))
+        };
+        let cluster = Cluster::run(3, &[&start, faults].concat());
+        assert_eq!(describe(&cluster.reload(3)), describe(&cluster), "{faults:?}");
+    }
+}
+
+#[test]
 fn a_cluster_without_a_running_broker_has_no_leaders_and_no_coordinators() {
     let script = [
         ("create-topic name=t partitions=3 replication=3", 1),

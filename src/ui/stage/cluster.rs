@@ -94,7 +94,9 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                     <span class="small muted">{ format!("{running} of {brokers} running") }</span>
                 }
                 if needs_summary && !has_rows && !problems.is_empty() {
-                    <span class={classes!("small", "problems", worst.slug())}>{ problems }</span>
+                    <span class={classes!("small", "problems", worst.slug())} title="Without the partitions of internal topics">
+                        { problems }
+                    </span>
                 }
                 <div class="group push">
                     <button class="button slim" hidden={ui.guide.is_lesson} onclick={ui.on_command(Command::AddBroker)} aria-label="Add broker">{ "Add" }</button>
