@@ -22,8 +22,8 @@ pub(crate) struct GroupChecker {
     leaving: BTreeSet<Member>,
     /// When each group entered its current state.
     state_since: BTreeMap<String, Instant>,
-    /// The largest known number of partitions, by group and topic.
-    partition_counts: BTreeMap<(String, String), i32>,
+    /// The largest known number of partitions, by group and topic, and then by generation.
+    partition_counts: BTreeMap<(String, String), BTreeMap<i32, i32>>,
     offsets: BTreeMap<OffsetKey, Offset>,
     /// Cooperative groups with an incomplete assignment: the generation, and since when.
     incomplete: BTreeMap<String, (i32, Instant)>,
@@ -278,7 +278,8 @@ impl GroupChecker {
                     let details = format!("{topic}-{partition} of {name} belongs to {other} and {}", member.member);
                     broken.push(("32: each partition has one owner", details));
                 }
-                let count = self.partition_counts.entry((name.to_owned(), topic.to_string())).or_default();
+                let counts = self.partition_counts.entry((name.to_owned(), topic.to_string())).or_default();
+                let count = counts.entry(generation).or_default();
                 *count = (partition + 1).max(*count);
             }
         }
@@ -286,7 +287,10 @@ impl GroupChecker {
         let subscribed: BTreeSet<&str> = group.members.iter().flat_map(|m| m.subscribed.iter().map(|t| &**t)).collect();
         // A topic that was deleted and created again may have fewer partitions than before.
         for topic in subscribed.into_iter().filter(|topic| !topics.changes(topic).deleted) {
-            let count = self.partition_counts.get(&(name.to_owned(), topic.to_owned())).copied().unwrap_or(0);
+            // A new coordinator can load an earlier generation, from before the topic grew.
+            let counts = self.partition_counts.get(&(name.to_owned(), topic.to_owned())).into_iter();
+            let count =
+                counts.flat_map(|counts| counts.range(..=generation)).map(|(_, count)| *count).max().unwrap_or(0);
             for partition in (0..count).filter(|partition| !owners.contains_key(&(topic, *partition))) {
                 let details = format!("{topic}-{partition} has no owner in generation {generation} of {name}");
                 unbalanced.push(("32: all subscribed partitions are assigned", details));
