@@ -2,7 +2,10 @@
 
 use std::ops::Range;
 
+use crate::index::OffsetEntry;
 use crate::log::Log;
+use crate::segment::Segment;
+use crate::storage::FileName;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Damage {
@@ -25,20 +28,35 @@ impl Log {
         &self.damage.gaps
     }
 
-    /// The next offset at which a read can succeed, after a read at `offset` has found damage. If a batch header is
-    /// damaged, the batches up to the next index entry are out of reach too.
-    pub fn offset_after_damage(&self, offset: i64) -> i64 {
+    /// The offset after the damaged batch at `offset`, if its header is readable. The header may be wrong too, so the
+    /// result is at most the next index entry.
+    pub fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
         let segment = &self.segments[self.segment_at(offset)];
-        let batch = segment.seek(&self.dir, offset).ok().flatten();
-        let batch_end = batch.map(|(_, header)| header.last_offset.saturating_add(1));
-        let next_entry = || {
-            let (entries, _) = segment.indexes(&self.dir).ok()?;
-            let offset_of = |relative: u32| segment.base_offset + i64::from(relative);
-            let entry = entries.get(entries.count_matching(|entry| offset_of(entry.relative_offset) <= offset))?;
-            Some(offset_of(entry.relative_offset))
-        };
-        let next = batch_end.filter(|end| *end <= segment.end_offset).or_else(next_entry);
-        next.unwrap_or(segment.end_offset).max(offset + 1)
+        let (position, header) = segment.seek(&self.dir, offset).ok()??;
+        let next_entry = self.first_indexed_offset(segment, |entry| u64::from(entry.position) <= position);
+        Some(header.last_offset.saturating_add(1).min(next_entry).max(offset + 1))
+    }
+
+    /// The next offset that a read can find without the batch headers from `offset` on.
+    pub fn next_indexed_offset(&self, offset: i64) -> i64 {
+        let segment = &self.segments[self.segment_at(offset)];
+        let is_before = |entry: &OffsetEntry| segment.base_offset + i64::from(entry.relative_offset) <= offset;
+        self.first_indexed_offset(segment, is_before).max(offset + 1)
+    }
+
+    /// The offset of the first index entry after those that match, or else the end of the segment.
+    fn first_indexed_offset(&self, segment: &Segment, is_before: impl Fn(&OffsetEntry) -> bool) -> i64 {
+        let entries = segment.indexes(&self.dir).ok().map(|(offsets, _)| offsets);
+        let entry = entries.and_then(|entries| entries.get(entries.count_matching(is_before)));
+        entry.map_or(segment.end_offset, |entry| segment.base_offset + i64::from(entry.relative_offset))
+    }
+
+    /// The files that may have intact batches which no other replica has: the kept files, and the segments from the
+    /// first damaged one on.
+    pub fn irreplaceable_files(&self) -> Vec<FileName> {
+        let damaged = self.damaged_from().map_or(&[][..], |offset| &self.segments[self.segment_at(offset)..]);
+        let segments = damaged.iter().filter(|segment| segment.size > 0).map(|segment| &segment.log);
+        segments.chain(self.kept_files()).cloned().collect()
     }
 
     pub fn gap_at(&self, offset: i64) -> Option<&Range<i64>> {

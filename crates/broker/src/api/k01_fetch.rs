@@ -539,8 +539,8 @@ fn read_partition(
     let limit = limit.max(0) as u32;
     let mut from = requested.fetch_offset;
     if gap.is_none() && is_lost(&(from..from.saturating_add(1))) {
-        let last = log.batches(from, from + 1, 1).first().map_or(from, |batch| batch.last_offset);
-        from = last.saturating_add(1).min(log.end_offset()).max(from);
+        let next = log.end_of_damaged_batch(from).unwrap_or(from.saturating_add(1));
+        from = next.min(log.end_offset()).max(from);
     }
     match log.read(from, end, limit as usize, is_first) {
         Ok(Read::Ready { slices, bytes, next_offset }) => {

@@ -128,9 +128,7 @@ impl Broker {
             if load.next_offset >= end {
                 break;
             }
-            // A long read can fail because of a later batch.
-            let read = |max_bytes| log.read(load.next_offset, end, max_bytes, true);
-            match read(LOAD_BYTES).or_else(|_| read(1)) {
+            match log.read(load.next_offset, end, LOAD_BYTES, true) {
                 Ok(Read::Load(ranges)) => {
                     let reads = ranges.clone();
                     return self.load(LoadFor::Coordinator { load, ranges }, reads);
@@ -153,6 +151,7 @@ impl Broker {
         }
         match coordinator {
             Coordinator::Groups => {
+                self.abort_offsets_without_marker(load.id);
                 self.groups.finish_load(self.now, self.wall, partition);
                 self.groups.delete_orphaned_offsets(partition, &*self.image);
                 self.drain_groups();
@@ -169,7 +168,8 @@ impl Broker {
         let first = load.next_offset;
         self.report_damage(load.id, first);
         let partition = self.replicas.get_mut_in_memory(load.id).filter(|partition| !partition.is_replicated)?;
-        let next_offset = partition.log.offset_after_damage(first);
+        let next_offset =
+            partition.log.end_of_damaged_batch(first).unwrap_or_else(|| partition.log.next_indexed_offset(first));
         // The next load might not find new batches behind a damaged header.
         if !partition.log.rolls_between(first, partition.log.end_offset()) {
             partition.log.roll_before_next_append();
@@ -178,6 +178,26 @@ impl Broker {
         let last = next_offset - 1;
         self.log_line(format!("{directory}: the coordinator skips the damaged offsets {first} to {last}"));
         Some(next_offset)
+    }
+
+    /// If a damaged batch was the marker of a transaction, its offsets would stay pending and block their group.
+    fn abort_offsets_without_marker(&mut self, id: PartitionId) {
+        let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
+        if log.damaged_from().is_none() {
+            return;
+        }
+        let is_open =
+            |producer_id: &i64| log.producers().get(*producer_id).is_some_and(|it| it.transaction_start.is_some());
+        let mut ended = self.groups.pending_producers(id.partition);
+        ended.retain(|producer_id| !is_open(producer_id));
+        let directory = log.directory().clone();
+        for producer_id in ended {
+            self.groups.apply_marker(id.partition, producer_id, false);
+            self.log_line(format!(
+                "{directory}: the marker of producer {producer_id} is damaged, so the offsets of that transaction count \
+                 as not committed"
+            ));
+        }
     }
 
     pub(super) fn handle_coordinator_load(&mut self, load: CoordinatorLoad, ranges: Vec<ReadRange>, bytes: &[Bytes]) {

@@ -84,6 +84,11 @@ impl GroupCoordinator {
         }
     }
 
+    /// The producers whose transactions have offsets that wait for a marker.
+    pub fn pending_producers(&self, partition: i32) -> Vec<i64> {
+        self.shards.get(&partition).map_or_else(Vec::new, |shard| shard.pending.producer_ids().collect())
+    }
+
     /// Ends the load of a partition, and starts the sessions of its members.
     pub fn finish_load(&mut self, now: Instant, wall: WallTime, partition: i32) {
         self.set_time(now, wall);

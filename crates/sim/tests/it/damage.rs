@@ -1,9 +1,10 @@
 //! Files that are damaged or removed while their broker is down.
 
 use shore_base::NodeId;
+use shore_log::EPOCHS_FILE;
 use shore_log::memory::MemoryStore;
-use shore_log::storage::{FileName, ReadRange, StoreOp};
-use shore_wire::batch::batches;
+use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
+use shore_wire::batch::{BatchView, batches};
 
 use crate::replication::Cluster;
 
@@ -365,96 +366,150 @@ fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
     let mut cluster = cluster_with_records(&[1]);
     let size = records(&cluster, 1).len() as u64;
     restart_with_damage(&mut cluster, &[1], |_, segments| replace_topic_id(&segments[0]));
-    let stray = cluster.world.files_of(NodeId(1)).unwrap().list(&format!("n1/d0/t-0.{OTHER_ID}-stray").as_str().into());
-    assert_eq!(stray.iter().map(|entry| entry.len).sum::<u64>(), size);
+    assert_eq!(stray_files(&cluster).iter().map(|entry| entry.len).sum::<u64>(), size);
     assert!(cluster.log.iter().any(|line| line.contains("has the unknown topic id")), "{:#?}", cluster.log);
 }
 
 #[test]
-fn a_coordinator_with_the_only_replica_loads_the_commits_after_a_damaged_batch() {
-    // The position of the flipped bit in the third batch: in a record, in the format version, and in the offset.
-    for byte in [70, 16, 2] {
-        let configs = [("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "1")];
-        let mut cluster = Cluster::with_configs(1, &configs);
-        cluster.act("create-topic name=t partitions=1");
-        cluster.advance(1);
-        cluster.act("add-producer name=shop topic=t rate=100 limit=300");
-        cluster.advance(5);
-        let commit = |cluster: &mut Cluster, offset: i64| {
-            cluster.act(&format!("reset-offsets group=readers topic=t offset={offset}"));
-            cluster.advance(2);
-        };
-        for offset in 1..=5 {
-            commit(&mut cluster, offset);
+fn a_coordinator_loads_the_commits_after_a_damaged_batch() {
+    // The position of the flipped bit in the third batch: in a record, in the format version, in the offset (twice), and
+    // in the number of offsets.
+    for (replicas, byte) in [("1", 70), ("1", 16), ("1", 2), ("1", 6), ("1", 25), ("3", 6)] {
+        let mut cluster = cluster_with_coordinator(replicas);
+        for offset in 1..=290 {
+            cluster.act(&format!("reset-offsets group=g{offset} topic=t offset={offset}"));
         }
-        let segment = |node: i32| FileName::new(format!("n{node}/d0/__consumer_offsets-0/{:020}.log", 0));
-        let has_segment = |node: &i32| cluster.world.files_of(NodeId(*node)).unwrap().len_of(&segment(*node)) > 0;
-        let node = (1..=3).find(has_segment).unwrap();
-        cluster.act(&format!("stop-node node={node}"));
-        cluster.advance(3);
-        let mut bytes = read(cluster.world.files_of(NodeId(node)).unwrap(), &segment(node));
-        let position: usize = batches(&bytes).take(2).map(|batch| batch.unwrap().size()).sum();
-        bytes[position + byte] ^= 1;
-        cluster
-            .world
-            .change_files(NodeId(node), StoreOp::Replace { file: segment(node), bytes: bytes.into() })
-            .unwrap();
-        cluster.act(&format!("start-node node={node}"));
-        cluster.advance(10);
-        commit(&mut cluster, 290);
+        cluster.advance(5);
+        let node = flip_bit_of_coordinator(&mut cluster, |batches| {
+            batches[..2].iter().map(BatchView::size).sum::<usize>() + byte
+        });
+        cluster.act("reset-offsets group=late topic=t offset=299");
+        cluster.advance(2);
         for verb in ["stop", "start"] {
             cluster.act(&format!("{verb}-node node={node}"));
-            cluster.advance(10);
+            cluster.advance(15);
         }
-        cluster.act("add-consumer name=books group=readers topics=t");
-        cluster.advance(10);
-        assert_eq!(cluster.consumed().len(), 10, "byte {byte}: {:#?}", cluster.log);
+        let coordinator = cluster.world.leaders("__consumer_offsets")[0];
+        let groups = cluster.world.node(NodeId(coordinator)).unwrap().groups();
+        // Damage in a header hides the batches up to the next index entry, unless another replica has them.
+        let min_groups = if replicas == "1" { 250 } else { 291 };
+        let context = format!("{replicas} replicas, byte {byte}: {} groups, {:#?}", groups.len(), cluster.log);
+        assert!(groups.len() >= min_groups && groups.iter().any(|group| &*group.group == "late"), "{context}");
     }
+}
+
+#[test]
+fn a_damaged_marker_does_not_block_a_group() {
+    let mut cluster = cluster_with_coordinator("1");
+    cluster.act("create-topic name=copy partitions=1");
+    cluster.act("add-processor name=copier group=copiers from=t to=copy");
+    cluster.advance(20);
+    cluster.act("stop actor=copier");
+    cluster.advance(5);
+    flip_bit_of_coordinator(&mut cluster, |batches| {
+        let last_marker = batches.iter().rposition(BatchView::is_control).unwrap();
+        batches[..=last_marker].iter().map(BatchView::size).sum::<usize>() - 3
+    });
+    let before = cluster.consumed().len();
+    cluster.act("send topic=t value=last");
+    cluster.act("add-consumer name=books group=copiers topics=t");
+    cluster.advance(10);
+    assert!(cluster.consumed().len() > before, "{:#?}", cluster.log);
+}
+
+#[test]
+fn a_reassignment_keeps_the_records_that_it_could_not_copy() {
+    let mut cluster = cluster_with_records(&[1]);
+    // The second batch claims 32 more offsets than it has.
+    restart_with_damage(&mut cluster, &[1], |files, segments| {
+        let mut bytes = read(files, &segments[0]);
+        let second = batches(&bytes).next().unwrap().unwrap().size();
+        bytes[second + 26] ^= 32;
+        StoreOp::Replace { file: segments[0].clone(), bytes: bytes.into() }
+    });
+    let size = records(&cluster, 1).len() as u64;
+    cluster.act("reassign topic=t partition=0 replicas=2");
+    cluster.advance(15);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(10);
+    assert_eq!(cluster.consumed().len(), 299, "{:#?}", cluster.log);
+    assert_eq!(stray_files(&cluster).iter().map(|entry| entry.len).sum::<u64>(), size);
 }
 
 #[test]
 fn a_reassignment_does_not_delete_damaged_files() {
     for is_down in [false, true] {
         let mut cluster = cluster_with_records(&[1, 2]);
-        let kept = |_: &MemoryStore, _: &[FileName]| StoreOp::Replace {
-            file: FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0)),
-            bytes: "the last copy".into(),
-        };
-        restart_with_damage(&mut cluster, &[1], kept);
-        if is_down {
-            cluster.act("stop-node node=1");
-        }
-        cluster.advance(5);
-        cluster.act("reassign topic=t partition=0 replicas=2,3");
-        cluster.advance(10);
-        if is_down {
-            cluster.act("start-node node=1");
+        for round in 1..=2 {
+            let kept = |_: &MemoryStore, _: &[FileName]| StoreOp::Replace {
+                file: FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0)),
+                bytes: "the last copy".into(),
+            };
+            restart_with_damage(&mut cluster, &[1], kept);
+            if is_down {
+                cluster.act("stop-node node=1");
+            }
+            cluster.advance(5);
+            cluster.act("reassign topic=t partition=0 replicas=2,3");
+            cluster.advance(10);
+            if is_down {
+                cluster.act("start-node node=1");
+                cluster.advance(10);
+            }
+            let files = stray_files(&cluster);
+            assert!(files.len() == round && files.iter().all(|it| it.file.as_str().ends_with(".damaged")), "{files:?}");
+            assert!(segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).is_empty());
+            cluster.act("reassign topic=t partition=0 replicas=1,2");
             cluster.advance(10);
         }
-        let mut files = cluster.world.files_of(NodeId(1)).unwrap().list(&FileName::new("n1/d0"));
-        files.retain(|entry| entry.file.as_str().starts_with("n1/d0/t-0"));
-        let is_rescued = |name: &str| name.contains("-stray/") && name.ends_with(".damaged");
-        assert!(matches!(&files[..], [only] if is_rescued(only.file.as_str())), "{files:?}");
     }
 }
 
 #[test]
+fn a_replica_that_is_newer_than_the_metadata_is_not_deleted() {
+    let mut cluster = cluster_with_records(&[2]);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    // As if the partition had moved to broker 1, and the metadata log had then been restored from a backup.
+    let files = cluster.world.files_of(NodeId(2)).unwrap().clone();
+    for entry in files.list(&FileName::new("n2/d0/t-0")) {
+        let is_epochs = entry.file.base_name() == EPOCHS_FILE;
+        let bytes = if is_epochs { b"0\n1\n9 0\n".to_vec() } else { read(&files, &entry.file) };
+        let file = FileName::new(entry.file.as_str().replacen("n2", "n1", 1));
+        cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
+    }
+    cluster.act("start-node node=1");
+    cluster.advance(10);
+    assert_eq!(stray_files(&cluster).iter().filter(|it| it.file.as_str().ends_with(".log")).count(), 3);
+}
+
+#[test]
 fn a_backup_beside_a_partition_is_not_deleted() {
-    for (backup, problem) in [("t-backup-0", "has no topic t-backup"), ("t-7", "the topic t has no partition 7")] {
-        let mut cluster = cluster_with_records(&[1]);
-        cluster.act("stop-node node=1");
-        cluster.advance(3);
-        let directory = FileName::new(format!("n1/d0/{backup}"));
-        let files = cluster.world.files_of(NodeId(1)).unwrap().clone();
-        let originals = files.list(&FileName::new("n1/d0/t-0"));
+    let cases = [
+        ("t-backup-0", "has no topic t-backup"),
+        ("t-7", "the topic t has no partition 7"),
+        ("t-00", "t-00: it is not a partition"),
+        ("t-0-do-not-delete", "it is not a partition"),
+        ("archive-1", "has no topic archive"),
+    ];
+    let mut cluster = cluster_with_records(&[1]);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    let files = cluster.world.files_of(NodeId(1)).unwrap().clone();
+    let originals = files.list(&FileName::new("n1/d0/t-0"));
+    for (backup, _) in cases {
         for original in &originals {
-            let file = directory.join(original.file.base_name());
+            let prefix = if backup == "archive-1" { "old-" } else { "" };
+            let file = FileName::new(format!("n1/d0/{backup}/{prefix}{}", original.file.base_name()));
             let bytes = read(&files, &original.file).into();
             cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes }).unwrap();
         }
-        cluster.act("start-node node=1");
-        cluster.advance(10);
-        assert_eq!(cluster.world.files_of(NodeId(1)).unwrap().list(&directory).len(), originals.len());
+    }
+    cluster.act("start-node node=1");
+    cluster.advance(10);
+    for (backup, problem) in cases {
+        let remaining = cluster.world.files_of(NodeId(1)).unwrap().list(&FileName::new(format!("n1/d0/{backup}")));
+        assert_eq!(remaining.len(), originals.len(), "{backup}");
         assert!(cluster.log.iter().any(|line| line.contains(problem)), "{:#?}", cluster.log);
     }
 }
@@ -479,18 +534,19 @@ fn the_only_replica_reports_a_gap_and_serves_the_other_records() {
     assert!(cluster.log.iter().any(is_report), "{:#?}", cluster.log);
 }
 
-/// A cluster whose topic `t` has 300 records in three segments, with broker 1 as its preferred leader.
+/// A cluster whose topic `t` has 300 records in three segments, with the first replica as its preferred leader.
 fn cluster_with_records(replicas: &[i32]) -> Cluster {
     let mut cluster = Cluster::with_configs(1, &[("leader.imbalance.check.interval.seconds", "5")]);
     let configs = "config.segment.bytes=1048576 config.min.insync.replicas=1";
     cluster.act(&format!("create-topic name=t partitions=1 replication={} {configs}", replicas.len()));
     cluster.advance(1);
+    let first = replicas[0];
     let replicas: Vec<String> = replicas.iter().map(i32::to_string).collect();
     cluster.act(&format!("reassign topic=t partition=0 replicas={}", replicas.join(",")));
     cluster.advance(6);
     cluster.act("add-producer name=shop topic=t generator=noise:8000 rate=100 limit=300");
     cluster.advance(5);
-    assert_eq!(segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).len(), 3);
+    assert_eq!(segments(cluster.world.files_of(NodeId(first)).unwrap(), first).len(), 3);
     cluster
 }
 
@@ -529,6 +585,42 @@ fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usi
     cluster.advance(15);
     cluster.act("add-consumer name=books group=readers topics=t");
     cluster.advance(45);
+}
+
+/// A cluster with 300 records in `t`, and one partition of `__consumer_offsets` with this many replicas.
+fn cluster_with_coordinator(replicas: &str) -> Cluster {
+    let configs = [
+        ("offsets.topic.num.partitions", "1"),
+        ("offsets.topic.replication.factor", replicas),
+        ("leader.imbalance.check.interval.seconds", "5"),
+    ];
+    let mut cluster = Cluster::with_configs(1, &configs);
+    cluster.act("create-topic name=t partitions=1");
+    cluster.advance(1);
+    cluster.act("add-producer name=shop topic=t rate=100 limit=300");
+    cluster.advance(5);
+    cluster
+}
+
+/// Restarts the group coordinator with a flipped bit at a position of its log. Returns its id.
+fn flip_bit_of_coordinator(cluster: &mut Cluster, position: impl Fn(&[BatchView<'_>]) -> usize) -> i32 {
+    let node = cluster.world.leaders("__consumer_offsets")[0];
+    cluster.act(&format!("stop-node node={node}"));
+    cluster.advance(3);
+    let segment = FileName::new(format!("n{node}/d0/__consumer_offsets-0/{:020}.log", 0));
+    let files = cluster.world.files_of(NodeId(node)).unwrap();
+    let op = flip(files, &segment, |bytes| position(&batches(bytes).map(Result::unwrap).collect::<Vec<_>>()));
+    cluster.world.change_files(NodeId(node), op).unwrap();
+    cluster.act(&format!("start-node node={node}"));
+    cluster.advance(20);
+    node
+}
+
+/// The files in the stray directories of broker 1.
+fn stray_files(cluster: &Cluster) -> Vec<FileEntry> {
+    let mut files = cluster.world.files_of(NodeId(1)).unwrap().list(&FileName::new("n1/d0"));
+    files.retain(|entry| entry.file.as_str().contains("-stray/"));
+    files
 }
 
 fn kept_files(cluster: &Cluster, node: i32) -> Vec<String> {
@@ -585,7 +677,7 @@ fn last_epoch(segment: &[u8]) -> usize {
 }
 
 /// Flips a bit of the byte whose position `at` computes from the contents of the file.
-fn flip(files: &MemoryStore, file: &FileName, at: fn(&[u8]) -> usize) -> StoreOp {
+fn flip(files: &MemoryStore, file: &FileName, at: impl Fn(&[u8]) -> usize) -> StoreOp {
     let mut bytes = read(files, file);
     let position = at(&bytes);
     bytes[position] ^= 1;
