@@ -40,7 +40,7 @@ export interface RunningConsumer {
   /** Where it has started to read partitions without a committed offset, by `topic-partition`. */
   readonly startOffsets: ReadonlyMap<string, number>;
   /** Its member of the group. A restart has a new one. */
-  member(): Pick<Member, 'id' | 'lastHeartbeat'> | undefined;
+  member(): Pick<Member, 'id' | 'lastHeartbeat' | 'client'> | undefined;
   /** Whether a batch is in progress, even between two of its handlers. */
   isHandling(): boolean;
   hasRunningHandler(): boolean;
@@ -53,7 +53,7 @@ export interface Observer {
   calling(caller: Caller): void;
   rejecting(caller: Caller, error: unknown): void;
   /** Returns whether a fault makes every attempt of this send fail. */
-  sending(caller: Caller, clientId: string, destination: TopicPartition): boolean;
+  sending(caller: Caller, client: CoreClient, destination: TopicPartition): boolean;
   /** Until it has `closed`, another client sends in the name of the program's. */
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void;
   handling(handler: Handler): void;

@@ -215,6 +215,29 @@ test('a send error that nothing handles crashes its service, or else fails the r
   assert.match(await storyOf('seed=1 refuse-sends@handler-send:1', inTest), failure);
 });
 
+test('a fault hits and names one client, although others have its clientId', async () => {
+  const story = await storyOf('seed=1 lose-response@send:2', async (shore) => {
+    await shore.createTopic('orders', { partitions: 1 });
+    const producers = [await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer())];
+    producers.push(await connect(new Kafka({ clientId: 'shop', ...QUIET }).producer()));
+    await Promise.all(producers.map((producer) => producer.send({ topic: 'orders', messages: [{ value: 'a' }] })));
+    assert.fail('the end');
+  });
+  assert.match(story, /the connection of shop-2 broke.*\n.*the retry of shop-2 wrote/);
+});
+
+test('a service gets send errors although the test sends to its topic with the same clientId', async () => {
+  const errors = [];
+  await explore({ replay: 'seed=1 refuse-sends@service-send:1' }, async (shore) => {
+    await send(1);
+    await shore.service('worker', async ({ kafka }) => {
+      const producer = await connect(kafka({ clientId: 'shop', logLevel: 0 }).producer());
+      await producer.send({ topic: 'orders', messages: [{ value: 'b' }] }).catch((error) => errors.push(error));
+    });
+  });
+  assert.equal(errors.length, 1);
+});
+
 test('send errors end when their service crashes', async () => {
   const replay = 'seed=14 refuse-sends@service-send:7 crash@service-step:8+13ms';
   const result = await explore({ replay }, async (shore) => {

@@ -31,8 +31,10 @@ export class Injector implements Observer {
   readonly drained = new Set<RunningConsumer>();
   /** The consumers and services that are cut off now. */
   readonly cutOff = new Set<RunningConsumer | ServiceProcess>();
-  /** Where the test's own code has sent records, as `clientId topic`. */
-  readonly testSends = new Set<string>();
+  /** Where the test's own code has sent records, as the number of its producer and the topic. */
+  readonly #testSends = new Set<string>();
+  /** The topics to which the test and the program send with the same producer. */
+  readonly #sharedTopics = new Set<string>();
   /** The groups that have consumers outside of services. */
   readonly #groupsWithoutService = new Set<string>();
   /** The errors with which calls have failed, and who has made those calls. */
@@ -69,6 +71,10 @@ export class Injector implements Observer {
     if (kinds.includes('sendErrors') && !has('service-send') && !has('handler-send') && !has('handler')) {
       skipped.push('sends that fail after all retries, because no shore.service() sends records');
     }
+    if (kinds.includes('sendErrors') && this.#sharedTopics.size > 0) {
+      const topics = [...this.#sharedTopics].join(', ');
+      skipped.push(`sends to ${topics} that fail after all retries, because the test uses the same producer for them`);
+    }
     if (kinds.includes('partitionMoves') && has('handler') && !has('shared-handler')) {
       skipped.push('partitions that move away and back, because no group has two consumers');
     }
@@ -92,25 +98,34 @@ export class Injector implements Observer {
     for (const strike of this.#strikes.values()) strike.reactions.rejecting?.(caller, error);
   }
 
-  sending(caller: Caller, clientId: string, partition: TopicPartition): boolean {
-    const target = { clientId, partition, process: caller.process, consumer: caller.handler?.consumer };
+  sending(caller: Caller, client: CoreClient, partition: TopicPartition): boolean {
+    const route = `${client.id} ${partition.topic}`;
+    const isShared = this.#testSends.has(route);
+    const target = { client, partition, isShared, process: caller.process, consumer: caller.handler?.consumer };
     this.#reach('send', target);
     if (caller === TEST) {
-      this.testSends.add(`${clientId} ${partition.topic}`);
+      this.#testSends.add(route);
       return false;
     }
+    if (isShared) this.#sharedTopics.add(partition.topic);
     this.#reach(caller.process ? 'service-send' : 'handler-send', target);
     return [...this.#strikes.values()].some((strike) => strike.failedSend === target);
   }
 
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void {
-    const [name, alias] = [original, substitute].map(({ id }) => this.host.use((cluster) => cluster.nameOfClient(id)));
+    const [name, alias] = [original, substitute].map((client) => this.nameOf(client));
     if (name !== undefined && alias !== undefined) this.story.addAlias(alias, name, closed);
+    for (const strike of this.#strikes.values()) strike.reactions.substituted?.(original, substitute, closed);
+  }
+
+  /** The name of a client in the cluster and in the story. Unlike its `clientId`, it is unique. */
+  nameOf(client: CoreClient | undefined): string | undefined {
+    return client && this.host.use((cluster) => cluster.nameOfClient(client.id));
   }
 
   handling({ consumer, delivery }: Handler): void {
-    const { clientId, groupId, process } = consumer;
-    const target = { clientId, partition: delivery, process, consumer };
+    const { groupId, process } = consumer;
+    const target = { client: consumer.member()?.client, partition: delivery, process, consumer };
     this.sessionTimeout = Math.max(this.sessionTimeout, consumer.sessionTimeout);
     if (process) this.#reach('service-step', target);
     else this.#groupsWithoutService.add(groupId);

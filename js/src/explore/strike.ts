@@ -10,7 +10,9 @@ import { describeConsumer, describeDelivery, nameOf } from './story.js';
 
 /** What the program does when a fault begins. The moment determines which fields are set. */
 export interface Target {
-  readonly clientId?: string;
+  readonly client?: CoreClient;
+  /** Whether the test has used the same producer for the same topic. */
+  readonly isShared?: boolean;
   readonly partition?: TopicPartition;
   readonly process?: ServiceProcess;
   readonly consumer?: RunningConsumer;
@@ -39,12 +41,15 @@ export class Strike {
   readonly #host: ClusterHost;
   readonly #target: Target;
   readonly #ruleName: string;
+  /** `undefined` if the target has no client, or that has closed. */
+  readonly #clientName: string | undefined;
 
   constructor(injector: Injector, target: Target, ruleName: string) {
     this.#injector = injector;
     this.#host = injector.host;
     this.#target = target;
     this.#ruleName = ruleName;
+    this.#clientName = injector.nameOf(target.client);
   }
 
   /** Only one broker is out at a time, and the next outage waits for its recovery. So the cluster loses nothing. */
@@ -72,29 +77,36 @@ export class Strike {
 
   closeConnection(api: string): void {
     const hasHit = this.#addRule(`close-connection applied=true api=${api}`);
-    this.#tell(`the connection of ${this.#target.clientId} broke after its next ${api}, which got no response`, hasHit);
+    this.#tell(`the connection of ${this.#clientName} broke after its next ${api}, which got no response`, hasHit);
   }
 
   dropResponse(): void {
     const hasHit = this.#addRule('drop-response api=Produce');
-    this.#tell(`the response to the next Produce of ${this.#target.clientId} was lost`, hasHit);
+    this.#tell(`the response to the next Produce of ${this.#clientName} was lost`, hasHit);
   }
 
   /** Lasts until the program has seen an error, or has crashed. */
   failSends(error: string, { isApplied }: { isApplied: boolean }): void {
-    const { clientId, partition, process, consumer } = this.#target;
+    const { client, isShared, partition, process, consumer } = this.#target;
     const { topic } = partition!;
     // The rule could not tell the test's requests from those of the program.
-    if (this.#injector.testSends.has(`${clientId} ${topic}`)) return;
+    if (isShared) return;
     const rule = `fail-request api=Produce topic=${quote(topic)} error=${error} applied=${isApplied} times=forever`;
-    const hasHit = this.#addRule(rule);
+    const hits = [this.#addRule(rule)];
+    const hasHit = (): boolean => hits.some((hasRuleHit) => hasRuleHit());
+    const substituteRule = `${this.#ruleName}-substitute`;
+    this.reactions.substituted = (original, substitute) => {
+      if (original !== client || hits.length > 1) return;
+      hits.push(this.#addRule(rule, substituteRule, this.#injector.nameOf(substitute)));
+    };
     this.failedSend = this.#target;
-    this.#tell(`the Produce requests of ${clientId} for ${topic} began to fail with ${error}`, hasHit);
+    this.#tell(`the Produce requests of ${this.#clientName} for ${topic} began to fail with ${error}`, hasHit);
     const end = (): void => {
       if (!this.reactions.rejecting) return;
       this.reactions = {};
       this.#injector.disturb(0);
       this.#host.removeRule(this.#ruleName);
+      this.#host.removeRule(substituteRule);
     };
     this.reactions.rejecting = (caller) => {
       if (process ? caller.process === process : caller.handler?.consumer === consumer) end();
@@ -170,7 +182,7 @@ export class Strike {
   /** The send is still in a buffer of the process, so the crash loses it. */
   crashWhileSending(): void {
     const hasHit = this.#addRule(`drop-request api=Produce topic=${quote(this.#target.partition!.topic)}`);
-    this.#tell(`the next Produce of ${this.#target.clientId} did not reach its broker`, hasHit);
+    this.#tell(`the next Produce of ${this.#clientName} did not reach its broker`, hasHit);
     this.#injector.after(STUCK_SEND_MILLIS, () => {
       this.#host.removeRule(this.#ruleName);
       this.crash();
@@ -207,9 +219,9 @@ export class Strike {
   }
 
   /** Returns whether the rule has hit a request so far. */
-  #addRule(rule: string): () => boolean {
-    const name = this.#ruleName;
-    const hits = this.#host.addRule(name, `${rule} client=${quote(this.#target.clientId!)} name=${name}`);
+  #addRule(rule: string, name = this.#ruleName, client = this.#clientName): () => boolean {
+    if (client === undefined) return () => false;
+    const hits = this.#host.addRule(name, `${rule} client=${quote(`client:${client}`)} name=${name}`);
     return () => hits() > 0;
   }
 
@@ -217,8 +229,8 @@ export class Strike {
     return this.#act(`rebalance group=${quote(this.#target.consumer!.groupId)}`);
   }
 
-  #actOnClient(verb: string, { id }: CoreClient): boolean {
-    const name = this.#host.use((cluster) => cluster.nameOfClient(id));
+  #actOnClient(verb: string, client: CoreClient): boolean {
+    const name = this.#injector.nameOf(client);
     return name !== undefined && this.#act(`${verb} of=${quote(`client:${name}`)}`);
   }
 

@@ -69,6 +69,10 @@ export class Member {
     this.#ids = { groupId: membership.options.groupId, memberId: '' };
   }
 
+  get client(): CoreClient | undefined {
+    return this.#client;
+  }
+
   async join(): Promise<void> {
     this.#client = await this.#session.open((cluster) => cluster.openConsumer(this.#membership.options), (event) => this.#handle(event));
     if (this.#isAborted) return this.#client.abort();

@@ -233,7 +233,6 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   /** Hands the messages to the core. Returns the result of each batch. */
   #startSend(client: CoreClient, send: SendArgs): Promise<RecordMetadata>[] {
     const { caller, topics, acks, compression, timeout } = send;
-    const { clientId } = this.session.context.options;
     const drawRandom = (): number => client.use((cluster) => cluster.drawRandom());
     // An invalid message must fail the call before any topic gets its messages.
     const encoded = [];
@@ -241,7 +240,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       const partitions = withRandomSource(drawRandom, () => this.#partitionsOf(topic, messages));
       const records = encodeMessages(messages, partitions);
       const destination = { topic, partition: partitions[0] ?? 0 };
-      const isBoundToFail = client.host.activity?.observer?.sending(caller, clientId, destination);
+      const isBoundToFail = client.host.activity?.observer?.sending(caller, client, destination);
       encoded.push({ topic, records: topics.size > 1 ? records.slice() : records, isBoundToFail });
     }
     const batches = [];

@@ -18,7 +18,7 @@ pub struct Rule {
     pub topic: Option<String>,
     pub partition: Option<i32>,
     pub group: Option<String>,
-    /// A client id, or the name of a client of the world.
+    /// A client id, or the name of a client of the world. `client:NAME` is only the client with that name.
     pub client: Option<String>,
     pub node: Option<NodeId>,
     /// The rule lets this many matching requests pass first.

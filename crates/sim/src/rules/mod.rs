@@ -200,12 +200,13 @@ impl World {
             Client::Inside { endpoint: Endpoint::Actor(id), .. } => self.actors.get(&id)?.name.clone(),
             Client::Inside { .. } | Client::Host => return None,
         };
+        let is_sender = |wanted: &str| wanted == client_id || wanted.strip_prefix("client:").unwrap_or(wanted) == name;
         for index in 0..self.rules.all.len() {
             let RuleState { rule, is_active, .. } = &self.rules.all[index];
             let is_candidate = *is_active
                 && rule.api.is_none_or(|wanted| wanted == api)
                 && rule.node.is_none_or(|wanted| wanted == node)
-                && rule.client.as_deref().is_none_or(|wanted| wanted == client_id || wanted == name)
+                && rule.client.as_deref().is_none_or(is_sender)
                 && !(rule.effect == RuleEffect::DropResponse && is_fire_and_forget(frame));
             if !is_candidate {
                 continue;
