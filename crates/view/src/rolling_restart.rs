@@ -11,12 +11,17 @@ use crate::model::{NodeState, Screen};
 /// A broker, and the rack that it has after its restart.
 pub type Restart = (i32, Option<String>);
 
+/// Between two restarts, so that the events and the metrics show the cluster in sync.
+const PAUSE_MICROS: u64 = 1_000_000;
+
 #[derive(Clone, Debug, Default)]
 pub struct RollingRestart {
     remaining: VecDeque<Restart>,
     total: usize,
     /// The broker that has been asked to stop.
     stopping: Option<Restart>,
+    /// Since when all replicas have been in sync.
+    in_sync_since_micros: Option<u64>,
     /// `None` unless the restart is in progress.
     status: Option<String>,
 }
@@ -27,7 +32,7 @@ impl RollingRestart {
             return Err("a rolling restart is in progress; wait for its end, or cancel it".into());
         }
         let status = (!restarts.is_empty()).then(|| "starting".to_owned());
-        *self = Self { total: restarts.len(), remaining: restarts.into(), stopping: None, status };
+        *self = Self { total: restarts.len(), remaining: restarts.into(), status, ..Self::default() };
         Ok(())
     }
 
@@ -59,9 +64,16 @@ impl RollingRestart {
             return Vec::new();
         }
         if let Some(obstacle) = find_obstacle(screen) {
+            self.in_sync_since_micros = None;
             self.set_status(&format!("waiting for {obstacle}"));
             return Vec::new();
         }
+        let now = screen.clock.now_micros;
+        let is_first = self.remaining.len() == self.total;
+        if !is_first && now < *self.in_sync_since_micros.get_or_insert(now) + PAUSE_MICROS {
+            return Vec::new();
+        }
+        self.in_sync_since_micros = None;
         self.stopping = self.remaining.pop_front();
         let Some((id, _)) = self.stopping else {
             self.status = None;

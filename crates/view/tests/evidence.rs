@@ -279,6 +279,8 @@ fn a_rolling_restart_assigns_racks_without_an_outage_or_a_dead_group() {
         [&[1, 2][..], &[3]]
     );
     assert_eq!(cluster.events("Started").len(), 3);
+    assert_eq!(cluster.events("ISR changed"), [""; 0]);
+    assert_eq!(cluster.events("ISR expanded").len(), 3 * cluster.screen().topic("t").unwrap().partitions.len());
     assert!(!cluster.events("unloaded the group").is_empty());
     assert_eq!(cluster.events("Dead"), [""; 0]);
 }

@@ -60,7 +60,7 @@ impl Earlier<'_> {
         const SILENT: &str = "It sent no heartbeat within broker.session.timeout.ms";
         match self.trouble_of(node) {
             Some(trouble) if matches!(trouble.kind, Kind::ShutdownRequested | Kind::Stopped) => {
-                linked("", "It was stopped", trouble)
+                linked("", "It was asked to stop", trouble)
             }
             Some(trouble) if trouble.kind == Kind::StoreFailed => linked("", "Its storage failed", trouble),
             Some(trouble) => linked(&format!("{SILENT} after "), trouble_name(trouble), trouble),
@@ -89,6 +89,10 @@ impl Earlier<'_> {
     fn explain_isr_shrink(&self, broker: i32, leader: i32) -> Cause {
         if let Some(fencing) = self.fencing_of(broker) {
             return linked("", &format!("Broker {broker} was fenced"), fencing);
+        }
+        let is_shutdown = |trouble: &&EventEntry| matches!(trouble.kind, Kind::ShutdownRequested | Kind::Stopped);
+        if let Some(shutdown) = self.trouble_of(broker).filter(is_shutdown) {
+            return linked(&format!("Broker {broker} left the ISR when "), trouble_name(shutdown), shutdown);
         }
         if let Some(trouble) = self.trouble_of(broker).or(self.trouble_of(leader)) {
             let text = format!("Broker {broker} stopped keeping up with the leader after ");
@@ -154,7 +158,7 @@ impl Earlier<'_> {
 fn trouble_name(trouble: &EventEntry) -> &'static str {
     match trouble.kind {
         Kind::Killed => "it was killed",
-        Kind::ShutdownRequested | Kind::Stopped => "it was stopped",
+        Kind::ShutdownRequested | Kind::Stopped => "its shutdown began",
         Kind::StoreFailed => "its storage failed",
         _ => "the fault",
     }

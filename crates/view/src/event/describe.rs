@@ -138,12 +138,15 @@ fn describe_leadership_change(before: &Partition, after: &Partition) -> Option<(
     let only_in = |one: &[i32], other: &[i32]| one.iter().copied().find(|broker| !other.contains(broker));
     let moved = Kind::LeaderMoved { from, to };
     Some(match (from, to) {
-        _ if from == to => match only_in(&old, &new) {
-            Some(broker) => (Kind::IsrShrank { broker, leader: to }, format!("ISR shrank from {old_isr} to {isr}")),
-            None => {
-                (Kind::IsrExpanded { broker: only_in(&new, &old)? }, format!("ISR expanded from {old_isr} to {isr}"))
-            }
-        },
+        _ if from == to => {
+            let (kind, verb) = match (only_in(&old, &new), only_in(&new, &old)) {
+                (Some(broker), None) => (Kind::IsrShrank { broker, leader: to }, "shrank"),
+                // One replica has joined and another has left since the last check.
+                (Some(broker), Some(_)) => (Kind::IsrShrank { broker, leader: to }, "changed"),
+                (None, joined) => (Kind::IsrExpanded { broker: joined? }, "expanded"),
+            };
+            (kind, format!("ISR {verb} from {old_isr} to {isr}"))
+        }
         (_, -1) => {
             (moved, format!("Lost its leader, broker {from}. ISR is {}", if new.is_empty() { "empty" } else { &isr }))
         }
@@ -352,6 +355,7 @@ mod tests {
             (screen(-1, &[3]), "Lost its leader, broker 3. ISR is 3"),
             (screen(3, &[3]), "Broker 3 leads again, ISR is 3"),
             (screen(3, &[1, 3]), "ISR expanded from 3 to 1, 3"),
+            (screen(3, &[2, 3]), "ISR changed from 1, 3 to 2, 3"),
             (Screen { topics: Vec::new(), ..screen(3, &[]) }, "Deleted"),
         ];
         let mut old = Screen { topics: Vec::new(), ..screen(0, &[]) };
