@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use crate::index::OffsetEntry;
 use crate::log::Log;
-use crate::segment::Segment;
 use crate::storage::FileName;
 
 #[derive(Clone, Debug, Default)]
@@ -28,27 +27,27 @@ impl Log {
         &self.damage.gaps
     }
 
-    /// The offset after the damaged batch at `offset`, if its header is readable. The header may be wrong too, so the
-    /// result is at most the next index entry.
+    /// The offset after the damaged batch at `offset`, if the headers tell it. Its own may claim too many offsets,
+    /// so the result is at most the start of the next batch.
     pub fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
         let segment = &self.segments[self.segment_at(offset)];
         let (position, header) = segment.seek(&self.dir, offset).ok()??;
-        let next_entry = self.first_indexed_offset(segment, |entry| u64::from(entry.position) <= position);
-        Some(header.last_offset.saturating_add(1).min(next_entry).max(offset + 1))
+        let claimed_end = header.last_offset + 1;
+        match segment.start_of_next_batch(position, &header) {
+            // One of the two headers has a wrong base offset.
+            Some(next_start) if next_start <= offset => None,
+            Some(next_start) => Some(next_start.min(claimed_end)),
+            None => Some(claimed_end),
+        }
     }
 
     /// The next offset that a read can find without the batch headers from `offset` on.
     pub fn next_indexed_offset(&self, offset: i64) -> i64 {
         let segment = &self.segments[self.segment_at(offset)];
-        let is_before = |entry: &OffsetEntry| segment.base_offset + i64::from(entry.relative_offset) <= offset;
-        self.first_indexed_offset(segment, is_before).max(offset + 1)
-    }
-
-    /// The offset of the first index entry after those that match, or else the end of the segment.
-    fn first_indexed_offset(&self, segment: &Segment, is_before: impl Fn(&OffsetEntry) -> bool) -> i64 {
+        let offset_of = |entry: &OffsetEntry| segment.base_offset + i64::from(entry.relative_offset);
         let entries = segment.indexes(&self.dir).ok().map(|(offsets, _)| offsets);
-        let entry = entries.and_then(|entries| entries.get(entries.count_matching(is_before)));
-        entry.map_or(segment.end_offset, |entry| segment.base_offset + i64::from(entry.relative_offset))
+        let next = entries.and_then(|entries| entries.get(entries.count_matching(|entry| offset_of(entry) <= offset)));
+        next.as_ref().map_or(segment.end_offset, offset_of).max(offset + 1)
     }
 
     /// The files that may have intact batches which no other replica has: the kept files, and the segments from the

@@ -117,11 +117,6 @@ impl Log {
     }
 }
 
-/// The kept files in the listing of a partition's directory.
-pub fn kept_files_among(files: &[FileEntry]) -> Vec<FileName> {
-    KeptFiles::among(files).0.into_iter().map(|file| file.entry.file).collect()
-}
-
 impl KeptFiles {
     pub fn among(files: &[FileEntry]) -> Self {
         Self(files.iter().filter_map(KeptFile::parse).collect())

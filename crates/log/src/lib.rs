@@ -31,7 +31,7 @@ pub use clean::{CleanError, CleanStep, CleanableRange, Cleaned, Cleaning, MapLim
 pub use config::{CleanupPolicy, Compression, LogConfig};
 pub use epochs::{EpochCache, UNDEFINED_EPOCH};
 pub use header::BatchHeader;
-pub use kept::{KeptSearch, SetAside, kept_files_among};
+pub use kept::{KeptSearch, SetAside};
 pub use log::{EPOCHS_FILE, Log, METADATA_FILE};
 pub use producers::{BatchMetadata, EndMarker, ProducerEntry, ProducerError, ProducerStates};
 pub use read::{Lookup, Read, ReadError, SeekPath, SegmentInfo, TimestampOffset};

@@ -296,12 +296,28 @@ impl Segment {
     fn seek_from(&self, mut position: u64, offset: i64) -> Result<Option<(u64, BatchHeader)>, Blocked> {
         while position < self.size {
             let header = self.header(position)?;
-            if header.last_offset >= offset {
+            if header.last_offset >= offset && !self.claims_too_many_offsets(position, &header, offset) {
                 return Ok(Some((position, header)));
             }
             position += u64::from(header.size);
         }
         Ok(None)
+    }
+
+    /// Whether a batch is damaged, and `offset` really belongs to a later one.
+    fn claims_too_many_offsets(&self, position: u64, header: &BatchHeader, offset: i64) -> bool {
+        let is_intact = || {
+            let bytes = self.slices(position, position + u64::from(header.size)).map(|slices| slices.concat());
+            bytes.is_ok_and(|bytes| BatchView::parse(&bytes).is_ok_and(|batch| batch.crc_matches()))
+        };
+        let overlaps_next = || self.start_of_next_batch(position, header).is_some_and(|start| start <= offset);
+        header.base_offset < offset && overlaps_next() && !is_intact()
+    }
+
+    /// The first offset of the batch after this one, if its header is in memory and readable.
+    pub fn start_of_next_batch(&self, position: u64, header: &BatchHeader) -> Option<i64> {
+        let next = Some(position + u64::from(header.size)).filter(|next| *next < self.size)?;
+        self.header(next).ok().map(|next| next.base_offset)
     }
 
     /// Returns the bytes `from..to` of the `.log` file.

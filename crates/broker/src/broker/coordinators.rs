@@ -151,7 +151,6 @@ impl Broker {
         }
         match coordinator {
             Coordinator::Groups => {
-                self.abort_offsets_without_marker(load.id);
                 self.groups.finish_load(self.now, self.wall, partition);
                 self.groups.delete_orphaned_offsets(partition, &*self.image);
                 self.drain_groups();
@@ -176,28 +175,20 @@ impl Broker {
         }
         let directory = partition.log.directory().clone();
         let last = next_offset - 1;
-        self.log_line(format!("{directory}: the coordinator skips the damaged offsets {first} to {last}"));
+        let consequence = match load.coordinator {
+            Coordinator::Groups => {
+                // The batch may have been the abort marker of any of these transactions.
+                self.groups.drop_pending_offsets(load.id.partition);
+                "groups may consume records again"
+            }
+            Coordinator::Transactions => {
+                "if a transaction was open, find and abort it with the transactions tool before its producer returns"
+            }
+        };
+        self.log_line(format!(
+            "{directory}: the coordinator skips the damaged offsets {first} to {last}; {consequence}"
+        ));
         Some(next_offset)
-    }
-
-    /// If a damaged batch was the marker of a transaction, its offsets would stay pending and block their group.
-    fn abort_offsets_without_marker(&mut self, id: PartitionId) {
-        let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
-        if log.damaged_from().is_none() {
-            return;
-        }
-        let is_open =
-            |producer_id: &i64| log.producers().get(*producer_id).is_some_and(|it| it.transaction_start.is_some());
-        let mut ended = self.groups.pending_producers(id.partition);
-        ended.retain(|producer_id| !is_open(producer_id));
-        let directory = log.directory().clone();
-        for producer_id in ended {
-            self.groups.apply_marker(id.partition, producer_id, false);
-            self.log_line(format!(
-                "{directory}: the marker of producer {producer_id} is damaged, so the offsets of that transaction count \
-                 as not committed"
-            ));
-        }
     }
 
     pub(super) fn handle_coordinator_load(&mut self, load: CoordinatorLoad, ranges: Vec<ReadRange>, bytes: &[Bytes]) {

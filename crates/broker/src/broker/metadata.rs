@@ -298,7 +298,7 @@ impl Broker {
         if !is_deleted && (log.size_bytes() > 0 || log.has_kept_files()) {
             let segments = log.segments().map(|segment| directory.join(&format!("{:020}.log", segment.base_offset)));
             let files = segments.chain(log.kept_files().cloned()).collect();
-            let stray = self.move_to_stray_directory(&directory, files);
+            let stray = self.move_to_stray_directory(&directory, id.topic, files);
             self.log_line(format!(
                 "{directory}/partition.metadata has the unknown topic id {found}, so the segments are now in {stray}; \
                  delete them, or stop the broker and move them back if they belong to the topic {topic}"
@@ -352,7 +352,7 @@ impl Broker {
         self.salvages.remove(&id);
         let is_reassigned = self.image.topics.contains_key(&id.topic);
         if let Some(partition) = partition.as_ref().filter(|_| is_reassigned) {
-            self.rescue_files(&directory, partition.log.irreplaceable_files());
+            self.rescue_files(&directory, id.topic, partition.log.irreplaceable_files());
         }
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));
         if let Some(mut partition) = partition.map(Arc::unwrap_or_clone) {

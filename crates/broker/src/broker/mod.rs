@@ -217,11 +217,8 @@ pub(crate) enum LoadFor {
     Recovery(Vec<(PartitionId, usize)>),
     /// The files of a log that is being truncated. The store lists them.
     Reopening(PartitionId),
-    /// The topic ids and leader epochs in the directories with these names.
-    StrayDirectories {
-        names: Vec<String>,
-        ranges: Vec<ReadRange>,
-    },
+    /// The topic ids in the directories with these names.
+    StrayDirectories(Vec<String>),
     /// A search in the kept files of a partition.
     Salvage {
         id: PartitionId,

@@ -124,7 +124,7 @@ impl Broker {
             (LoadFor::Cleaner { call }, result) => self.handle_cleaner_load(call, result),
             // The store lists files for this purpose, and loads nothing.
             (LoadFor::Reopening(_), _) => {}
-            (LoadFor::StrayDirectories { names, ranges }, result) => self.handle_stray_load(&names, &ranges, result),
+            (LoadFor::StrayDirectories(names), result) => self.handle_stray_load(&names, result),
             (LoadFor::Salvage { id, range }, result) => self.handle_salvage_load(id, &range, result),
             (LoadFor::Recovery(counts), Ok(bytes)) => self.handle_recovery_load(counts, bytes),
             (LoadFor::Recovery(_), Err(error)) => self.handle_recovery_failure(&error),

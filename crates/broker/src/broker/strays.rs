@@ -1,26 +1,17 @@
-//! Deletes the directories of partitions that were deleted or moved away while the broker was down.
+//! Handles the directories of partitions that were deleted or moved away while the broker was down.
 //!
 //! If the metadata log was lost or restored from a backup, such a directory can have the only copy of its records, and
-//! its name can belong to another topic by now. So only its topic id and its leader epoch can prove that it is no longer
-//! needed.
-
-use std::collections::BTreeMap;
+//! its name can belong to another topic by now. So it is deleted only if its topic id is known to be deleted.
 
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
-use shore_log::{EPOCHS_FILE, EpochCache, METADATA_FILE, kept_files_among, parse_topic_id};
+use shore_log::{EPOCHS_FILE, METADATA_FILE, parse_topic_id};
 
 use super::{Broker, BrokerOutput, LoadFor};
 use crate::replica::directory_name;
 
 const MAX_FILE_NAME_BYTES: usize = 255;
-
-/// What the files of a directory say about its partition.
-struct Identity {
-    topic_id: Option<Uuid>,
-    leader_epoch: Option<i32>,
-}
 
 impl Broker {
     /// Called once the broker has opened its partitions.
@@ -28,52 +19,37 @@ impl Broker {
         let mut names = Vec::new();
         let mut reads = Vec::new();
         for name in self.unopened.keys().cloned().collect::<Vec<_>>() {
+            let metadata = self.unopened[&name].iter().find(|entry| entry.file.base_name() == METADATA_FILE);
             if is_being_deleted(&name) {
                 self.delete_stray_directory(&name);
             } else if parse_directory_name(&name).is_none() {
                 self.log_line(format!("ignoring the directory {name}: it is not a partition"));
                 self.unopened.remove(&name);
-            } else {
-                let files = self.unopened[&name].iter().filter(|entry| is_identity_file(entry));
-                reads.extend(files.map(|entry| ReadRange { file: entry.file.clone(), position: 0, len: entry.len }));
+            } else if let Some(FileEntry { file, .. }) = metadata {
+                reads.push(ReadRange { file: file.clone(), position: 0, len: 1 << 10 });
                 names.push(name);
+            } else {
+                self.handle_stray_directory(&name, None);
             }
         }
-        if reads.is_empty() {
-            self.handle_stray_load(&names, &[], Ok(Vec::new()));
-        } else {
-            self.load(LoadFor::StrayDirectories { names, ranges: reads.clone() }, reads);
+        if !reads.is_empty() {
+            self.load(LoadFor::StrayDirectories(names), reads);
         }
     }
 
-    /// Handles the contents of the files that identify these directories.
-    pub(super) fn handle_stray_load(
-        &mut self,
-        names: &[String],
-        ranges: &[ReadRange],
-        result: Result<Vec<Bytes>, String>,
-    ) {
-        let loaded: BTreeMap<&FileName, Bytes> = match result {
-            Ok(loaded) => ranges.iter().map(|range| &range.file).zip(loaded).collect(),
-            Err(error) => {
-                return self.log_line(format!("cannot check which directories are no longer needed: {error}"));
+    /// Handles the contents of `partition.metadata` in each of these directories.
+    pub(super) fn handle_stray_load(&mut self, names: &[String], result: Result<Vec<Bytes>, String>) {
+        match result {
+            Ok(loaded) => {
+                for (name, bytes) in names.iter().zip(loaded) {
+                    self.handle_stray_directory(name, parse_topic_id(&bytes));
+                }
             }
-        };
-        // A deferred load completes without bytes.
-        if loaded.len() < ranges.len() {
-            return self.check_stray_directories();
-        }
-        for name in names {
-            let contents = |file: &str| loaded.get(&self.node.directory.join(name).join(file));
-            let identity = Identity {
-                topic_id: contents(METADATA_FILE).and_then(|bytes| parse_topic_id(bytes)),
-                leader_epoch: contents(EPOCHS_FILE).and_then(|bytes| EpochCache::decode(bytes)?.latest()),
-            };
-            self.handle_stray_directory(name, identity);
+            Err(error) => self.log_line(format!("cannot check which directories are no longer needed: {error}")),
         }
     }
 
-    fn handle_stray_directory(&mut self, name: &str, Identity { topic_id, leader_epoch }: Identity) {
+    fn handle_stray_directory(&mut self, name: &str, topic_id: Option<Uuid>) {
         // A reassignment may have brought the partition back meanwhile.
         let (Some(files), Some((topic, number))) = (self.unopened.get(name), parse_directory_name(name)) else {
             return;
@@ -84,14 +60,10 @@ impl Broker {
         }
         // A backup of a partition has the id of an existing topic too, but another name.
         let current_id = self.image.topic_id(topic);
-        let record = topic_id.filter(|_| topic_id == current_id).and_then(|id| self.image.partition(id, number));
-        if let Some(record) = record {
-            // The removal of a replica begins a leader epoch. Without that, the metadata is older than the directory.
-            let has_moved = leader_epoch.is_some_and(|epoch| epoch < record.leader_epoch);
-            let all_files = || files.iter().map(|entry| entry.file.clone()).collect();
-            let rescued = if has_moved { kept_files_among(files) } else { all_files() };
-            self.rescue_files(&self.node.directory.join(name), rescued);
-            return self.delete_stray_directory(name);
+        if let Some(id) = topic_id.filter(|id| Some(*id) == current_id && self.image.partition(*id, number).is_some()) {
+            let files = files.iter().map(|entry| entry.file.clone()).collect();
+            self.rescue_files(&self.node.directory.join(name), id, files);
+            return self.remove_stray_directory(name);
         }
         let problem = match current_id {
             Some(_) if current_id == topic_id => format!("the topic {topic} has no partition {number}"),
@@ -104,9 +76,9 @@ impl Broker {
     }
 
     /// Moves files out of the directory of a partition that is assigned to other brokers, before that is deleted.
-    pub(super) fn rescue_files(&mut self, directory: &FileName, files: Vec<FileName>) {
+    pub(super) fn rescue_files(&mut self, directory: &FileName, topic_id: Uuid, files: Vec<FileName>) {
         if !files.is_empty() {
-            let stray = self.move_to_stray_directory(directory, files);
+            let stray = self.move_to_stray_directory(directory, topic_id, files);
             self.log_line(format!(
                 "{directory} is assigned to other brokers, which may lack some of its records; the files with these \
                  records stay in {stray} until you delete them"
@@ -115,9 +87,15 @@ impl Broker {
     }
 
     /// Moves files of a partition to a new directory that Apache Kafka would call stray, and returns that directory.
-    pub(super) fn move_to_stray_directory(&mut self, directory: &FileName, files: Vec<FileName>) -> FileName {
+    pub(super) fn move_to_stray_directory(
+        &mut self,
+        directory: &FileName,
+        topic_id: Uuid,
+        files: Vec<FileName>,
+    ) -> FileName {
         let (topic, number) = directory.base_name().rsplit_once('-').unwrap_or_default();
-        let suffix = format!("-{number}.{}-stray", self.wall.as_millis());
+        // The name must be new, although a long topic name is cut and a partition can become stray again.
+        let suffix = format!("-{number}.{topic_id}_{}-stray", self.wall.as_millis());
         let topic: String = topic.chars().take(MAX_FILE_NAME_BYTES - suffix.len()).collect();
         let stray = self.node.directory.join(&format!("{topic}{suffix}"));
         for from in files {
@@ -129,6 +107,10 @@ impl Broker {
 
     fn delete_stray_directory(&mut self, name: &str) {
         self.log_line(format!("deleting the directory {name}: its partition was deleted or moved"));
+        self.remove_stray_directory(name);
+    }
+
+    fn remove_stray_directory(&mut self, name: &str) {
         self.unopened.remove(name);
         self.replicas.forget_checkpoints(name);
         let directory = self.node.directory.join(name);
@@ -149,11 +131,7 @@ fn is_being_deleted(name: &str) -> bool {
     id.is_some_and(|id| id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-fn is_identity_file(entry: &FileEntry) -> bool {
-    [METADATA_FILE, EPOCHS_FILE].contains(&entry.file.base_name())
-}
-
 /// Whether a log without records can have this file.
 fn is_of_empty_log(entry: &FileEntry) -> bool {
-    is_identity_file(entry) || entry.len == 0
+    entry.len == 0 || [METADATA_FILE, EPOCHS_FILE].contains(&entry.file.base_name())
 }

@@ -84,9 +84,11 @@ impl GroupCoordinator {
         }
     }
 
-    /// The producers whose transactions have offsets that wait for a marker.
-    pub fn pending_producers(&self, partition: i32) -> Vec<i64> {
-        self.shards.get(&partition).map_or_else(Vec::new, |shard| shard.pending.producer_ids().collect())
+    /// Drops the offsets that wait for a marker, during the load of a partition.
+    pub fn drop_pending_offsets(&mut self, partition: i32) {
+        if let Some(shard) = self.shards.get_mut(&partition) {
+            Arc::make_mut(shard).pending = Default::default();
+        }
     }
 
     /// Ends the load of a partition, and starts the sessions of its members.

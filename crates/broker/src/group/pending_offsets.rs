@@ -28,10 +28,6 @@ pub(super) struct PendingUndo {
 }
 
 impl PendingOffsets {
-    pub fn producer_ids(&self) -> impl Iterator<Item = i64> {
-        self.producers.keys().copied()
-    }
-
     pub fn put(&mut self, producer_id: i64, key: OffsetKey, value: StoredOffset) -> PendingUndo {
         let topics = self.index.entry(key.group.clone()).or_default();
         let producers = topics.entry(key.topic.clone()).or_default().entry(key.partition).or_default();

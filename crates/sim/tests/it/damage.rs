@@ -1,7 +1,6 @@
 //! Files that are damaged or removed while their broker is down.
 
 use shore_base::NodeId;
-use shore_log::EPOCHS_FILE;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use shore_wire::batch::{BatchView, batches};
@@ -399,7 +398,7 @@ fn a_coordinator_loads_the_commits_after_a_damaged_batch() {
 }
 
 #[test]
-fn a_damaged_marker_does_not_block_a_group() {
+fn the_offsets_before_a_damaged_marker_neither_block_their_group_nor_get_committed() {
     let mut cluster = cluster_with_coordinator("1");
     cluster.act("create-topic name=copy partitions=1");
     cluster.act("add-processor name=copier group=copiers from=t to=copy");
@@ -410,30 +409,41 @@ fn a_damaged_marker_does_not_block_a_group() {
         let last_marker = batches.iter().rposition(BatchView::is_control).unwrap();
         batches[..=last_marker].iter().map(BatchView::size).sum::<usize>() - 3
     });
-    let before = cluster.consumed().len();
-    cluster.act("send topic=t value=last");
+    let deliveries = |cluster: &Cluster| cluster.consumed().values().sum::<usize>();
+    let before = deliveries(&cluster);
     cluster.act("add-consumer name=books group=copiers topics=t");
     cluster.advance(10);
-    assert!(cluster.consumed().len() > before, "{:#?}", cluster.log);
+    assert!(deliveries(&cluster) > before, "{:#?}", cluster.log);
 }
 
 #[test]
-fn a_reassignment_keeps_the_records_that_it_could_not_copy() {
-    let mut cluster = cluster_with_records(&[1]);
-    // The second batch claims 32 more offsets than it has.
-    restart_with_damage(&mut cluster, &[1], |files, segments| {
-        let mut bytes = read(files, &segments[0]);
-        let second = batches(&bytes).next().unwrap().unwrap().size();
-        bytes[second + 26] ^= 32;
-        StoreOp::Replace { file: segments[0].clone(), bytes: bytes.into() }
-    });
-    let size = records(&cluster, 1).len() as u64;
-    cluster.act("reassign topic=t partition=0 replicas=2");
-    cluster.advance(15);
-    cluster.act("add-consumer name=books group=readers topics=t");
-    cluster.advance(10);
-    assert_eq!(cluster.consumed().len(), 299, "{:#?}", cluster.log);
-    assert_eq!(stray_files(&cluster).iter().map(|entry| entry.len).sum::<u64>(), size);
+fn a_reassignment_skips_only_the_damaged_batch_and_keeps_its_segments() {
+    // The records are small, so few of them have an index entry.
+    for extra_offsets in [1, 32] {
+        let mut cluster = Cluster::with_configs(1, &[]);
+        cluster.act("create-topic name=t partitions=1 replication=1");
+        cluster.advance(1);
+        cluster.act("reassign topic=t partition=0 replicas=1");
+        cluster.advance(3);
+        cluster.act("add-producer name=shop topic=t generator=numbered rate=20 limit=200");
+        cluster.advance(12);
+        cluster.act("stop-node node=1");
+        cluster.advance(3);
+        let files = cluster.world.files_of(NodeId(1)).unwrap();
+        let file = segments(files, 1).remove(0);
+        let mut bytes = read(files, &file);
+        let position: usize = batches(&bytes).take(60).map(|batch| batch.unwrap().size()).sum();
+        bytes[position + 26] ^= extra_offsets;
+        cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: bytes.clone().into() }).unwrap();
+        cluster.act("start-node node=1");
+        cluster.advance(3);
+        cluster.act("reassign topic=t partition=0 replicas=2");
+        cluster.advance(15);
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(10);
+        assert_eq!(cluster.consumed().len(), 199, "{:#?}", cluster.log);
+        assert_eq!(stray_files(&cluster).iter().map(|entry| entry.len).sum::<u64>(), bytes.len() as u64);
+    }
 }
 
 #[test]
@@ -457,7 +467,7 @@ fn a_reassignment_does_not_delete_damaged_files() {
                 cluster.advance(10);
             }
             let files = stray_files(&cluster);
-            assert!(files.len() == round && files.iter().all(|it| it.file.as_str().ends_with(".damaged")), "{files:?}");
+            assert_eq!(files.iter().filter(|it| it.file.as_str().ends_with(".damaged")).count(), round, "{files:?}");
             assert!(segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).is_empty());
             cluster.act("reassign topic=t partition=0 replicas=1,2");
             cluster.advance(10);
@@ -465,19 +475,14 @@ fn a_reassignment_does_not_delete_damaged_files() {
     }
 }
 
+/// The metadata log may have been restored from a backup, and then the replica has not moved at all.
 #[test]
-fn a_replica_that_is_newer_than_the_metadata_is_not_deleted() {
-    let mut cluster = cluster_with_records(&[2]);
+fn a_replica_that_has_moved_while_its_broker_was_down_is_kept() {
+    let mut cluster = cluster_with_records(&[1, 2]);
     cluster.act("stop-node node=1");
     cluster.advance(3);
-    // As if the partition had moved to broker 1, and the metadata log had then been restored from a backup.
-    let files = cluster.world.files_of(NodeId(2)).unwrap().clone();
-    for entry in files.list(&FileName::new("n2/d0/t-0")) {
-        let is_epochs = entry.file.base_name() == EPOCHS_FILE;
-        let bytes = if is_epochs { b"0\n1\n9 0\n".to_vec() } else { read(&files, &entry.file) };
-        let file = FileName::new(entry.file.as_str().replacen("n2", "n1", 1));
-        cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
-    }
+    cluster.act("reassign topic=t partition=0 replicas=2,3");
+    cluster.advance(10);
     cluster.act("start-node node=1");
     cluster.advance(10);
     assert_eq!(stray_files(&cluster).iter().filter(|it| it.file.as_str().ends_with(".log")).count(), 3);
