@@ -124,9 +124,11 @@ pub fn health_summary<'a>(topics: impl IntoIterator<Item = &'a Rc<Topic>>) -> (H
 
 /// Returns the replication settings for a topic's header. `None` if each partition has only one replica.
 pub fn replication(topic: &Topic) -> Option<String> {
-    let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
-    let text = count(replicas, "replica");
-    (replicas > 1).then(|| if topic.min_isr > 1 { format!("{text}, min.insync {}", topic.min_isr) } else { text })
+    let counts = topic.partitions.iter().map(|partition| partition.replicas.len());
+    let fewest = counts.clone().min()?;
+    let most = counts.max()?;
+    let text = if fewest == most { count(most, "replica") } else { format!("{fewest} to {most} replicas") };
+    (most > 1).then(|| if topic.min_isr > 1 { format!("{text}, min.insync {}", topic.min_isr) } else { text })
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ const FAULT_DELAY: Duration = Duration::from_secs(5);
 const RESTART_TIME: Duration = Duration::from_secs(10);
 
 pub fn script(world: &World, screen: &Screen) -> String {
-    let topics = screen.topics.iter().filter(|topic| !topic.internal).map(|topic| create_topic_action(topic));
+    let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     let racks = world.rack_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
     let setup = racks.chain(topics.chain(world.client_actions()).map(|action| ScriptLine { at: start, action }));
@@ -29,13 +29,22 @@ pub fn is_truncated(script: &str) -> bool {
     declared.is_some_and(|(len, rest)| len.parse().is_ok_and(|len: usize| rest.len() < len))
 }
 
-fn create_topic_action(topic: &Topic) -> Action {
-    Action::Admin(AdminAction::CreateTopic {
+/// Creates a topic, and reassigns the partitions that have fewer replicas than the others.
+fn topic_actions(topic: &Topic) -> Vec<Action> {
+    let most_replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).max();
+    let create = AdminAction::CreateTopic {
         name: topic.name.to_string(),
         partitions: topic.partitions.len() as i32,
-        replication: topic.partitions.first().map_or(-1, |partition| partition.replicas.len() as i16),
+        replication: most_replicas.map_or(-1, |count| count as i16),
         config: topic.configs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
-    })
+    };
+    let smaller = topic.partitions.iter().filter(|partition| Some(partition.replicas.len()) < most_replicas);
+    let reassignments = smaller.map(|partition| AdminAction::Reassign {
+        topic: topic.name.to_string(),
+        partition: partition.index,
+        replicas: partition.replicas.iter().map(|replica| replica.broker).collect(),
+    });
+    [create].into_iter().chain(reassignments).map(Action::Admin).collect()
 }
 
 /// The actions that give another cluster the same faults of links, disks and nodes.

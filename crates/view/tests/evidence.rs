@@ -13,7 +13,7 @@ use shore_view::records::RecoveredLogs;
 use shore_view::rolling_restart::RollingRestart;
 use shore_view::screen::NO_COORDINATOR;
 use shore_view::sent::{self, FateFilter, SentQuery};
-use shore_view::{command_line, key_hues, metrics, racks, restore};
+use shore_view::{command_line, key_hues, metrics, racks, replica, restore, share};
 
 const ISOLATED_LEADER: &[(&str, u64)] = &[
     ("create-topic name=t partitions=1 replication=3", 1),
@@ -339,6 +339,17 @@ fn brokers_that_are_down_do_not_replicate_during_a_reload() {
         let cluster = Cluster::run(3, &[&start, faults].concat());
         assert_eq!(describe(&cluster.reload(3)), describe(&cluster), "{faults:?}");
     }
+}
+
+#[test]
+fn a_topic_with_mixed_numbers_of_replicas_is_described_and_shared_as_it_is() {
+    let script =
+        [("create-topic name=t partitions=2 replication=3", 1), ("reassign topic=t partition=0 replicas=2,3", 5)];
+    let cluster = Cluster::run(3, &script);
+    let screen = cluster.screen();
+    assert_eq!(replica::replication(screen.topic("t").unwrap()).unwrap(), "2 to 3 replicas");
+    let shared = share::script(cluster.0.world(), &screen);
+    assert!(script.iter().all(|(action, _)| shared.contains(action)), "{shared}");
 }
 
 #[test]
