@@ -27,9 +27,14 @@ impl Log {
         &self.damage.gaps
     }
 
-    /// The offset after the damaged batch at `offset`, if the headers tell it. Its own may claim too many offsets,
-    /// so the result is at most the start of the next batch.
-    pub fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
+    /// The next offset at which a read can succeed, after a read at `offset` has found damage.
+    pub fn offset_after_damage(&self, offset: i64) -> i64 {
+        self.end_of_damaged_batch(offset).unwrap_or_else(|| self.next_indexed_offset(offset))
+    }
+
+    /// `None` if the headers do not tell it. The batch's own may claim too many offsets, so the result is at most the
+    /// start of the next batch.
+    fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
         let segment = &self.segments[self.segment_at(offset)];
         let (position, header) = segment.seek(&self.dir, offset).ok()??;
         let claimed_end = header.last_offset + 1;
@@ -42,7 +47,7 @@ impl Log {
     }
 
     /// The next offset that a read can find without the batch headers from `offset` on.
-    pub fn next_indexed_offset(&self, offset: i64) -> i64 {
+    fn next_indexed_offset(&self, offset: i64) -> i64 {
         let segment = &self.segments[self.segment_at(offset)];
         let offset_of = |entry: &OffsetEntry| segment.base_offset + i64::from(entry.relative_offset);
         let entries = segment.indexes(&self.dir).ok().map(|(offsets, _)| offsets);

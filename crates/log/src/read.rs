@@ -127,7 +127,7 @@ impl Log {
         if from >= end || (max_bytes == 0 && !whole_first_batch) {
             return Ok(empty);
         }
-        let max_epoch = self.latest_epoch().unwrap_or(i32::MAX);
+        let max_epoch_at = |offset| self.epochs.epoch_at(offset).or(self.latest_epoch()).unwrap_or(i32::MAX);
         for segment in &self.segments[self.segment_at(from)..] {
             let found =
                 segment.seek(&self.dir, from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
@@ -138,7 +138,7 @@ impl Log {
             }
             return self
                 .find_read_end(segment, position, end, position.saturating_add(limit))
-                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset, max_epoch))
+                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset, max_epoch_at))
                 .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
         Ok(empty)

@@ -327,13 +327,13 @@ impl Segment {
 
     /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
     /// store are checked, and the result ends before the first one with a wrong checksum, or with a leader epoch above
-    /// `max_epoch`.
+    /// the one that `max_epoch_at` returns for its offset.
     pub fn checked_slices(
         &self,
         from: u64,
         to: u64,
         next_offset: i64,
-        max_epoch: i32,
+        max_epoch_at: impl Fn(i64) -> i32,
     ) -> Result<(Vec<Bytes>, i64), Blocked> {
         let slices = self.slices(from, to)?;
         if !self.cache.has_loaded(from, to) {
@@ -343,7 +343,8 @@ impl Segment {
         // The size of the valid batches and their end offset, with the last one of them and without it.
         let (mut valid, mut next) = (0, self.base_offset);
         let mut before_last = (valid, next);
-        let is_valid = |batch: &BatchView<'_>| batch.crc_matches() && batch.leader_epoch() <= max_epoch;
+        let is_valid =
+            |batch: &BatchView<'_>| batch.crc_matches() && batch.leader_epoch() <= max_epoch_at(batch.last_offset());
         for batch in batches(&bytes).map_while(Result::ok).take_while(is_valid) {
             // The checksum does not cover the base offset. If two offsets are out of order, either can be the wrong one.
             if batch.base_offset() < next || batch.last_offset() >= self.end_offset {

@@ -13,8 +13,8 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use shore_base::{Duration, Instant, Uuid};
-use shore_log::Read;
 use shore_log::storage::ReadRange;
+use shore_log::{Read, ReadError};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::fetch::{
@@ -538,11 +538,13 @@ fn read_partition(
     }
     let limit = limit.max(0) as u32;
     let mut from = requested.fetch_offset;
-    if gap.is_none() && is_lost(&(from..from.saturating_add(1))) {
-        let next = log.end_of_damaged_batch(from).unwrap_or(from.saturating_add(1));
-        from = next.min(log.end_offset()).max(from);
+    let may_skip_damage = gap.is_some_and(is_lost) || is_lost(&(from..from.saturating_add(1)));
+    let mut read = log.read(from, end, limit as usize, is_first);
+    while may_skip_damage && matches!(read, Err(ReadError::Corrupt { .. })) {
+        from = log.offset_after_damage(from);
+        read = log.read(from, end, limit as usize, is_first);
     }
-    match log.read(from, end, limit as usize, is_first) {
+    match read {
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);

@@ -167,8 +167,7 @@ impl Broker {
         let first = load.next_offset;
         self.report_damage(load.id, first);
         let partition = self.replicas.get_mut_in_memory(load.id).filter(|partition| !partition.is_replicated)?;
-        let next_offset =
-            partition.log.end_of_damaged_batch(first).unwrap_or_else(|| partition.log.next_indexed_offset(first));
+        let next_offset = partition.log.offset_after_damage(first);
         // The next load might not find new batches behind a damaged header.
         if !partition.log.rolls_between(first, partition.log.end_offset()) {
             partition.log.roll_before_next_append();

@@ -73,12 +73,12 @@ impl Recovery {
                 return Some(tail);
             }
             let header = rest.first_chunk().and_then(BatchHeader::parse);
-            if tail
-                .indexed_offset
-                .take()
-                .is_some_and(|indexed| header.is_none_or(|header| header.last_offset != indexed))
-            {
-                return Some(Tail { position: 0, ..tail });
+            if let Some(indexed) = tail.indexed_offset.take() {
+                match header.filter(|header| header.last_offset == indexed) {
+                    // The search has not seen the batches before this one, but they are not missing.
+                    Some(header) => tail.end_offset = header.base_offset.max(segment.base_offset),
+                    None => return Some(Tail { position: 0, ..tail }),
+                }
             }
             let Some(header) = header.filter(|header| tail.position + u64::from(header.size) <= segment.size) else {
                 break;

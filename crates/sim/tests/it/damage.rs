@@ -447,6 +447,50 @@ fn a_reassignment_skips_only_the_damaged_batch_and_keeps_its_segments() {
 }
 
 #[test]
+fn a_new_replica_gets_past_a_damaged_header_at_the_end_of_a_segment() {
+    // The position in the last batch of the first segment: in the length, and in the format version.
+    for byte in [9, 16] {
+        let mut cluster = cluster_with_records(&[1]);
+        cluster.act("stop-node node=1");
+        cluster.advance(3);
+        let files = cluster.world.files_of(NodeId(1)).unwrap();
+        let damage = flip(files, &segments(files, 1)[0], |bytes| last_epoch(bytes) - 12 + byte);
+        cluster.world.change_files(NodeId(1), damage).unwrap();
+        cluster.act("start-node node=1");
+        cluster.advance(3);
+        cluster.act("reassign topic=t partition=0 replicas=2");
+        cluster.advance(15);
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(10);
+        assert_eq!(cluster.consumed().len(), 299, "byte {byte}: {:#?}", cluster.log);
+        assert!(!cluster.log.iter().any(|line| line.contains("the offsets 0 to")), "{:#?}", cluster.log);
+    }
+}
+
+#[test]
+fn a_batch_with_the_epoch_of_later_batches_is_damaged() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    for replicas in ["2,3,1", "1,2,3"] {
+        cluster.act(&format!("reassign topic=t partition=0 replicas={replicas}"));
+        cluster.advance(10);
+    }
+    cluster.act("send topic=t value=late");
+    cluster.advance(1);
+    let complete = records(&cluster, 1);
+    restart_with_damage(&mut cluster, &[1], |files, segments| {
+        let mut bytes = read(files, &segments[0]);
+        let position = last_epoch(&bytes) + 3;
+        bytes[position] += 1;
+        StoreOp::Replace { file: segments[0].clone(), bytes: bytes.into() }
+    });
+    cluster.advance(15);
+    cluster.act("replace-disk node=3");
+    cluster.act("start-node node=3");
+    cluster.advance(40);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
+}
+
+#[test]
 fn a_reassignment_does_not_delete_damaged_files() {
     for is_down in [false, true] {
         let mut cluster = cluster_with_records(&[1, 2]);
