@@ -102,6 +102,7 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
     }
   };
   const repeat = async (maySkip: boolean): Promise<{ result: T } | undefined> => {
+    const realDeadline = performance.now() + timeout;
     for (;;) {
       const done = await inspect(wait.attempt);
       const elapsed = host.wall - start;
@@ -109,7 +110,9 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
       // A service with a polling loop keeps the clock skipping, so that the deadline would never come.
       const stalled = Math.min(undisturbed, host.wall - (host.activity?.progressAt ?? Infinity));
       const hasSkippedEnough = (maySkip ? undisturbed : stalled) >= MAX_SKIPPED_MILLIS;
-      if (done || host.patienceClock >= deadline || hasSkippedEnough) return done;
+      // Only `explore` knows whether the program makes progress. Elsewhere, the real time ends such a wait.
+      const isOverdue = !maySkip && !host.activity?.observer && performance.now() >= realDeadline;
+      if (done || host.patienceClock >= deadline || hasSkippedEnough || isOverdue) return done;
       await host.whenRunning();
       const timer = host.startTimer(Math.round(Math.min(Math.max(elapsed / 8, 1), maySkip ? 5_000 : 20)));
       await until(host, deadline, timer.done);

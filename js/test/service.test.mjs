@@ -66,6 +66,17 @@ test('a crashed handler does not continue, and its consumer is silent', async (c
   assert.deepEqual(events, ['handled by 2']);
 });
 
+test('a wait times out although a service keeps the clock skipping', async (context) => {
+  const shore = await start(context);
+  await shore.service('poller', ({ sleep }) => {
+    const poll = async () => {
+      for (;;) await sleep(5_000);
+    };
+    void poll();
+  });
+  await assert.rejects(shore.waitForRecords('orders', { timeout: 100 }), { code: 'WAIT_TIMEOUT' });
+});
+
 test('a start that throws is repeated, but not for ever', async (context) => {
   const shore = await start(context);
   const warn = context.mock.method(console, 'warn', () => undefined);
