@@ -18,7 +18,7 @@ export interface Actions {
   electLeader(fields: { topic: string; partition: number; unclean?: boolean }): Promise<void>;
   /** Sets the next offset that a group without members reads in each partition of a topic. -2 is the first offset, -1 the high watermark. */
   resetOffsets(fields: { group: string; topic: string; offset: number }): Promise<void>;
-  /** Spreads all partitions evenly over the running brokers. */
+  /** Spreads all partitions evenly over the running brokers, and the replicas of each over the racks. */
   spreadPartitions(): Promise<void>;
   /** Kills the node's process. */
   killNode(fields: { node: number }): Promise<void>;
