@@ -54,7 +54,7 @@ export interface Observer {
   rejecting(caller: Caller, error: unknown): void;
   /** Returns whether a fault makes every attempt of this send fail. */
   sending(caller: Caller, client: CoreClient, destination: TopicPartition): boolean;
-  /** Until it has `closed`, another client sends in the name of the program's. */
+  /** `substitute` makes one send for the program's producer `original`, and then closes. */
   substituted(original: CoreClient, substitute: CoreClient, closed: Promise<unknown>): void;
   handling(handler: Handler): void;
   handled(handler: Handler): void;
@@ -103,7 +103,7 @@ export class Activity {
   readonly #onChange: () => void;
   readonly #running = new Set<Handler>();
   readonly #calls = new Set<Call>();
-  /** Each with the real time at which the clock has begun to wait for it. */
+  /** The program's transactions, with the real time at which the clock began to wait for each. */
   readonly #transactions = new Map<Transaction, number | undefined>();
   #isFrozen = false;
 
@@ -178,7 +178,7 @@ export class Activity {
     this.#calls.clear();
   }
 
-  /** The owner of a transaction that makes no call may wait for a database. Skipping on would let it expire. */
+  /** An owner without a pending call may be waiting for a database. Skipping time would expire its transaction. */
   #waitsForTransaction(): boolean {
     for (const [transaction, since] of this.#transactions) {
       const { owner } = transaction;

@@ -32,8 +32,8 @@ impl Log {
         self.end_of_damaged_batch(offset).unwrap_or_else(|| self.next_indexed_offset(offset))
     }
 
-    /// `None` if the headers do not tell it. The batch's own may claim too many offsets, so the result is at most the
-    /// start of the next batch.
+    /// `None` if the headers are unreadable or out of order. The damaged header may claim too many offsets, so the
+    /// result is at most the start of the next batch.
     fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
         let segment = &self.segments[self.segment_at(offset)];
         let (position, header) = segment.seek(&self.dir, offset).ok()??;

@@ -47,7 +47,7 @@ pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<
     for (from, to) in links_to_other_brokers(world, &cut_off) {
         world.act(Action::Link(LinkAction::Heal { from, to }))?;
     }
-    // These actions are not the user's, so they are no events.
+    // The user has not healed these links, so the Events tab must not list that.
     world.events();
     let mut errors = Vec::new();
     for action in actions {
@@ -74,10 +74,10 @@ fn absent_brokers(world: &World, actions: &[Action]) -> Vec<NodeId> {
     ids.filter(|id| actions.iter().any(|action| makes_absent(action, id))).collect()
 }
 
-/// Starts the absent brokers after the others. After a crash of all brokers, the longest log wins the election, and that
-/// of an absent broker would bring back the records that the cluster has lost.
+/// Starts the absent brokers after the others. After a crash of all brokers, the longest log wins the election, so an
+/// absent broker could become the leader with records that the cluster has already lost.
 ///
-/// Returns those that were fenced. They are cut off from the other brokers, so that no log changes.
+/// Returns the absent brokers that were fenced. They start cut off from the other brokers, so they cannot replicate.
 fn start_absent_brokers_last(world: &mut World, absent: &[NodeId]) -> Result<Vec<NodeId>, String> {
     if absent.is_empty() {
         return Ok(Vec::new());

@@ -45,8 +45,8 @@ impl World {
         }
     }
 
-    /// Whether the host should stop reading from a connection for now, because requests wait on a cut or slow link, or
-    /// for the store of the node. A host cannot see that for requests with `acks=0`.
+    /// Whether the host should stop reading from a connection for now: its link is full, or its node has a store
+    /// backlog. The host's own limits miss requests with `acks=0`, because those have no response.
     pub fn has_backlog(&self, conn: ConnId) -> bool {
         let Some(id) = self.links.get(conn).map(|connection| connection.node) else { return false };
         self.links.is_full(id) || self.node(id).is_some_and(|node| node.has_store_backlog())

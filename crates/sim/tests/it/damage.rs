@@ -435,12 +435,7 @@ fn a_reassignment_skips_only_the_damaged_batch_and_keeps_its_segments() {
         let position: usize = batches(&bytes).take(60).map(|batch| batch.unwrap().size()).sum();
         bytes[position + 26] ^= extra_offsets;
         cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: bytes.clone().into() }).unwrap();
-        cluster.act("start-node node=1");
-        cluster.advance(3);
-        cluster.act("reassign topic=t partition=0 replicas=2");
-        cluster.advance(15);
-        cluster.act("add-consumer name=books group=readers topics=t");
-        cluster.advance(10);
+        start_and_consume_from_broker_2(&mut cluster);
         assert_eq!(cluster.consumed().len(), 199, "{:#?}", cluster.log);
         assert_eq!(stray_files(&cluster).iter().map(|entry| entry.len).sum::<u64>(), bytes.len() as u64);
     }
@@ -456,12 +451,7 @@ fn a_new_replica_gets_past_a_damaged_header_at_the_end_of_a_segment() {
         let files = cluster.world.files_of(NodeId(1)).unwrap();
         let damage = flip(files, &segments(files, 1)[0], |bytes| last_epoch(bytes) - 12 + byte);
         cluster.world.change_files(NodeId(1), damage).unwrap();
-        cluster.act("start-node node=1");
-        cluster.advance(3);
-        cluster.act("reassign topic=t partition=0 replicas=2");
-        cluster.advance(15);
-        cluster.act("add-consumer name=books group=readers topics=t");
-        cluster.advance(10);
+        start_and_consume_from_broker_2(&mut cluster);
         assert_eq!(cluster.consumed().len(), 299, "byte {byte}: {:#?}", cluster.log);
         assert!(!cluster.log.iter().any(|line| line.contains("the offsets 0 to")), "{:#?}", cluster.log);
     }
@@ -663,6 +653,16 @@ fn flip_bit_of_coordinator(cluster: &mut Cluster, position: impl Fn(&[BatchView<
     cluster.act(&format!("start-node node={node}"));
     cluster.advance(20);
     node
+}
+
+/// Starts broker 1, moves its partition to broker 2, and consumes it there.
+fn start_and_consume_from_broker_2(cluster: &mut Cluster) {
+    cluster.act("start-node node=1");
+    cluster.advance(3);
+    cluster.act("reassign topic=t partition=0 replicas=2");
+    cluster.advance(15);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(10);
 }
 
 /// The files in the stray directories of broker 1.
