@@ -2,8 +2,12 @@
 
 use std::ops::Range;
 
-use crate::index::OffsetEntry;
+use bytes::Bytes;
+use shore_wire::batch::{BatchBuilder, BatchOptions};
+
 use crate::log::Log;
+use crate::read::Lookup;
+use crate::segment::Blocked;
 use crate::storage::FileName;
 
 #[derive(Clone, Debug, Default)]
@@ -28,31 +32,27 @@ impl Log {
     }
 
     /// The next offset at which a read can succeed, after a read at `offset` has found damage.
-    pub fn offset_after_damage(&self, offset: i64) -> i64 {
-        self.end_of_damaged_batch(offset).unwrap_or_else(|| self.next_indexed_offset(offset))
-    }
-
-    /// `None` if the headers are unreadable or out of order. The damaged header may claim too many offsets, so the
-    /// result is at most the start of the next batch.
-    fn end_of_damaged_batch(&self, offset: i64) -> Option<i64> {
-        let segment = &self.segments[self.segment_at(offset)];
-        let (position, header) = segment.seek(&self.dir, offset).ok()??;
-        let claimed_end = header.last_offset + 1;
-        match segment.start_of_next_batch(position, &header) {
-            // One of the two headers has a wrong base offset.
-            Some(next_start) if next_start <= offset => None,
-            Some(next_start) => Some(next_start.min(claimed_end)),
-            None => Some(claimed_end),
+    pub fn offset_after_damage(&self, offset: i64) -> Lookup<i64> {
+        let index = self.segment_at(offset);
+        let next_segment = self.segments.get(index + 1).map_or(self.end_offset, |segment| segment.base_offset);
+        match self.segments[index].offset_after_damage(&self.dir, offset) {
+            Ok(next) if next > offset => Lookup::Ready(next),
+            Err(Blocked::Load(ranges)) => Lookup::Load(ranges),
+            Ok(_) | Err(Blocked::Corrupt { .. }) => Lookup::Ready(next_segment),
         }
     }
 
-    /// The next offset that a read can find without the batch headers from `offset` on.
-    fn next_indexed_offset(&self, offset: i64) -> i64 {
-        let segment = &self.segments[self.segment_at(offset)];
-        let offset_of = |entry: &OffsetEntry| segment.base_offset + i64::from(entry.relative_offset);
-        let entries = segment.indexes(&self.dir).ok().map(|(offsets, _)| offsets);
-        let next = entries.and_then(|entries| entries.get(entries.count_matching(|entry| offset_of(entry) <= offset)));
-        next.as_ref().map_or(segment.end_offset, offset_of).max(offset + 1)
+    /// A batch without records that takes the place of lost offsets at the end of the log, like those that compaction
+    /// leaves. Without it, a consumer would never reach the end, and a follower would use the offsets again as a leader.
+    pub fn empty_batch(&self, offsets: Range<i64>, current_epoch: i32) -> Bytes {
+        let last_offset = offsets.end - 1;
+        let last_offset_delta = i32::try_from(last_offset - offsets.start).unwrap_or(i32::MAX);
+        let options = BatchOptions {
+            base_offset: last_offset - i64::from(last_offset_delta),
+            leader_epoch: self.epoch_at(last_offset).unwrap_or(current_epoch),
+            ..BatchOptions::default()
+        };
+        BatchBuilder::new(options).finish_with_last_offset(last_offset_delta)
     }
 
     /// The files that may have intact batches which no other replica has: the kept files, and the segments from the

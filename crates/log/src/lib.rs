@@ -18,6 +18,7 @@ mod recovery;
 mod repair;
 mod retention;
 mod roll;
+mod seek;
 mod segment;
 pub mod storage;
 pub mod suite;

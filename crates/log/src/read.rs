@@ -170,7 +170,8 @@ impl Log {
     ) -> Result<(u64, i64), Blocked> {
         let mut next_offset = segment.base_offset;
         while position < segment.size {
-            let header = segment.header(position)?;
+            // The batches before a damaged header can be read.
+            let Some(header) = segment.readable_header(position)? else { break };
             let after = position + u64::from(header.size);
             if header.base_offset >= end {
                 break;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::WallTime;
-use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
+use shore_wire::batch::{BATCH_HEADER, batches};
 
 use crate::cache::Cache;
 use crate::header::BatchHeader;
@@ -81,7 +81,7 @@ pub(crate) struct Segment {
     pub end_offset: i64,
     /// The first offset and the position of the last batch, if it was added since the log was opened. Most reads begin
     /// there.
-    last_batch: Option<(i64, u64)>,
+    pub last_batch: Option<(i64, u64)>,
     /// The largest timestamp, or -1 if no record has one.
     pub max_timestamp: i64,
     /// The last offset of the batch with the largest timestamp.
@@ -179,6 +179,14 @@ impl Segment {
         self.modified = now;
     }
 
+    /// Updates the segment for bytes at its end that should be at least one batch. They get no index entry.
+    pub fn add_unreadable_bytes(&mut self, len: u64) {
+        self.last_batch = None;
+        self.unindexed_bytes += len;
+        self.size += len;
+        self.end_offset += 1;
+    }
+
     /// Adds the largest timestamp to the time index if it is missing. Called with every new entry of the offset index
     /// and when the segment is closed.
     pub fn update_time_index(&mut self) {
@@ -261,63 +269,15 @@ impl Segment {
         let bytes =
             self.cache.gather::<BATCH_HEADER>(position).map_err(|missing| self.load(missing, position + READ_AHEAD))?;
         BatchHeader::parse(&bytes)
-            .filter(|header| header.base_offset >= self.base_offset && header.last_offset < self.end_offset)
-            .filter(|header| position + u64::from(header.size) <= self.size)
+            .filter(|header| self.contains(position, header))
             .ok_or_else(|| Blocked::Corrupt { file: self.log.clone(), position })
     }
 
-    /// Finds the first batch that ends at or after `offset`. Returns its position and its header.
-    pub fn seek(&self, dir: &FileName, offset: i64) -> Result<Option<(u64, BatchHeader)>, Blocked> {
-        if let Some((_, position)) = self.last_batch.filter(|&(first, _)| first <= offset) {
-            return self.seek_from(position, offset);
-        }
-        let (offsets, _) = self.indexes(dir)?;
-        let relative = offset.saturating_sub(self.base_offset);
-        let hint = offsets.last_matching(|entry| i64::from(entry.relative_offset) <= relative);
-        if let Some(position) = self.position_of(hint)? {
-            return self.seek_from(position, offset);
-        }
-        self.seek_from(0, offset)
-    }
-
-    /// The position of an index entry, or `None` if the expected batch is not there. A wrong index makes reads slower,
-    /// but does not break them.
-    pub fn position_of(&self, entry: Option<OffsetEntry>) -> Result<Option<u64>, Blocked> {
-        let Some(entry) = entry.filter(|entry| u64::from(entry.position) < self.size) else { return Ok(None) };
-        match self.header(entry.position.into()) {
-            Ok(header) if self.relative(header.last_offset) == Some(entry.relative_offset) => {
-                Ok(Some(entry.position.into()))
-            }
-            Err(Blocked::Load(ranges)) => Err(Blocked::Load(ranges)),
-            Ok(_) | Err(Blocked::Corrupt { .. }) => Ok(None),
-        }
-    }
-
-    fn seek_from(&self, mut position: u64, offset: i64) -> Result<Option<(u64, BatchHeader)>, Blocked> {
-        while position < self.size {
-            let header = self.header(position)?;
-            if header.last_offset >= offset && !self.claims_too_many_offsets(position, &header, offset) {
-                return Ok(Some((position, header)));
-            }
-            position += u64::from(header.size);
-        }
-        Ok(None)
-    }
-
-    /// Whether a batch is damaged, and `offset` really belongs to a later one.
-    fn claims_too_many_offsets(&self, position: u64, header: &BatchHeader, offset: i64) -> bool {
-        let is_intact = || {
-            let bytes = self.slices(position, position + u64::from(header.size)).map(|slices| slices.concat());
-            bytes.is_ok_and(|bytes| BatchView::parse(&bytes).is_ok_and(|batch| batch.crc_matches()))
-        };
-        let overlaps_next = || self.start_of_next_batch(position, header).is_some_and(|start| start <= offset);
-        header.base_offset < offset && overlaps_next() && !is_intact()
-    }
-
-    /// The first offset of the batch after this one, if its header is in memory and readable.
-    pub fn start_of_next_batch(&self, position: u64, header: &BatchHeader) -> Option<i64> {
-        let next = Some(position + u64::from(header.size)).filter(|next| *next < self.size)?;
-        self.header(next).ok().map(|next| next.base_offset)
+    /// Whether the offsets and the size of a batch at `position` are within this segment.
+    pub fn contains(&self, position: u64, header: &BatchHeader) -> bool {
+        header.base_offset >= self.base_offset
+            && header.last_offset < self.end_offset
+            && position + u64::from(header.size) <= self.size
     }
 
     /// Returns the bytes `from..to` of the `.log` file.
@@ -326,8 +286,8 @@ impl Segment {
     }
 
     /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
-    /// store are checked, and the result ends before the first one with a wrong checksum, or with a leader epoch above
-    /// the one that `max_epoch_at` returns for its offset.
+    /// store are checked, and the result ends before the first one with a wrong checksum or base offset, or with a
+    /// leader epoch above the one that `max_epoch_at` returns for its offset. A search must have found the first batch.
     pub fn checked_slices(
         &self,
         from: u64,
@@ -340,18 +300,19 @@ impl Segment {
             return Ok((slices, next_offset));
         }
         let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };
-        // The size of the valid batches and their end offset, with the last one of them and without it.
-        let (mut valid, mut next) = (0, self.base_offset);
-        let mut before_last = (valid, next);
-        let is_valid =
-            |batch: &BatchView<'_>| batch.crc_matches() && batch.leader_epoch() <= max_epoch_at(batch.last_offset());
-        for batch in batches(&bytes).map_while(Result::ok).take_while(is_valid) {
-            // The checksum does not cover the base offset. If two offsets are out of order, either can be the wrong one.
-            if batch.base_offset() < next || batch.last_offset() >= self.end_offset {
-                (valid, next) = before_last;
+        // The size of the valid batches, and their end offset.
+        let mut valid = 0;
+        let mut next = self.header(from)?.base_offset;
+        for batch in batches(&bytes).map_while(Result::ok) {
+            let position = from + valid as u64;
+            let header = batch.bytes().first_chunk().and_then(BatchHeader::parse);
+            let Some(header) = header.filter(|header| self.contains(position, header)) else { break };
+            let is_valid = batch.crc_matches()
+                && header.leader_epoch <= max_epoch_at(header.last_offset)
+                && self.is_in_order(position, &header, next)?;
+            if !is_valid {
                 break;
             }
-            before_last = (valid, next);
             valid += batch.size();
             next = batch.next_offset();
         }

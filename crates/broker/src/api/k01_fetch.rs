@@ -14,7 +14,7 @@ use bytes::Bytes;
 
 use shore_base::{Duration, Instant, Uuid};
 use shore_log::storage::ReadRange;
-use shore_log::{Read, ReadError};
+use shore_log::{Lookup, Read, ReadError};
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::fetch::{
@@ -323,7 +323,7 @@ impl Broker {
                         };
                         let end = if parked.read_committed { result.last_stable_offset } else { result.high_watermark };
                         // A read stops at the end of its segment, so waiting would bring no more records.
-                        // Without records, as in a gap, the same fetch would come again at once.
+                        // Without records, the same fetch would come again at once.
                         let has_records = !result.records.is_empty();
                         is_urgent |= has_records && partition.log.rolls_between(requested.fetch_offset, end);
                         result
@@ -541,10 +541,22 @@ fn read_partition(
     let may_skip_damage = gap.is_some_and(is_lost) || is_lost(&(from..from.saturating_add(1)));
     let mut read = log.read(from, end, limit as usize, is_first);
     while may_skip_damage && matches!(read, Err(ReadError::Corrupt { .. })) {
-        from = log.offset_after_damage(from);
+        from = match log.offset_after_damage(from) {
+            Lookup::Ready(next) => next,
+            Lookup::Load(ranges) => return Err(ranges),
+        };
         read = log.read(from, end, limit as usize, is_first);
     }
+    // The limits never keep the first batch out of a response.
+    let has_skipped_to_end =
+        is_first && requested.fetch_offset < end && (gap.is_some() || from > requested.fetch_offset);
     match read {
+        Ok(Read::Ready { bytes: 0, .. }) if has_skipped_to_end => {
+            let batch = log.empty_batch(requested.fetch_offset..end, partition.leader_epoch);
+            let bytes = batch.len() as u32;
+            result.records = vec![batch];
+            Ok((result, bytes))
+        }
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_log::storage::ReadRange;
-use shore_log::{AppendError, Appended, Read, ReadError, VerificationGuard};
+use shore_log::{AppendError, Appended, Lookup, Read, ReadError, VerificationGuard};
 use shore_wire::batch::{BatchBuilder, BatchOptions, BatchView, ControlKind, batches};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
@@ -129,19 +129,17 @@ impl Broker {
                 break;
             }
             match log.read(load.next_offset, end, LOAD_BYTES, true) {
-                Ok(Read::Load(ranges)) => {
-                    let reads = ranges.clone();
-                    return self.load(LoadFor::Coordinator { load, ranges }, reads);
-                }
+                Ok(Read::Load(ranges)) => return self.load_for_coordinator(load, ranges),
                 Ok(Read::Ready { slices, next_offset, .. }) if next_offset > load.next_offset => {
                     load.next_offset = next_offset;
                     self.replay(coordinator, partition, &slices.concat());
                 }
                 Ok(Read::Ready { .. }) => break,
-                Err(ReadError::Corrupt { .. }) => match self.skip_damaged_state(&load) {
-                    Some(offset) => load.next_offset = offset,
+                Err(ReadError::Corrupt { .. }) => match log.offset_after_damage(load.next_offset) {
+                    Lookup::Load(ranges) => return self.load_for_coordinator(load, ranges),
+                    Lookup::Ready(offset) if self.skip_damaged_state(&load, offset) => load.next_offset = offset,
                     // Clients retry until the next leader has loaded the complete state.
-                    None => return,
+                    Lookup::Ready(_) => return,
                 },
                 Err(error) => {
                     self.log_line(format!("cannot load {}-{partition}: {error:?}", coordinator.topic()));
@@ -162,16 +160,18 @@ impl Broker {
         }
     }
 
-    /// Returns the offset at which a load continues after a damaged batch. `None` if another replica may have the batch.
-    fn skip_damaged_state(&mut self, load: &CoordinatorLoad) -> Option<i64> {
+    fn load_for_coordinator(&mut self, load: CoordinatorLoad, ranges: Vec<ReadRange>) {
+        let reads = ranges.clone();
+        self.load(LoadFor::Coordinator { load, ranges }, reads);
+    }
+
+    /// Gives up the damaged batches before `next_offset`. Returns false if another replica may have them.
+    fn skip_damaged_state(&mut self, load: &CoordinatorLoad, next_offset: i64) -> bool {
         let first = load.next_offset;
         self.report_damage(load.id, first);
-        let partition = self.replicas.get_mut_in_memory(load.id).filter(|partition| !partition.is_replicated)?;
-        let next_offset = partition.log.offset_after_damage(first);
-        // The next load might not find new batches behind a damaged header.
-        if !partition.log.rolls_between(first, partition.log.end_offset()) {
-            partition.log.roll_before_next_append();
-        }
+        let Some(partition) = self.replicas.get(load.id).filter(|partition| !partition.is_replicated) else {
+            return false;
+        };
         let directory = partition.log.directory().clone();
         let last = next_offset - 1;
         let consequence = match load.coordinator {
@@ -187,7 +187,7 @@ impl Broker {
         self.log_line(format!(
             "{directory}: the coordinator skips the damaged offsets {first} to {last}; {consequence}"
         ));
-        Some(next_offset)
+        true
     }
 
     pub(super) fn handle_coordinator_load(&mut self, load: CoordinatorLoad, ranges: Vec<ReadRange>, bytes: &[Bytes]) {

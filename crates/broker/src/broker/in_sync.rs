@@ -42,17 +42,10 @@ impl Broker {
         let (now, conditions) = (self.now, self.conditions(&self.image));
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let (end, high_watermark) = (partition.log.durable_end(), partition.log.high_watermark());
-        let has_only_gap_left = partition.log.gaps().contains(&(offset..end));
         let Some(leadership) = partition.leadership_mut() else { return };
         if leadership.record_fetch(replica, offset, end, now) {
-            // If no replica has the missing end of the log, no follower can get any further.
-            let mut required = high_watermark;
-            if has_only_gap_left && leadership.are_all_followers_at(offset) {
-                leadership.roll_back(offset);
-                required = required.min(offset);
-            }
             let has_log_start_changed = leadership.record_log_start(replica.0, log_start);
-            if leadership.maybe_expand_isr(replica.0, required, &conditions) {
+            if leadership.maybe_expand_isr(replica.0, high_watermark, &conditions) {
                 self.send_alter_partition();
             }
             if high_watermark < end {

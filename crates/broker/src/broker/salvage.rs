@@ -39,7 +39,8 @@ impl Broker {
     pub(super) fn check_for_skipped_batches<'a>(&mut self, id: PartitionId, records: &'a [u8]) -> Option<&'a [u8]> {
         let log = &self.replicas.get(id)?.log;
         let Some(first) = BatchView::parse(records).ok().filter(|_| log.has_kept_files()) else { return Some(records) };
-        let skipped = log.end_offset()..first.base_offset();
+        // An empty batch can take the place of offsets that the leader has lost.
+        let skipped = log.end_offset()..if first.count() == 0 { first.next_offset() } else { first.base_offset() };
         let is_compacted = log.config().cleanup_policy.compact;
         let has_failed_here = self.salvages.get(&id).is_some_and(|old| old.search.offsets.start == skipped.start);
         // Compaction skips offsets too.
@@ -140,12 +141,12 @@ impl Broker {
     }
 }
 
-/// The batches before the first gap in their offsets.
+/// The batches before the next gap in their offsets, or before the next empty batch.
 fn consecutive_batches(records: &[u8]) -> &[u8] {
     let mut len = 0;
     let mut next_offset = None;
     for batch in batches(records).map_while(Result::ok) {
-        if next_offset.is_some_and(|next| next != batch.base_offset()) {
+        if next_offset.is_some_and(|next| next != batch.base_offset() || batch.count() == 0) {
             break;
         }
         len += batch.size();

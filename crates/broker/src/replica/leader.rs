@@ -206,10 +206,6 @@ impl Leadership {
         is_new
     }
 
-    pub fn are_all_followers_at(&self, offset: i64) -> bool {
-        self.followers.values().all(|follower| follower.end_offset == offset)
-    }
-
     pub fn has_lost_any(&self, offsets: &Range<i64>) -> bool {
         self.lost_batches.iter().any(|offset| offsets.contains(offset))
     }

@@ -4,6 +4,8 @@
 //! A batch is flipped once, and only while another broker has it. So a correct cluster loses no record by that, and
 //! the other rules expect all of them.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use shore_base::{NodeId, Random};
 use shore_broker::node_directory;
@@ -12,6 +14,17 @@ use shore_sim::World;
 use shore_wire::batch::{BATCH_HEADER, batches};
 
 use crate::checker::BrokenRule;
+
+/// The positions in a batch at which bits flip. Each range is equally likely. A replica cannot always notice a wrong
+/// leader epoch (docs/FIDELITY.md), so that field is left out.
+const FIELDS: [Range<usize>; 6] = [
+    0..8,   // base offset
+    8..12,  // length
+    16..17, // format version
+    23..27, // last offset delta
+    17..BATCH_HEADER,
+    17..usize::MAX,
+];
 
 #[derive(Default)]
 pub(super) struct BitFlips {
@@ -23,6 +36,7 @@ pub(super) struct BitFlips {
 struct FlippedBatch {
     /// The directory of the partition, such as `source-0`.
     partition: String,
+    node: NodeId,
     offset: i64,
     intact: Bytes,
     /// The brokers that had an intact copy at the last check.
@@ -30,7 +44,7 @@ struct FlippedBatch {
 }
 
 impl BitFlips {
-    /// Flips a bit in the records of a batch before the offset `committed`. `seed` chooses them. Returns the batch's
+    /// Flips a bit of a batch before the offset `committed`. `seed` chooses them. Returns the batch's
     /// offset, or `None` if there is no suitable batch.
     pub fn flip(
         &mut self,
@@ -48,25 +62,31 @@ impl BitFlips {
         let mut candidates = Vec::new();
         let mut position = 0;
         for batch in batches(bytes).map_while(Result::ok) {
-            if batch.next_offset() <= committed && batch.size() > BATCH_HEADER && !is_flipped(batch.base_offset()) {
+            if batch.next_offset() <= committed && !is_flipped(batch.base_offset()) {
                 candidates.push((batch.base_offset(), position..position + batch.size()));
             }
             position += batch.size();
         }
         let (offset, range) = candidates.get(random.below(candidates.len().max(1) as u64) as usize)?.clone();
         let intact = bytes.slice(range.clone());
-        let mut batch = FlippedBatch { partition: partition.to_owned(), offset, intact, holders: Vec::new() };
+        let mut batch = FlippedBatch { partition: partition.to_owned(), node, offset, intact, holders: Vec::new() };
         batch.holders = batch.find_holders(world, brokers);
         batch.holders.retain(|holder| *holder != node);
         if batch.holders.is_empty() {
             return None;
         }
         let mut damaged = bytes.to_vec();
-        let byte = range.start + BATCH_HEADER + random.below((range.len() - BATCH_HEADER) as u64) as usize;
+        let field = FIELDS[random.below(FIELDS.len() as u64) as usize].clone();
+        let len = field.end.min(range.len()) - field.start;
+        let byte = range.start + field.start + random.below(len as u64) as usize;
         damaged[byte] ^= 1 << random.below(8);
         world.change_files(node, StoreOp::Replace { file: file.clone(), bytes: damaged.into() }).ok()?;
         self.flipped.push(batch);
         Some(offset)
+    }
+
+    pub fn has_damaged(&self, node: NodeId, partition: &str) -> bool {
+        self.flipped.iter().any(|batch| batch.node == node && batch.partition == partition)
     }
 
     /// Call this periodically, and with `lost_files` right after a broker has lost files by a fault.
@@ -92,7 +112,7 @@ impl BitFlips {
 impl FlippedBatch {
     /// Looks in all files of the partition, because a repair may have renamed the segment.
     fn find_holders(&self, world: &World, brokers: &[NodeId]) -> Vec<NodeId> {
-        let has_batch = |bytes: &Bytes| batches(bytes).map_while(Result::ok).any(|batch| batch.bytes() == self.intact);
+        let has_batch = |bytes: &Bytes| bytes.windows(self.intact.len()).any(|window| window == self.intact);
         let is_holder = |node: &NodeId| files(world, *node, &self.partition).iter().any(|(_, bytes)| has_batch(bytes));
         brokers.iter().copied().filter(is_holder).collect()
     }

@@ -45,6 +45,8 @@ struct State {
     committed: Option<Prefix>,
     /// Brokers that have lost files since they last held the committed records.
     damaged: BTreeSet<NodeId>,
+    /// Brokers in whose replica a bit has flipped. Its batch headers may be wrong.
+    flipped: BTreeSet<NodeId>,
     /// Compaction has begun to rewrite batches.
     is_cleaned: bool,
     /// A replica has deleted the records before this offset. If it leads, its followers cannot compare theirs, and
@@ -162,7 +164,14 @@ impl InSyncChecker {
         Some(format!("{name}: leader {leader} in epoch {leader_epoch}, ISR {isr:?}, ELR {eligible:?} of {replicas:?}"))
     }
 
-    pub fn on_files_lost(&mut self, node: NodeId) {
+    pub fn on_bit_flipped(&mut self, node: NodeId, partition: &str) {
+        self.on_files_lost(node);
+        for state in self.partitions.values_mut().filter(|state| state.name == partition) {
+            state.flipped.insert(node);
+        }
+    }
+
+    fn on_files_lost(&mut self, node: NodeId) {
         self.unreported_losses.insert(node);
         for state in self.partitions.values_mut() {
             state.damaged.insert(node);
@@ -213,12 +222,14 @@ impl InSyncChecker {
         }
         let PartitionRecord { leader, isr, eligible_leader_replicas: eligible, .. } = &state.record;
         for node in isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)) {
+            let is_flipped = state.flipped.contains(&node);
             let found = match world.node(node).and_then(|running| running.log(key.0, key.1)) {
                 Some(log) => Prefix::of(log, committed.end.min(log.durable_end())),
+                None if is_flipped => continue,
                 None => Prefix::of_files(world, node, &state.name, committed.end),
             };
             let is_reported = !self.unreported_losses.contains(&node);
-            if found.matches(&committed, state.is_cleaned) {
+            if found.matches(&committed, state.is_cleaned || is_flipped) {
                 if is_reported {
                     state.damaged.remove(&node);
                 }
@@ -271,9 +282,9 @@ impl Prefix {
         found
     }
 
-    fn matches(&self, other: &Self, is_cleaned: bool) -> bool {
+    fn matches(&self, other: &Self, ignores_batch: bool) -> bool {
         self.end == other.end
             && self.epoch.zip(other.epoch).is_none_or(|(one, other)| one == other)
-            && (is_cleaned || self.batch.zip(other.batch).is_none_or(|(one, other)| one == other))
+            && (ignores_batch || self.batch.zip(other.batch).is_none_or(|(one, other)| one == other))
     }
 }

@@ -199,7 +199,7 @@ impl Run {
         let committed = self.in_sync.committed_end(partition);
         let brokers = &self.setup.brokers;
         if let Some(offset) = self.bit_flips.flip(&mut self.world, (node, brokers), partition, committed, seed) {
-            self.in_sync.on_files_lost(node);
+            self.in_sync.on_bit_flipped(node, partition);
             self.checker.counts.flipped_bits += 1;
             self.log.push(format!("{} node {node}: the batch at {offset} of {partition} is damaged", self.world.now()));
         }
@@ -304,7 +304,7 @@ impl Run {
         for view in &views {
             self.checker.check_node(self.world.now(), self.world.wall(), view);
         }
-        let mut broken = self.rules.check(&views);
+        let mut broken = self.rules.check(&views, &self.bit_flips);
         broken.extend(self.in_sync.check_all(&self.world));
         broken.extend(self.in_sync.check_starts(&self.world));
         broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, None));

@@ -94,7 +94,7 @@ pub struct RecoveryReport {
     /// The number of bytes that were removed because they were incomplete or damaged.
     pub truncated_bytes: u64,
     pub truncated_segments: usize,
-    /// The offset of the first batch that has a wrong checksum and was kept.
+    /// The offset of the first batch that has a wrong checksum or header, and was kept.
     pub damaged_batch: Option<i64>,
     /// From this offset on, the offsets of the batches jump, or their leader epochs contradict the checkpoint.
     pub untrusted_from: Option<i64>,
@@ -272,7 +272,7 @@ impl Recovery {
                 self.scan(segment, position, len, bytes.into_iter().next().unwrap_or_default());
             }
             Stage::Remainder { segment, position, .. } => {
-                self.remove_remainder(segment, position, bytes.into_iter().next().unwrap_or_default());
+                self.scan_remainder(segment, position, bytes.into_iter().next().unwrap_or_default());
             }
             Stage::Done => {}
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_wire::batch::BATCH_HEADER;
+use shore_wire::batch::{BATCH_HEADER, has_checksum_despite_length};
 
 use super::{Recovery, Stage};
 use crate::header::BatchHeader;
@@ -122,26 +122,30 @@ impl Recovery {
             }
             let size = match rest.first_chunk().map(BatchHeader::parse) {
                 Some(Some(header)) => header.size as usize,
-                Some(None) => return self.truncate_at_invalid_batch(index, position),
+                Some(None) => return self.load_remainder(index, position),
                 None => BATCH_HEADER,
             };
-            let Some((batch, after)) = rest.split_at_checked(size) else {
-                // The loaded bytes end within the batch. Load the whole batch if the file has it.
-                if (bytes.len() as u64) < len || position + size as u64 > self.log_len(index) {
-                    return self.load_remainder(index, position);
-                }
+            // The next header shows whether the length and the offsets of this one are right.
+            let left_in_file = self.log_len(index).saturating_sub(position);
+            let needed = left_in_file.min((size + BATCH_HEADER) as u64);
+            let is_file_complete = bytes.len() as u64 == len && size as u64 <= left_in_file;
+            if is_file_complete && (rest.len() as u64) < needed {
                 self.report.scanned_bytes += bytes.len() as u64 - (end - position);
-                self.stage = Stage::Scan { segment: index, position, len: (size as u64).max(SCAN_BYTES) };
+                self.stage = Stage::Scan { segment: index, position, len: left_in_file.min(needed.max(SCAN_BYTES)) };
                 return;
+            }
+            let Some((batch, after)) = rest.split_at_checked(size) else {
+                return self.load_remainder(index, position);
             };
-            let is_last = index + 1 == self.log.segments.len() && position + size as u64 >= self.log_len(index);
             let is_misnumbered = self.add_misnumbered_batch(index, position, batch, after);
             if !is_misnumbered && self.reaches_limit(batch) {
                 return self.truncate_at(index, position);
             }
-            let is_added = is_misnumbered || self.add_batch(index, batch);
-            if !is_added && (is_last || !self.add_damaged_batch(index, batch)) {
-                return self.truncate_at_invalid_batch(index, position);
+            if !is_misnumbered && !self.add_batch(index, batch) {
+                if !is_continued_by(batch, after) {
+                    return self.load_remainder(index, position);
+                }
+                self.add_damaged_bytes(index, size);
             }
             position += size as u64;
             rest = after;
@@ -210,36 +214,39 @@ impl Recovery {
         is_added
     }
 
-    /// Keeps a batch with a wrong checksum for the sake of the batches after it. Returns false if its header does not
-    /// continue the segment.
-    fn add_damaged_batch(&mut self, index: usize, bytes: &[u8]) -> bool {
+    /// Keeps a damaged batch for the sake of the batches after it. None of its fields is trusted, so it counts as one
+    /// record without a timestamp.
+    fn add_damaged_bytes(&mut self, index: usize, len: usize) {
         let segment = Arc::make_mut(&mut self.log.segments[index]);
-        let header = bytes.first_chunk().and_then(BatchHeader::parse);
-        let Some(header) = header.filter(|header| header.base_offset >= segment.end_offset) else { return false };
-        if segment.relative(header.last_offset).is_none() {
-            return false;
-        }
-        // No field under the checksum is trusted, so the batch counts as one record without a timestamp.
-        let header = BatchHeader { last_offset: header.base_offset, max_timestamp: -1, ..header };
-        segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
-        self.report.damaged_batch.get_or_insert(header.base_offset);
+        let offset = segment.end_offset;
+        segment.add_unreadable_bytes(len as u64);
+        self.report.damaged_batch.get_or_insert(offset);
         self.is_after_damaged_batch = true;
-        true
     }
 
-    fn truncate_at_invalid_batch(&mut self, index: usize, position: u64) {
-        self.has_invalid_tail = true;
-        self.load_remainder(index, position);
-    }
-
-    /// Prepares to end the log at an unreadable batch.
+    /// Loads the rest of a segment, from an unreadable batch on.
     fn load_remainder(&mut self, index: usize, position: u64) {
         self.stage = Stage::Remainder { segment: index, position, len: self.log_len(index) - position };
     }
 
-    /// Ends the log at the unreadable batch with which `bytes` begin. If valid batches follow it, the cause is damage
-    /// rather than an interrupted write. They may be the only copy of their records, so they move to other files.
-    pub(super) fn remove_remainder(&mut self, index: usize, position: u64, bytes: Bytes) {
+    /// Continues after the unreadable batch with which `bytes` begin, or ends the log there.
+    pub(super) fn scan_remainder(&mut self, index: usize, position: u64, bytes: Bytes) {
+        let end_offset = self.log.segments[index].end_offset;
+        let next_batch = (1..bytes.len()).find(|&start| starts_with_valid_batch(&bytes[start..], end_offset));
+        let len = next_batch.unwrap_or(bytes.len());
+        let is_damage = !is_interrupted_write(&bytes, len);
+        let has_later_records = (index + 1..self.log.segments.len()).any(|later| self.log_len(later) > 0);
+        if is_damage && (next_batch.is_some() || has_later_records) {
+            self.add_damaged_bytes(index, len);
+            return self.continue_scan(index, position + len as u64);
+        }
+        self.has_invalid_tail |= is_damage;
+        self.remove_remainder(index, position, next_batch.map(|_| bytes));
+    }
+
+    /// Ends the log at an unreadable batch. Valid batches after it may be the only copy of their records, so later
+    /// segments and `bytes_to_keep` move to other files.
+    fn remove_remainder(&mut self, index: usize, position: u64, bytes_to_keep: Option<Bytes>) {
         let end_offset = self.log.segments[index].end_offset;
         let mut ops = Vec::new();
         for later in &self.log.segments[index + 1..] {
@@ -248,7 +255,7 @@ impl Recovery {
                 ops.push(StoreOp::Rename { from: later.log.clone(), to });
             }
         }
-        if (1..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], end_offset)) {
+        if let Some(bytes) = bytes_to_keep {
             let file = self.log.kept.add_damaged(&self.log.dir, end_offset, bytes.len() as u64);
             ops.push(StoreOp::Replace { file, bytes });
         }
@@ -324,6 +331,20 @@ impl Recovery {
         self.log.bytes_since_checkpoint = self.report.scanned_bytes;
         self.stage = Stage::Done;
     }
+}
+
+/// Whether `after` begins with the offset after a batch. The length and the offsets of that batch are then right.
+fn is_continued_by(batch: &[u8], after: &[u8]) -> bool {
+    let [header, next] = [batch, after].map(|bytes| bytes.first_chunk().and_then(BatchHeader::parse));
+    header.zip(next).is_some_and(|(header, next)| next.base_offset - 1 == header.last_offset)
+}
+
+/// Whether the file ends within the batch with which `bytes` begin. If the checksum is right for the first `len` bytes,
+/// the batch is complete, and only its length is wrong.
+fn is_interrupted_write(bytes: &[u8], len: usize) -> bool {
+    let Some(header) = bytes.first_chunk() else { return true };
+    let is_too_long = BatchHeader::parse(header).is_some_and(|header| header.size as usize > bytes.len());
+    is_too_long && !has_checksum_despite_length(&bytes[..len])
 }
 
 fn starts_with_valid_batch(bytes: &[u8], min_offset: i64) -> bool {

@@ -3,6 +3,7 @@
 mod append;
 mod compaction;
 mod crashing_store;
+mod damage;
 mod deletion;
 mod producers;
 mod read;

@@ -269,9 +269,7 @@ fn a_damaged_batch_in_the_active_segment_is_reported_or_ends_the_log() {
                 assert_eq!(reopened.log.damaged_from(), Some(active.base_offset));
                 assert!(reopened.clone().read(offset, 20, 1_000, true).0.is_err(), "byte {at}");
             }
-            // Without its length or its format, the next batch cannot be found.
-            let keeps_the_rest = offset < 19 && at % size > 16;
-            assert!(if keeps_the_rest { reopened.log.end_offset() == 20 } else { report.truncated_bytes > 0 }, "{at}");
+            assert!(if offset < 19 { reopened.log.end_offset() == 20 } else { report.truncated_bytes > 0 }, "{at}");
         }
     }
 }
@@ -296,10 +294,7 @@ fn a_wrong_base_offset_neither_moves_the_end_of_the_log_nor_removes_batches() {
         let (mut reopened, report) = recover(store, LogConfig::default());
         let offset = batch as i64 * 2;
         assert_eq!((reopened.log.end_offset(), report.truncated_bytes, report.damaged_batch), (20, 0, Some(offset)));
-        // If the offsets of two batches are out of order, the read of one of them fails.
-        let before = (offset - 2).max(0);
-        let mut fails_from = |from: i64| reopened.read(from, 20, 100_000, true).0.is_err();
-        assert!(fails_from(before) || fails_from(offset), "batch {batch}, bits {bits:#x}");
+        assert!(reopened.read(offset, 20, 100_000, true).0.is_err(), "batch {batch}, bits {bits:#x}");
     }
 }
 

@@ -111,6 +111,52 @@ fn followers_do_not_spin_on_a_gap_at_the_end_of_the_log() {
 }
 
 #[test]
+fn the_offsets_of_lost_last_batches_are_not_used_again() {
+    let mut replicated = cluster_with_records(&[1, 2, 3]);
+    restart_with_flipped_bits(&mut replicated, "stop", [(299, 70), (299, 80), (299, 90)]);
+    let mut moved = cluster_with_records(&[1]);
+    moved.act("stop-node node=1");
+    moved.advance(3);
+    change_files(&mut moved, |files, segments| flip(files, &segments[2], |bytes| bytes.len() - 9));
+    start_and_consume_from_broker_2(&mut moved);
+    for mut cluster in [replicated, moved] {
+        cluster.act("kill-node node=2");
+        cluster.act("start-node node=2");
+        cluster.advance(20);
+        cluster.act("add-producer name=late topic=t limit=1");
+        cluster.advance(10);
+        let bytes = records(&cluster, 2);
+        let offsets: Vec<_> = batches(&bytes).flatten().map(|batch| (batch.base_offset(), batch.count())).collect();
+        assert_eq!(offsets[offsets.len() - 3..], [(298, 1), (299, 0), (300, 1)], "{:#?}", cluster.log);
+        assert_eq!(cluster.consumed().len(), 300, "{:#?}", cluster.log);
+    }
+}
+
+/// The empty batch that the leader sends for its lost end must not replace these records.
+#[test]
+fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap() {
+    let mut cluster = cluster_with_records(&[1, 2]);
+    for node in [2, 1] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    let files = cluster.world.files_of(NodeId(2)).unwrap();
+    let last_segment = read(files, &segments(files, 2)[2]);
+    let position: usize =
+        batches(&last_segment).flatten().filter(|it| it.base_offset() < 298).map(|it| it.size()).sum();
+    cluster.world.change_files(NodeId(2), flip(files, &segments(files, 2)[2], |_| position + 70)).unwrap();
+    let file = segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).remove(2);
+    cluster.world.change_files(NodeId(1), StoreOp::Truncate { file, len: position as u64 }).unwrap();
+    for node in [1, 2] {
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(30);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(45);
+    assert_eq!(cluster.consumed().len(), 299, "{:#?}", cluster.log);
+}
+
+#[test]
 fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_lacks() {
     let mut cluster = cluster_with_records(&[1, 2]);
     cluster.act("stop-node node=2");
@@ -328,14 +374,17 @@ fn a_compacted_replica_with_a_missing_or_short_segment_is_fetched_again() {
 fn the_only_replica_keeps_the_batches_after_a_damaged_length() {
     let mut cluster = cluster_with_records(&[1]);
     cluster.act("kill-node node=1");
-    let size = records(&cluster, 1).len();
     change_files(&mut cluster, |files, segments| flip(files, &segments[2], |_| 8));
+    let damaged = records(&cluster, 1);
     cluster.act("start-node node=1");
     cluster.advance(15);
-    let files = cluster.world.files_of(NodeId(1)).unwrap().list(&"n1/d0/t-0".into());
-    let kept = files.iter().find(|entry| entry.file.as_str().ends_with(".damaged")).expect("a copy");
-    assert_eq!(records(&cluster, 1).len() + kept.len as usize, size);
-    assert!(cluster.log.iter().any(|line| line.contains("end with .damaged")), "{:#?}", cluster.log);
+    assert!(records(&cluster, 1) == damaged);
+    assert!(cluster.log.iter().any(|line| line.contains("has a wrong checksum or header")), "{:#?}", cluster.log);
+    cluster.act("add-consumer name=books group=readers topics=t reset=latest");
+    cluster.advance(10);
+    cluster.act("seek actor=books topic=t partition=0 offset=270");
+    cluster.advance(5);
+    assert_eq!(cluster.consumed().len(), 30);
 }
 
 #[test]

@@ -400,6 +400,11 @@ pub fn without_records(batch: &BatchView<'_>) -> [u8; BATCH_HEADER] {
     header
 }
 
+/// Whether `bytes` are a batch with a correct checksum, if its length field is ignored. The checksum does not cover it.
+pub fn has_checksum_despite_length(bytes: &[u8]) -> bool {
+    bytes.len() >= BATCH_HEADER && bytes[CRC_AT..ATTRIBUTES_AT] == crc32c(&bytes[ATTRIBUTES_AT..]).to_be_bytes()
+}
+
 fn set_timestamps(bytes: &mut [u8], type_bit: i16, max_timestamp: i64) {
     let attributes = i16::from_be_bytes([bytes[ATTRIBUTES_AT], bytes[ATTRIBUTES_AT + 1]]);
     let attributes = (attributes & !LOG_APPEND_TIME) | type_bit;

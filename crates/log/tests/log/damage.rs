@@ -1,0 +1,97 @@
+//! A flipped bit costs only its own batch.
+
+use shore_log::storage::{FileName, ReadRange, StoreOp};
+use shore_log::{Lookup, ReadError};
+use shore_wire::batch::{BATCH_HEADER, BatchBuilder, BatchOptions, batches};
+
+use crate::support::*;
+
+const BATCHES: i32 = 30;
+const END: i64 = BATCHES as i64 * 2;
+/// The position of the leader epoch in a batch. A log cannot always notice that it is wrong.
+const LEADER_EPOCH: std::ops::Range<usize> = 12..16;
+
+#[test]
+fn all_batches_beside_a_damaged_header_can_be_read() {
+    // Recovery scans all segments of a log without snapshots, and almost nothing of a closed one.
+    for is_closed in [false, true] {
+        let mut disk = Disk::new(small_segments());
+        for n in 0..BATCHES {
+            disk.append_in_epoch(0, &idempotent_batch(1, 0, n * 2, 2));
+        }
+        disk.log.close();
+        disk.flush();
+        if !is_closed {
+            for offset in disk.log.snapshot_offsets() {
+                disk.store.apply(StoreOp::Delete { file: dir().join(&format!("{offset:020}.snapshot")) }).unwrap();
+            }
+        }
+        // An unreadable last batch looks like an interrupted write.
+        for offset in (0..END - 2).step_by(2) {
+            for byte in (0..=BATCH_HEADER).filter(|byte| !LEADER_EPOCH.contains(byte)) {
+                // The low bytes of the offset, the length and the offset delta give the most plausible headers.
+                let bits = if [7, 11, 26].contains(&byte) { 0..8 } else { 0..1 };
+                for bit in bits {
+                    let mut damaged = flip(&disk, offset, byte, 1 << bit);
+                    let expected: Vec<i64> = (0..END).step_by(2).filter(|other| *other != offset).collect();
+                    let context = format!("bit {bit} of byte {byte} at offset {offset}, closed: {is_closed}");
+                    assert_eq!(read_past_damage(&mut damaged), expected, "{context}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn an_interrupted_write_of_a_record_that_contains_a_batch_adds_no_records() {
+    let mut disk = Disk::new(small_segments());
+    let inner = batch_at(&[1], BatchOptions { base_offset: 5, ..BatchOptions::default() });
+    let mut outer = BatchBuilder::new(BatchOptions::default());
+    outer.append(NOW.as_millis(), None, Some(&inner), []);
+    let outer = outer.finish();
+    disk.append(&outer).unwrap();
+    disk.flush();
+    let truncate = StoreOp::Truncate { file: segment_file(0), len: outer.len() as u64 - 1 };
+    disk.store.apply(truncate).unwrap();
+    assert_eq!(disk.reopen().0.log.end_offset(), 0);
+}
+
+/// Opens a copy of the log in which the batch at `offset` has other bits.
+fn flip(disk: &Disk, offset: i64, byte: usize, bits: u8) -> Disk {
+    let segment = disk.log.segments().find(|segment| segment.end_offset > offset).unwrap();
+    let file = segment_file(segment.base_offset);
+    let range = ReadRange { file: file.clone(), position: 0, len: u64::MAX };
+    let mut bytes = disk.store.current().read(&range).unwrap().to_vec();
+    let before = batches(&bytes).flatten().take_while(|batch| batch.base_offset() < offset);
+    let position: usize = before.map(|batch| batch.size()).sum();
+    bytes[position + byte] ^= bits;
+    let mut store = disk.store.clone();
+    store.apply(StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
+    recover(store, small_segments()).0
+}
+
+/// Reads as a follower does if no replica has the damaged batch. Returns the base offsets.
+fn read_past_damage(disk: &mut Disk) -> Vec<i64> {
+    let mut offsets = Vec::new();
+    let mut from = 0;
+    while from < disk.log.end_offset() {
+        match disk.read(from, END, 400, true).0 {
+            Ok((bytes, _)) => {
+                let read: Vec<_> = batch_ranges(&bytes);
+                offsets.extend(read.iter().map(|(first, ..)| first));
+                let Some((_, last, _)) = read.last() else { break };
+                from = last + 1;
+            }
+            Err(ReadError::Corrupt { .. }) => match disk.log.offset_after_damage(from) {
+                Lookup::Ready(next) => from = next,
+                Lookup::Load(ranges) => disk.load(&ranges),
+            },
+            Err(error) => panic!("{error:?}"),
+        }
+    }
+    offsets
+}
+
+fn segment_file(base_offset: i64) -> FileName {
+    dir().join(&format!("{base_offset:020}.log"))
+}
