@@ -68,7 +68,7 @@ export interface Observer {
   crashed(process: ServiceProcess, interrupted: readonly Handler[], cause: string | undefined): void;
   restarted(process: ServiceProcess): void;
   /** A program continues a transaction after its timeout. */
-  transactionOverdue(clientId: string, openMillis: number): void;
+  transactionOverdue(producer: CoreClient, openMillis: number): void;
 }
 
 /** A transaction of the program, as far as the clock must know it. */

@@ -12,7 +12,8 @@ export const SCALAR: Check = ['a string, a number or a boolean', (value) => ['st
 export const MILLIS: Check = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0 && value < 2 ** 31];
 
 export function integer(min: number, max = 2 ** 31 - 1): Check {
-  const expected = max >= 2 ** 31 - 1 ? `a whole number of at least ${min}` : `a number from ${min} to ${max}`;
+  const lowerBound = min > -(2 ** 31) ? ` of at least ${min}` : '';
+  const expected = max >= 2 ** 31 - 1 ? `a whole number${lowerBound}` : `a number from ${min} to ${max}`;
   return [expected, (value) => Number.isInteger(value) && (value as number) >= min && (value as number) <= max];
 }
 

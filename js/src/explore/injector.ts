@@ -171,9 +171,10 @@ export class Injector implements Observer {
     for (const strike of this.#strikes.values()) strike.reactions.crashed?.(process, interrupted, cause);
   }
 
-  transactionOverdue(clientId: string, openMillis: number): void {
+  transactionOverdue(producer: CoreClient, openMillis: number): void {
     const seconds = (openMillis / 1_000).toFixed(1);
-    this.story.add(`the transaction of ${clientId} had been open for ${seconds} s, longer than its transactionTimeout`);
+    const name = this.nameOf(producer) ?? 'a producer';
+    this.story.add(`the transaction of ${name} had been open for ${seconds} s, longer than its transactionTimeout`);
   }
 
   restarted({ name }: ServiceProcess): void {

@@ -132,7 +132,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       await sent;
       for (const listener of this.session.context.offsetListeners) listener(groupId, offsets);
     };
-    const track = this.#watchTransaction(owner, isActive);
+    const track = this.#watchTransaction(client, owner, isActive);
     return {
       send: (record) => track(() => send(record, [record])),
       sendBatch: (batch) => track(() => send(batch, batch?.topicMessages)),
@@ -144,7 +144,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   /** Tells the clock and `explore` about a transaction that has just begun. Returns the function that runs its calls. */
-  #watchTransaction(owner: Caller, isOpen: () => boolean): <T>(call: () => Promise<T>) => Promise<T> {
+  #watchTransaction(client: CoreClient, owner: Caller, isOpen: () => boolean): <T>(call: () => Promise<T>) => Promise<T> {
     const { session } = this;
     const timeout = this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT;
     const begunAt = session.now();
@@ -155,7 +155,7 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       session.track(() => {
         if (age() > timeout && !isReported) {
           isReported = true;
-          session.activity?.observer?.transactionOverdue(session.context.options.clientId, age());
+          session.activity?.observer?.transactionOverdue(client, age());
         }
         return call();
       });
