@@ -23,6 +23,7 @@ apply to simulated ones. Those on the clock and on terminals are for the page.
 A *rule* (`fail-request` to `close-connection`) hits the requests of clients that match all of `api`, `topic`, `partition`,
 `group`, `client` and `node`. It lets `skip` requests pass, hits each further one with the probability `chance`, and ends after
 `times` hits: a number or `forever`. The default is one hit, or with `chance` no limit. `GET /rules` lists the hits.
+`client` is a client id, or the name of a simulated client. `client:NAME` matches only a name.
 ";
 
 fn main() {

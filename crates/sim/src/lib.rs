@@ -30,8 +30,9 @@ mod world;
 
 pub use action::{
     Action, ActionId, AdminAction, ClientAction, ClientSpec, ClockAction, CommitTime, ConsumerSpec, FaultAction,
-    LinkAction, LinkEnd, NodeAction, OnError, ParseActionError, ProcessorSpec, ProducerSpec, Rate, RecordSpec, Rule,
-    RuleEffect, Speed, TerminalAction, Ticket, Times, TransactionSpec, reference,
+    LinkAction, LinkEnd, NodeAction, OnError, ParseActionError, ProcessorSpec, ProducerSpec, Rate, RecordSpec,
+    RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times, TransactionSpec, divide_among_racks,
+    reference,
 };
 pub use actor::{ActorId, Clock, Generator, ProgramEvent};
 pub use disk::{Disk, DiskFault, DiskModel};

@@ -40,6 +40,7 @@ pub(crate) enum WakeTarget {
     Timer(u32),
     /// The terminals and the REST proxy.
     Tools,
+    RollingRestart,
 }
 
 #[derive(Debug)]

@@ -26,7 +26,6 @@ pub mod record_tape;
 pub mod records;
 pub mod replica;
 pub mod restore;
-pub mod rolling_restart;
 pub mod rules;
 pub mod screen;
 pub mod segment_bar;

@@ -143,9 +143,7 @@ pub enum Command {
     /// Rewinds to just before the last event.
     StepBack,
     /// Seeks to a point in the history, and pauses there.
-    GoTo {
-        micros: u64,
-    },
+    GoTo { micros: u64 },
     /// Returns to the live end.
     GoToEnd,
     /// Starts a new branch at the point in time that is shown.
@@ -158,11 +156,6 @@ pub enum Command {
     ShowBranch(u32),
     /// Adds a broker to the cluster.
     AddBroker,
-    /// Restarts the brokers one after the other.
-    RollingRestart,
-    /// Divides the brokers among these racks, with a rolling restart. No names remove the racks.
-    AssignRacks(Vec<String>),
-    CancelRollingRestart,
     /// Replaces the stored sandbox with this in-memory cluster.
     SaveToSandbox,
     /// Exports the store as an archive.

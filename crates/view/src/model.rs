@@ -33,7 +33,7 @@ pub struct Screen {
     pub tasks: Rc<Tasks>,
 }
 
-/// What the worker is doing for the visitor, if it takes a while.
+/// What is being done for the visitor, if it takes a while.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tasks {
     /// The time at which a shared run ends, while it is being replayed.

@@ -10,7 +10,6 @@ use shore_view::model::{NodeState, Screen};
 use shore_view::observer::{Observer, ledger};
 use shore_view::record_tape::{self, Cell, TapeQuery};
 use shore_view::records::RecoveredLogs;
-use shore_view::rolling_restart::RollingRestart;
 use shore_view::screen::NO_COORDINATOR;
 use shore_view::sent::{self, FateFilter, SentQuery};
 use shore_view::{command_line, key_hues, metrics, racks, replica, restore, share};
@@ -260,18 +259,14 @@ fn a_rolling_restart_assigns_racks_without_an_outage_or_a_dead_group() {
         ("add-consumer group=billing topics=t", 6),
     ];
     let mut cluster = Cluster::run(3, &script);
-    let mut restart = RollingRestart::default();
-    restart.begin(racks::divide(&[1, 2, 3], &["a".into(), "b".into()]).unwrap()).unwrap();
-    while restart.is_active() {
+    cluster.0.input(Input::Act("assign-racks racks=a,b".parse().unwrap())).unwrap();
+    while let Some(status) = cluster.0.world().rolling_restart_status() {
         let screen = cluster.screen();
-        assert!(screen.clock.now_micros < 120_000_000, "{:?}", restart.status());
+        assert!(screen.clock.now_micros < 120_000_000, "{status}");
         for partition in &screen.topic("t").unwrap().partitions {
             assert!(partition.replicas.iter().filter(|replica| replica.is_in_sync).count() >= 2);
         }
         assert!(!["Dead", "Empty"].contains(&&*screen.groups[0].state));
-        for action in restart.advance(&screen) {
-            cluster.0.input(Input::Act(action)).expect("a valid action");
-        }
         cluster.0.advance(cluster.0.world().now() + Duration::from_millis(100));
     }
     assert_eq!(
@@ -283,6 +278,20 @@ fn a_rolling_restart_assigns_racks_without_an_outage_or_a_dead_group() {
     assert_eq!(cluster.events("ISR expanded").len(), 3 * cluster.screen().topic("t").unwrap().partitions.len());
     assert!(!cluster.events("unloaded the group").is_empty());
     assert_eq!(cluster.events("Dead"), [""; 0]);
+}
+
+#[test]
+fn a_fork_continues_a_rolling_restart() {
+    let mut cluster = Cluster::run(3, &[("create-topic name=t partitions=3 replication=3", 1), ("rolling-restart", 0)]);
+    let timeline = &mut cluster.0;
+    let begin = timeline.world().now();
+    timeline.advance(timeline.world().now() + Duration::from_secs(30));
+    timeline.go_to(begin);
+    timeline.fork();
+    assert_eq!(timeline.world().rolling_restart_status(), Some("1 of 3, stopping broker 1"));
+    timeline.advance(timeline.world().now() + Duration::from_secs(30));
+    assert!(timeline.world().is_ready());
+    assert_eq!(cluster.events("Started").len(), 3);
 }
 
 #[test]

@@ -38,7 +38,7 @@ export interface Actions {
   failDisk(fields: { node: number }): Promise<void>;
   /** Refuses every write to the disk. The node can still read its files. */
   lockDisk(fields: { node: number }): Promise<void>;
-  /** Clears the disk fault. */
+  /** Clears the disk fault. A slow call that has already begun still takes its time. */
   healDisk(fields: { node: number }): Promise<void>;
   /** Gives the node an empty disk. A node that runs is killed first. */
   replaceDisk(fields: { node: number }): Promise<void>;
@@ -46,6 +46,12 @@ export interface Actions {
   driftClock(fields: { speed: `${number}%`; node: number }): Promise<void>;
   /** Sets or removes a broker's `broker.rack`. A running broker restarts cleanly to read it. */
   setRack(fields: { node: number; rack?: string }): Promise<void>;
+  /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync. */
+  rollingRestart(): Promise<void>;
+  /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. */
+  assignRacks(fields?: { racks?: string[] }): Promise<void>;
+  /** Ends a rolling restart. A broker that is stopping still starts again. */
+  cancelRollingRestart(): Promise<void>;
   /** Holds back all messages between two ends until the link is healed. With `oneway`, only those from the first to the second. */
   cutLink(fields: { from: number | string; to: number | string; oneway?: boolean }): Promise<void>;
   /** Ends a cut, and delivers the messages that were held back. */
@@ -146,6 +152,9 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   replaceDisk: { node: 'number' },
   driftClock: { speed: 'percent', node: 'number' },
   setRack: { node: 'number', rack: 'text' },
+  rollingRestart: {  },
+  assignRacks: { racks: 'text list' },
+  cancelRollingRestart: {  },
   cutLink: { from: 'node or client', to: 'node or client', oneway: 'boolean' },
   healLink: { from: 'node or client', to: 'node or client' },
   isolate: { of: 'node or client' },

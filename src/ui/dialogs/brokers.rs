@@ -1,7 +1,7 @@
 //! Dialogs that change all brokers, one after the other.
 
-use shore_view::message::Command;
-use shore_view::{racks, text};
+use shore_sim::{Action, RestartAction, divide_among_racks};
+use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
@@ -20,7 +20,7 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
         let typed = typed.setter();
         Callback::from(move |event: InputEvent| typed.set(event.target_unchecked_into::<HtmlInputElement>().value()))
     };
-    let divided = racks::divide(&props.brokers, &names);
+    let divided = divide_among_racks(&props.brokers, &names);
     let problem = divided.clone().err();
     let divided = divided.unwrap_or_default();
     let preview = divided.chunk_by(|one, next| one.1 == next.1).map(|rack| {
@@ -29,7 +29,8 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
         let noun = if brokers.len() == 1 { "broker" } else { "brokers" };
         html! { <li><b>{ name }</b>{ format!(": {noun} {}", text::list(&brokers)) }</li> }
     });
-    let onsubmit = OnSubmit::from(move |_| Some(Command::AssignRacks(names.clone())));
+    let action = Action::RollingRestart(RestartAction::AssignRacks { racks: names });
+    let onsubmit = OnSubmit::from(move |_| Some(action.clone().into()));
     html! {
         <Frame title="Assign racks" action="Assign" {onsubmit}>
             <label class="field"><span>{ "Rack names" }</span>
@@ -50,7 +51,7 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
 }
 
 pub fn rolling_restart() -> Html {
-    let onsubmit = OnSubmit::from(|_| Some(Command::RollingRestart));
+    let onsubmit = OnSubmit::from(|_| Some(Action::RollingRestart(RestartAction::All).into()));
     html! {
         <Frame title="Rolling restart" action="Restart" {onsubmit}>
             <p>

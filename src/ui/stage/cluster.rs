@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::NodeId;
 use shore_lesson::Control;
-use shore_sim::{Action, AdminAction, NodeAction};
+use shore_sim::{Action, AdminAction, NodeAction, RestartAction};
 use shore_view::columns::{self, Columns, Demand, Detail, Priority};
 use shore_view::message::Command;
 use shore_view::model::{Assigned, Group, Node, NodeState, Partition, Screen, Topic};
@@ -112,7 +112,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
             if let Some(status) = &screen.tasks.rolling_restart {
                 <p class="rolling-restart small" role="status">
                     <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
-                    <button class="button plain slim" onclick={ui.on_command(Command::CancelRollingRestart)}>
+                    <button class="button plain slim" onclick={ui.on_command(Action::RollingRestart(RestartAction::Cancel))}>
                         { "Cancel" }
                     </button>
                 </p>

@@ -5,7 +5,6 @@ use shore_lesson::goal::Condition;
 use shore_sim::timeline::{Input, Timeline};
 use shore_sim::{Action, ActionId, ClockAction, Disk, ParseActionError, TerminalAction};
 use shore_view::message::Command;
-use shore_view::rolling_restart::RollingRestart;
 use shore_view::text;
 
 use super::{Inner, PageWatcher};
@@ -44,12 +43,6 @@ impl Inner {
                 Err("the cluster of a lesson has a fixed number of brokers".into())
             }
             Command::AddBroker => self.add_broker(),
-            Command::RollingRestart => self.restart_brokers().map(|()| None),
-            Command::AssignRacks(names) => self.assign_racks(&names).map(|()| None),
-            Command::CancelRollingRestart => {
-                self.rolling_restart.cancel();
-                Ok(None)
-            }
             Command::SaveToSandbox | Command::Export | Command::Reset => {
                 Err("this command is handled by the worker, not by the cluster".into())
             }
@@ -142,9 +135,6 @@ impl Inner {
     pub(super) fn handle_branch_change(&mut self) {
         let (branch, now) = (self.timeline.branch_number(), self.timeline.world().now());
         let old_branch = std::mem::replace(&mut self.branch, branch);
-        if branch != old_branch {
-            self.rolling_restart = RollingRestart::default();
-        }
         let programs = if self.programs.end_programs_of_other_branches(branch) {
             ". The running programs have stopped"
         } else {

@@ -10,7 +10,6 @@ mod commands;
 mod lesson;
 mod programs;
 mod replay;
-mod rolling_restart;
 mod space;
 mod watcher;
 
@@ -32,7 +31,6 @@ use shore_view::message::{Command, FromWorker, Query};
 use shore_view::model::{Storage, Tasks};
 use shore_view::observer::ledger;
 use shore_view::records::RecoveredLogs;
-use shore_view::rolling_restart::RollingRestart;
 use shore_web::browser::now_micros;
 use shore_web::store::Store;
 use wasm_bindgen_futures::spawn_local;
@@ -103,7 +101,6 @@ struct Inner {
     /// For queries about brokers that are down.
     recovered: RecoveredLogs,
     lesson: LessonRun,
-    rolling_restart: RollingRestart,
     /// The generation of the newest timer. Timers of older generations do nothing.
     timer_generation: u64,
     is_stopped: bool,
@@ -179,7 +176,6 @@ impl Cluster {
             programs: Programs::default(),
             recovered: RecoveredLogs::default(),
             lesson: LessonRun::default(),
-            rolling_restart: RollingRestart::default(),
             timer_generation: 0,
             is_stopped: false,
         })))
@@ -373,7 +369,6 @@ impl Inner {
             let events = self.timeline.advance(slice_end);
             self.handle_events(&events, is_live);
             self.follow_lesson();
-            self.continue_rolling_restart();
             if self.timeline.world().now() >= until || now_micros() - begin > MAX_ITERATION_MICROS {
                 break;
             }
@@ -443,7 +438,7 @@ impl Inner {
         self.screen.storage.used = self.screen.storage.used.max(self.mirror.store().bytes());
         self.screen.tasks = Tasks {
             replay_end_micros: self.replay.as_ref().map(|recording| recording.end().as_micros()),
-            rolling_restart: self.rolling_restart.status().filter(|_| self.timeline.is_live()).map(Into::into),
+            rolling_restart: self.timeline.world().rolling_restart_status().map(Into::into),
         };
         let PageWatcher { observer, .. } = self.timeline.watcher();
         self.screen.send(self.timeline.world(), observer, self.history.clone(), self.speed, self.is_paused);

@@ -481,6 +481,10 @@ mod tests {
             &["stop", "vanish", "restart-producer", "restart-consumer", "restart-processor"],
             "they end a client, and the runs with one broker stop and kill clients at any time",
         ),
+        (
+            &["rolling-restart", "assign-racks", "cancel-rolling-restart"],
+            "they consist of stop-node, set-rack and start-node, which the swarm takes without waiting for the ISR",
+        ),
         (&["send"], "it is a Produce request like those of the simulated producers"),
     ];
 

@@ -10,6 +10,7 @@ mod link;
 mod node;
 mod record;
 pub mod reference;
+mod restart;
 mod rule;
 mod spec;
 mod syntax;
@@ -28,6 +29,8 @@ pub use clock::{ClockAction, Speed};
 pub use link::{LinkAction, LinkEnd};
 pub use node::NodeAction;
 pub use record::RecordSpec;
+pub(crate) use restart::RollingRestart;
+pub use restart::{RestartAction, divide_among_racks};
 pub use rule::{FaultAction, Rule, RuleEffect, Times};
 pub use spec::{ClientSpec, CommitTime, ConsumerSpec, OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
 pub use syntax::ParseActionError;
@@ -48,6 +51,7 @@ pub enum Action {
     /// A request of the cluster's admin client.
     Admin(AdminAction),
     Node(NodeId, NodeAction),
+    RollingRestart(RestartAction),
     Link(LinkAction),
     /// Adds a rule that makes requests fail.
     Rule(Rule),
@@ -80,6 +84,9 @@ impl Action {
         }
         if let Some(action) = NodeAction::read(fields)? {
             return Ok(Self::Node(fields.require("node")?, action));
+        }
+        if let Some(action) = RestartAction::read(fields)? {
+            return Ok(Self::RollingRestart(action));
         }
         if let Some(action) = LinkAction::read(fields)? {
             return Ok(Self::Link(action));
@@ -117,6 +124,7 @@ impl Action {
         let kinds = [
             (AdminAction::VERBS, AdminAction::DOCS),
             (NodeAction::VERBS, NodeAction::DOCS),
+            (RestartAction::VERBS, RestartAction::DOCS),
             (LinkAction::VERBS, LinkAction::DOCS),
             (Rule::VERBS, Rule::DOCS),
             (FaultAction::VERBS, FaultAction::DOCS),
@@ -156,6 +164,7 @@ impl Action {
         match self {
             Self::Admin(action) => action.write(Line::new(action.verb())),
             Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
+            Self::RollingRestart(action) => action.write(Line::new(action.verb())),
             Self::Link(action) => action.write(Line::new(action.verb())),
             Self::Rule(rule) => rule.write(Line::new(rule.verb())),
             Self::Fault(action) => action.write(Line::new(action.verb())),
@@ -195,6 +204,7 @@ impl World {
             Action::Admin(action) => return Ok(Some(self.send_admin_request(action))),
             Action::Send(record) => return self.send_record(record).map(Some),
             Action::Node(node, action) => self.act_on_node(node, action)?,
+            Action::RollingRestart(action) => self.act_on_restarts(action)?,
             Action::Link(action) => self.act_on_link(action)?,
             Action::Rule(rule) => self.add_rule(rule)?,
             Action::Fault(action) => self.act_on_faults(action)?,

@@ -31,7 +31,7 @@ actions! {
         "fail-disk" => FailDisk,
         /// Refuses every write to the disk. The node can still read its files.
         "lock-disk" => LockDisk,
-        /// Clears the disk fault.
+        /// Clears the disk fault. A slow call that has already begun still takes its time.
         "heal-disk" => HealDisk,
         /// Gives the node an empty disk. A node that runs is killed first.
         "replace-disk" => ReplaceDisk,

@@ -104,6 +104,7 @@ impl World {
             Action::Client(name, ClientAction::Stop) => on_client(name, Condition::ClientGone),
             Action::Client(name, ClientAction::Commit) => on_client(name, Condition::Committed),
             Action::Node(..)
+            | Action::RollingRestart(_)
             | Action::Link(_)
             | Action::Rule(_)
             | Action::Fault(_)

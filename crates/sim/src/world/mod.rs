@@ -20,7 +20,7 @@ use shore_tools::rest::HttpResponse;
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
 
-use crate::action::{Action, ActionId, Speed, Ticket, TrackedActions};
+use crate::action::{Action, ActionId, RollingRestart, Speed, Ticket, TrackedActions};
 use crate::actor::{Actor, ActorId, ProgramEvent};
 use crate::disk::Disk;
 use crate::event::{Event, EventKind, EventRecorder};
@@ -108,6 +108,7 @@ pub struct World {
     next_action: u64,
     pub(crate) tracked: TrackedActions,
     pub(crate) rules: Rules,
+    pub(crate) rolling_restart: RollingRestart,
     /// The newest API versions that clients may use, by the clients' names.
     pub(crate) version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
     pub(crate) queue: Queue,
@@ -149,6 +150,7 @@ impl World {
             next_action: 1,
             tracked: TrackedActions::default(),
             rules: Rules::new(seed),
+            rolling_restart: RollingRestart::default(),
             version_limits: BTreeMap::new(),
             queue: Queue::default(),
             steps: 0,
@@ -367,6 +369,7 @@ impl World {
                         self.wake_actor(actor);
                     }
                     WakeTarget::Tools => self.wake_tools(),
+                    WakeTarget::RollingRestart => self.continue_rolling_restart(),
                     WakeTarget::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
                 }
             }

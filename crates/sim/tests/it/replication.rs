@@ -9,7 +9,7 @@ use shore_broker::{CONTROLLERS, Durability, Role};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_sim::testing::cluster_config;
-use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, World, WorldOutput};
+use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, TransactionStep, World, WorldOutput};
 use shore_wire::frame::encode_request;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersRequest, KafkaRequest, ProduceRequest};
@@ -563,6 +563,27 @@ fn consumers_leave_a_coordinator_that_the_metadata_no_longer_lists() {
         _ => None,
     });
     assert_eq!(committing.collect::<BTreeSet<_>>().len(), GROUPS);
+}
+
+#[test]
+fn transactional_producers_leave_a_coordinator_that_the_metadata_no_longer_lists() {
+    let mut cluster = Cluster::start();
+    cluster.act("create-topic name=t partitions=1");
+    const PRODUCERS: usize = 60;
+    for id in 0..PRODUCERS {
+        cluster.act(&format!("add-producer name=p{id} topic=t rate=1 transactional-id=p{id} transaction-records=1"));
+    }
+    cluster.act("set-latency latency=20ms jitter=20ms");
+    cluster.advance(5);
+    cluster.act("kill-node node=2");
+    cluster.advance(20);
+    cluster.events.clear();
+    cluster.advance(10);
+    let committing = cluster.events.iter().filter_map(|event| match event.kind {
+        EventKind::Actor { actor, event: ActorEvent::Transaction(TransactionStep::Committed) } => Some(actor),
+        _ => None,
+    });
+    assert_eq!(committing.collect::<BTreeSet<_>>().len(), PRODUCERS);
 }
 
 #[test]

@@ -41,6 +41,7 @@ fn a_rule_decides_what_happens_to_one_record_in_each_partition() {
         ("fail-request api=Produce error=NOT_ENOUGH_REPLICAS times=3", [1, 1], 0, 3),
         ("fail-request api=Produce error=NOT_ENOUGH_REPLICAS_AFTER_APPEND partition=0 applied=true", [2, 1], 0, 1),
         ("fail-request api=Produce error=INVALID_RECORD client=another", [1, 1], 0, 0),
+        ("fail-request api=Produce error=INVALID_RECORD client=client:shop", [0, 0], 2, 1),
         ("fail-request api=Produce error=INVALID_RECORD skip=1", [1, 1], 0, 0),
         ("fail-request api=Produce error=INVALID_RECORD chance=0%", [1, 1], 0, 0),
         ("fail-request api=Fetch error=NOT_LEADER_OR_FOLLOWER topic=t partition=0 times=3", [1, 1], 0, 3),

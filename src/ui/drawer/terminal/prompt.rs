@@ -143,10 +143,10 @@ fn key_of(event: &KeyboardEvent) -> Option<Key> {
     let has_line_break = |text: &[u16]| text.contains(&u16::from(b'\n'));
     Some(match (event.ctrl_key(), event.key().as_str()) {
         _ if event.is_composing() || event.shift_key() || event.alt_key() || event.meta_key() => return None,
-        (true, "c") if start == end => Key::Interrupt,
+        (true, "c" | "C") if start == end => Key::Interrupt,
         // There are no background jobs, and tutorials use this key to get rid of a tool.
-        (true, "z") if text.is_empty() => Key::Interrupt,
-        (true, "d") => Key::EndOfInput,
+        (true, "z" | "Z") if text.is_empty() => Key::Interrupt,
+        (true, "d" | "D") => Key::EndOfInput,
         (false, "Enter") => Key::Enter,
         (false, "Escape") => Key::Escape,
         // In an empty line, Tab moves the focus, so that the terminal is no keyboard trap.
