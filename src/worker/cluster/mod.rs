@@ -125,7 +125,8 @@ impl Cluster {
         let is_restored = started.setup.is_none() && write_error.is_none();
         let cluster = Self::new(opened, started);
         if is_restored {
-            let notice = "Restored the cluster, but not its history, request faults or running commands.";
+            let notice =
+                "Restored the cluster, but not its history, request faults, running commands or rolling restart.";
             cluster.0.borrow_mut().respond(0, Ok(notice.to_owned()));
         }
         // Starting has taken more virtual time than real time.

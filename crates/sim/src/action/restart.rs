@@ -25,83 +25,74 @@ actions! {
     }
 }
 
-/// A broker, and its new rack if it gets one.
-type Restart = (NodeId, Option<NodeAction>);
-
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Between two restarts, so that the events and the metrics show the cluster in sync.
 const PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct RollingRestart {
-    remaining: VecDeque<Restart>,
+    /// Each broker with the action that stops it.
+    remaining: VecDeque<(NodeId, NodeAction)>,
     total: usize,
-    /// The broker that has been asked to stop.
-    stopping: Option<Restart>,
     /// Since when all replicas have been in sync.
     in_sync_since: Option<Instant>,
-    /// `None` unless the restart is in progress.
-    status: Option<String>,
+    status: String,
 }
 
 impl World {
     /// What a rolling restart is doing, if one is in progress.
     pub fn rolling_restart_status(&self) -> Option<&str> {
-        self.rolling_restart.status.as_deref()
+        self.rolling_restart.as_ref().map(|restart| restart.status.as_str())
     }
 
     pub(super) fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), String> {
         let brokers: Vec<i32> = self.nodes.iter().filter(|(_, slot)| slot.is_broker()).map(|(id, _)| id.0).collect();
-        let restarts: VecDeque<Restart> = match action {
-            RestartAction::Cancel if !self.rolling_restart.is_active() => {
-                return Err("no rolling restart is in progress".into());
-            }
+        let remaining: VecDeque<(NodeId, NodeAction)> = match action {
             RestartAction::Cancel => {
-                self.rolling_restart.cancel();
-                return Ok(());
+                return self.rolling_restart.take().map(drop).ok_or_else(|| "no rolling restart is in progress".into());
             }
-            _ if self.rolling_restart.is_active() => {
+            _ if self.rolling_restart.is_some() => {
                 return Err("a rolling restart is in progress; wait for its end, or cancel it".into());
             }
-            RestartAction::All => brokers.into_iter().map(|id| (NodeId(id), None)).collect(),
+            RestartAction::All => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
             RestartAction::AssignRacks { racks } => {
                 let mut racks = divide_among_racks(&brokers, &racks)?;
                 racks.retain(|(id, rack)| self.nodes[&NodeId(*id)].rack() != *rack);
-                racks.into_iter().map(|(id, rack)| (NodeId(id), Some(NodeAction::SetRack { rack }))).collect()
+                racks.into_iter().map(|(id, rack)| (NodeId(id), NodeAction::SetRack { rack })).collect()
             }
         };
-        let status = (!restarts.is_empty()).then(|| "starting".to_owned());
-        self.rolling_restart =
-            RollingRestart { total: restarts.len(), remaining: restarts, status, ..RollingRestart::default() };
-        self.continue_rolling_restart();
+        if !remaining.is_empty() {
+            let total = remaining.len();
+            self.rolling_restart =
+                Some(RollingRestart { remaining, total, in_sync_since: None, status: String::new() });
+            self.continue_rolling_restart();
+        }
         Ok(())
     }
 
     pub(crate) fn continue_rolling_restart(&mut self) {
-        for (id, action) in self.take_due_restart_steps() {
-            if let Err(reason) = self.act(Action::Node(id, action)) {
-                self.rolling_restart.cancel();
-                let reason = format!("the rolling restart has ended: {reason}");
-                self.recorder.add(self.now, || EventKind::ActionFailed { reason });
-            }
+        let Some(mut restart) = self.rolling_restart.take() else { return };
+        if let Some(obstacle) = self.find_obstacle() {
+            restart.in_sync_since = None;
+            restart.set_status(&format!("waiting for {obstacle}"));
+        } else if restart.has_paused(self.now) {
+            let Some((id, action)) = restart.remaining.pop_front() else { return };
+            restart.in_sync_since = None;
+            restart.set_status(&format!("stopping broker {id}"));
+            self.restart_broker(id, action);
         }
-        let wake = self.rolling_restart.is_active().then_some((self.now + CHECK_INTERVAL, "a rolling restart"));
-        self.queue.set_wake(WakeTarget::RollingRestart, wake);
+        self.rolling_restart = Some(restart);
+        self.queue.set_wake(WakeTarget::RollingRestart, Some((self.now + CHECK_INTERVAL, "a rolling restart")));
     }
 
-    fn take_due_restart_steps(&mut self) -> Vec<(NodeId, NodeAction)> {
-        let has_stopped = |(id, _): &mut Restart| !matches!(self.nodes[id].lifecycle, Lifecycle::Stopping { .. });
-        if let Some((id, set_rack)) = self.rolling_restart.stopping.take_if(has_stopped) {
-            // Another action may have started it already.
-            let start = self.nodes[&id].is_down().then_some(NodeAction::Start);
-            return set_rack.into_iter().chain(start).map(|action| (id, action)).collect();
+    fn restart_broker(&mut self, id: NodeId, action: NodeAction) {
+        // `set-rack` restarts the broker by itself, unless the broker has got that rack meanwhile.
+        if let Some(slot) = self.nodes.get_mut(&id).filter(|_| action == NodeAction::Stop) {
+            slot.is_restarting = true;
         }
-        if self.rolling_restart.stopping.is_some() || self.rolling_restart.status.is_none() {
-            return Vec::new();
+        if let Err(reason) = self.act(Action::Node(id, action)) {
+            self.recorder.add(self.now, || EventKind::ActionFailed { reason });
         }
-        let obstacle = self.find_obstacle();
-        let next = self.rolling_restart.next_broker(self.now, obstacle);
-        next.map(|id| (id, NodeAction::Stop)).into_iter().collect()
     }
 
     /// Why it is not safe to stop a broker now.
@@ -111,7 +102,8 @@ impl World {
             match &slot.lifecycle {
                 Lifecycle::Up { node, ready: true } => views.push(node.view_with(false)),
                 Lifecycle::Down => return Some(format!("broker {id}, which is down")),
-                _ => return Some(format!("broker {id} to start")),
+                Lifecycle::Stopping { .. } => return Some(format!("broker {id} to stop")),
+                Lifecycle::Up { .. } => return Some(format!("broker {id} to start")),
             }
         }
         let newest = views.iter().max_by_key(|view| view.metadata_end)?;
@@ -126,38 +118,14 @@ impl World {
 }
 
 impl RollingRestart {
-    fn is_active(&self) -> bool {
-        self.status.is_some() || self.stopping.is_some()
-    }
-
-    fn cancel(&mut self) {
-        self.remaining.clear();
-        self.status = None;
-    }
-
-    /// The broker to stop now, if there is one.
-    fn next_broker(&mut self, now: Instant, obstacle: Option<String>) -> Option<NodeId> {
-        if let Some(obstacle) = obstacle {
-            self.in_sync_since = None;
-            self.set_status(&format!("waiting for {obstacle}"));
-            return None;
-        }
+    /// Whether the pause after the previous restart is over.
+    fn has_paused(&mut self, now: Instant) -> bool {
         let is_first = self.remaining.len() == self.total;
-        if !is_first && now < *self.in_sync_since.get_or_insert(now) + PAUSE {
-            return None;
-        }
-        self.in_sync_since = None;
-        self.stopping = self.remaining.pop_front();
-        let Some((id, _)) = self.stopping else {
-            self.status = None;
-            return None;
-        };
-        self.set_status(&format!("stopping broker {id}"));
-        Some(id)
+        is_first || now >= *self.in_sync_since.get_or_insert(now) + PAUSE
     }
 
     fn set_status(&mut self, step: &str) {
-        self.status = Some(format!("{} of {}, {step}", self.total - self.remaining.len(), self.total));
+        self.status = format!("{} of {}, {step}", self.total - self.remaining.len(), self.total);
     }
 }
 

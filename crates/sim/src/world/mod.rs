@@ -108,7 +108,7 @@ pub struct World {
     next_action: u64,
     pub(crate) tracked: TrackedActions,
     pub(crate) rules: Rules,
-    pub(crate) rolling_restart: RollingRestart,
+    pub(crate) rolling_restart: Option<RollingRestart>,
     /// The newest API versions that clients may use, by the clients' names.
     pub(crate) version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
     pub(crate) queue: Queue,
@@ -150,7 +150,7 @@ impl World {
             next_action: 1,
             tracked: TrackedActions::default(),
             rules: Rules::new(seed),
-            rolling_restart: RollingRestart::default(),
+            rolling_restart: None,
             version_limits: BTreeMap::new(),
             queue: Queue::default(),
             steps: 0,

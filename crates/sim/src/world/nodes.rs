@@ -5,7 +5,7 @@ use shore_broker::{Input, Node, Output, Role};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply};
 
 use super::{World, WorldOutput};
-use crate::action::{Action, NodeAction, RollingRestart};
+use crate::action::{Action, NodeAction};
 use crate::disk::{Completion, Submission};
 use crate::event::EventKind;
 use crate::links::Endpoint;
@@ -41,7 +41,7 @@ impl World {
     /// until they have stopped.
     pub fn shut_down(&mut self) {
         self.is_shutting_down = true;
-        self.rolling_restart = RollingRestart::default();
+        self.rolling_restart = None;
         self.continue_shut_down();
     }
 
