@@ -35,7 +35,7 @@ impl Log {
     pub fn offset_after_damage(&self, offset: i64) -> Lookup<i64> {
         let index = self.segment_at(offset);
         let next_segment = self.segments.get(index + 1).map_or(self.end_offset, |segment| segment.base_offset);
-        match self.segments[index].offset_after_damage(&self.dir, offset) {
+        match self.reader(&self.segments[index]).offset_after_damage(offset) {
             Ok(next) if next > offset => Lookup::Ready(next),
             Err(Blocked::Load(ranges)) => Lookup::Load(ranges),
             Ok(_) | Err(Blocked::Corrupt { .. }) => Lookup::Ready(next_segment),

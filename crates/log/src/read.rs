@@ -95,7 +95,7 @@ impl Log {
             segment: (index, segment.base_offset),
             index_entries: entries.len(),
             entry: entry.map(|entry| (number, offset_of(entry.relative_offset), entry.position)),
-            batch: segment.seek(&self.dir, offset).ok()?.filter(|_| offset >= self.start_offset())?,
+            batch: self.reader(segment).seek(offset).ok()?.filter(|_| offset >= self.start_offset())?,
         })
     }
 
@@ -130,7 +130,7 @@ impl Log {
         let max_epoch_at = |offset| self.epochs.epoch_at(offset).or(self.latest_epoch()).unwrap_or(i32::MAX);
         for segment in &self.segments[self.segment_at(from)..] {
             let found =
-                segment.seek(&self.dir, from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
+                self.reader(segment).seek(from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
             let Some((position, first)) = found else { continue };
             let limit = if whole_first_batch { max_bytes.max(first.size.into()) } else { max_bytes };
             if first.base_offset >= end || u64::from(first.size) > limit {
@@ -138,7 +138,9 @@ impl Log {
             }
             return self
                 .find_read_end(segment, position, end, position.saturating_add(limit))
-                .and_then(|(stop, next_offset)| segment.checked_slices(position, stop, next_offset, max_epoch_at))
+                .and_then(|(stop, next_offset)| {
+                    self.reader(segment).checked_slices(position, stop, next_offset, max_epoch_at)
+                })
                 .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
         Ok(empty)
@@ -155,7 +157,7 @@ impl Log {
         let last = end - 1 - segment.base_offset;
         let hint = offsets
             .last_matching(|entry| u64::from(entry.position) <= limit && i64::from(entry.relative_offset) <= last);
-        match segment.position_of(hint.filter(|hint| u64::from(hint.position) > position))? {
+        match self.reader(segment).position_of(hint.filter(|hint| u64::from(hint.position) > position))? {
             Some(hinted) => self.scan_to_read_end(segment, hinted, end, limit),
             None => self.scan_to_read_end(segment, position, end, limit),
         }
@@ -171,7 +173,7 @@ impl Log {
         let mut next_offset = segment.base_offset;
         while position < segment.size {
             // The batches before a damaged header can be read.
-            let Some(header) = segment.readable_header(position)? else { break };
+            let Some(header) = self.reader(segment).readable_header(position)? else { break };
             let after = position + u64::from(header.size);
             if header.base_offset >= end {
                 break;
@@ -202,7 +204,7 @@ impl Log {
         let earlier = times.last_matching(|entry| entry.timestamp <= timestamp);
         let hint = earlier.map_or(0, |entry| segment.base_offset + i64::from(entry.relative_offset));
         let mut from = hint.max(self.start_offset);
-        while let Some((position, batch)) = segment.seek(&self.dir, from)? {
+        while let Some((position, batch)) = self.reader(segment).seek(from)? {
             if batch.max_timestamp >= timestamp
                 && let Some(found) = self.find_record_in(segment, position, &batch, timestamp, self.start_offset)?
             {
@@ -224,7 +226,7 @@ impl Log {
         let Some(segment) = self.segments.iter().find(|segment| segment.max_timestamp == latest && latest >= 0) else {
             return Ok(None);
         };
-        match segment.seek(&self.dir, segment.max_timestamp_offset)? {
+        match self.reader(segment).seek(segment.max_timestamp_offset)? {
             Some((position, batch)) => self.find_record_in(segment, position, &batch, latest, segment.base_offset),
             None => Ok(None),
         }
@@ -270,7 +272,7 @@ impl Log {
         let mut found = Vec::new();
         let mut from = from.max(self.start_offset);
         for segment in &self.segments[self.segment_at(from)..] {
-            let start = match segment.seek(&self.dir, from) {
+            let start = match self.reader(segment).seek(from) {
                 Ok(found) => found.map(|(position, _)| position),
                 Err(_) => segment.cache.appended_start(),
             };

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_base::WallTime;
-use shore_wire::batch::{BATCH_HEADER, batches};
+use shore_wire::batch::BATCH_HEADER;
 
 use crate::cache::Cache;
 use crate::header::BatchHeader;
@@ -283,44 +283,6 @@ impl Segment {
     /// Returns the bytes `from..to` of the `.log` file.
     pub fn slices(&self, from: u64, to: u64) -> Result<Vec<Bytes>, Blocked> {
         self.cache.slices(from, to).map_err(|missing| self.load(missing, to))
-    }
-
-    /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
-    /// store are checked, and the result ends before the first one with a wrong checksum or base offset, or with a
-    /// leader epoch above the one that `max_epoch_at` returns for its offset. A search must have found the first batch.
-    pub fn checked_slices(
-        &self,
-        from: u64,
-        to: u64,
-        next_offset: i64,
-        max_epoch_at: impl Fn(i64) -> i32,
-    ) -> Result<(Vec<Bytes>, i64), Blocked> {
-        let slices = self.slices(from, to)?;
-        if !self.cache.has_loaded(from, to) {
-            return Ok((slices, next_offset));
-        }
-        let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };
-        // The size of the valid batches, and their end offset.
-        let mut valid = 0;
-        let mut next = self.header(from)?.base_offset;
-        for batch in batches(&bytes).map_while(Result::ok) {
-            let position = from + valid as u64;
-            let header = batch.bytes().first_chunk().and_then(BatchHeader::parse);
-            let Some(header) = header.filter(|header| self.contains(position, header)) else { break };
-            let is_valid = batch.crc_matches()
-                && header.leader_epoch <= max_epoch_at(header.last_offset)
-                && self.is_in_order(position, &header, next)?;
-            if !is_valid {
-                break;
-            }
-            valid += batch.size();
-            next = batch.next_offset();
-        }
-        match valid {
-            0 => Err(Blocked::Corrupt { file: self.log.clone(), position: from }),
-            _ if valid == bytes.len() => Ok((vec![bytes], next_offset)),
-            _ => Ok((vec![bytes.slice(..valid)], next)),
-        }
     }
 
     /// Extends a load so that a single load is enough to read `len` bytes from `position` on, and to find the end of

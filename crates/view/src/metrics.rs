@@ -120,8 +120,9 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             percentiles("produce_latency", &|point| Some(&point.produce_latency)),
         ),
     ];
+    charts.extend(groups.iter().map(latency));
     charts.extend([
-        chart("lag", "Consumer lag", "Records, by group", Unit::Count, groups.iter().copied().map(lag).collect()),
+        chart("lag", "Consumer lag", "Records, by group", Unit::Count, groups.into_iter().map(lag).collect()),
         chart(
             "under-replicated",
             "Under-replicated partitions",
@@ -130,8 +131,6 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             vec![under_replicated],
         ),
     ]);
-    // Their number grows with the groups, so they come last.
-    charts.extend(groups.iter().map(latency));
     Charts { first_second, seconds_per_point: step, charts, window: None }
 }
 

@@ -445,6 +445,8 @@ const OVERSIZED_BATCH_VERSION: i16 = 3;
 const FOLLOWER_FETCH_VERSION: i16 = 11;
 /// The replica id of consumers.
 const CONSUMER: i32 = -1;
+/// The replica id with which Kafka copies a log to another directory. It reads any replica up to its log end.
+pub(crate) const FUTURE_REPLICA: i32 = -3;
 /// The first version whose response names the current leader after NOT_LEADER_OR_FOLLOWER.
 const CURRENT_LEADER_VERSION: i16 = 16;
 /// The first version for record batches.
@@ -501,7 +503,7 @@ fn read_partition(
     let last_stable_offset = log.last_stable_offset();
     let end = match parked.read_committed {
         // A record that is not stored may still be replaced by another one.
-        _ if is_follower => log.durable_end(),
+        _ if is_follower || parked.replica.0 == FUTURE_REPLICA => log.durable_end(),
         true => last_stable_offset,
         false => log.high_watermark(),
     };

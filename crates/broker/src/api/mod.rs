@@ -51,7 +51,7 @@ mod produce_verification;
 mod security;
 
 pub(crate) use k00_produce::ParkedProduce;
-pub(crate) use k01_fetch::ParkedFetch;
+pub(crate) use k01_fetch::{FUTURE_REPLICA, ParkedFetch};
 pub(crate) use k02_list_offsets::ParkedListOffsets;
 pub(crate) use k10_find_coordinator::Coordinators;
 pub(crate) use k18_api_versions::{api_versions, unsupported_version};

@@ -272,7 +272,7 @@ impl Broker {
             let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
             let batch = report
                 .damaged_batch
-                .map(|offset| format!("the batch at offset {offset} has a wrong checksum or header"));
+                .map(|offset| format!("the batch at offset {offset} is incomplete or has a wrong checksum or header"));
             let mut problems: Vec<String> =
                 gaps.chain(batch).chain(report.untrusted_from.map(untrusted_batches)).collect();
             if self.is_of_unknown_topic(id, &log) {

@@ -8,6 +8,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{EnvelopeResponse, KafkaRequest, KafkaResponse};
 
+use super::replication::Position;
 use super::{Broker, BrokerOutput, Parked, Verification};
 use crate::api::{PreparedAlteration, RequestContext, Served};
 use crate::channels::{Completion, Destination, Lane, Outgoing};
@@ -40,6 +41,12 @@ pub(crate) enum Purpose {
     /// A follower's fetch.
     ReplicaFetch {
         leader: i32,
+    },
+    /// A Fetch request to another follower, for batches that the leader cannot read.
+    PeerFetch {
+        peer: i32,
+        id: PartitionId,
+        position: Position,
     },
     /// A ListOffsets request for the leader's log start or end offset.
     LeaderOffset {
@@ -154,6 +161,9 @@ impl Broker {
                 self.handle_marker_response(leader, &markers, decode(version, response))
             }
             Purpose::ReplicaFetch { leader } => self.handle_replica_fetch(leader, decode(version, response)),
+            Purpose::PeerFetch { peer, id, position } => {
+                self.handle_peer_fetch(peer, id, position, decode(version, response));
+            }
             Purpose::LeaderOffset { leader, id, epoch, timestamp } => {
                 self.handle_leader_offset((leader, epoch), id, timestamp, decode(version, response));
             }

@@ -3,8 +3,8 @@
 //! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes four steps:
 //! 1. It assigns itself to the directory [`LOST_DIRECTORY`]. The controller removes it from the ISR and from the
 //!    eligible leader replicas, and elects another leader if necessary.
-//! 2. Once the metadata log shows that, it sets its segments aside as kept files, from the first damaged one on. The
-//!    leader may be damaged too, and then `salvage` takes the batches from these files.
+//! 2. Once the metadata log shows that and the leader responds, it sets its segments aside as kept files, from the first
+//!    damaged one on. The leader may be damaged too, and then `salvage` takes the batches from these files.
 //! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
 //! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
 //!
@@ -66,6 +66,16 @@ impl Broker {
         }
     }
 
+    /// Records that the leader has responded to a fetch as the leader of the current epoch.
+    pub(super) fn confirm_leader(&mut self, id: PartitionId) {
+        if self.replicas.get(id).is_some_and(|partition| partition.confirmed_leader_epoch != partition.leader_epoch)
+            && let Some(partition) = self.replicas.get_mut_in_memory(id)
+        {
+            partition.confirmed_leader_epoch = partition.leader_epoch;
+            self.check_replica(id);
+        }
+    }
+
     /// Whether a recovered log may belong to a deleted topic with the same name: it has records, but no topic id. It
     /// must then neither win an election nor join the ISR, except as a last resort.
     pub(super) fn is_of_unknown_topic(&self, id: PartitionId, log: &Log) -> bool {
@@ -122,7 +132,9 @@ impl Broker {
     }
 
     fn next_repair_step(&self, id: PartitionId) -> Option<Step> {
-        let (log, record) = (&self.replicas.get(id)?.log, self.image.partition(id.topic, id.partition)?);
+        let partition = self.replicas.get(id)?;
+        let log = &partition.log;
+        let record = self.image.partition(id.topic, id.partition)?;
         let assigned = assigned_directory(record, self.id())?;
         let assign = |directory| (assigned != directory).then_some(Step::Assign(directory));
         let is_in_sync = record.isr.contains(&self.id());
@@ -137,7 +149,9 @@ impl Broker {
         if candidates.iter().all(|&replica| replica == self.id()) {
             return assign(self.directory_id);
         }
-        let can_fetch_again = record.leader >= 0 && !is_in_sync;
+        // After the death of the leader, an election may need the records that this replica would set aside.
+        let has_live_leader = record.leader >= 0 && partition.confirmed_leader_epoch == record.leader_epoch;
+        let can_fetch_again = has_live_leader && !is_in_sync;
         assign(LOST_DIRECTORY).or(can_fetch_again.then_some(Step::SetAside))
     }
 

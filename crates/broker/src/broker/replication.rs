@@ -80,22 +80,33 @@ struct Session {
 
 /// A follower's fetch position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Position {
+pub(crate) struct Position {
     leader_epoch: i32,
-    offset: i64,
+    pub offset: i64,
     /// The epoch of the last record before `offset`, or -1.
     last_epoch: i32,
     log_start: i64,
 }
 
 impl Position {
-    fn of(partition: &Partition) -> Self {
+    pub fn of(partition: &Partition) -> Self {
         Self {
             leader_epoch: partition.leader_epoch,
             offset: partition.log.end_offset(),
             last_epoch: partition.log.latest_epoch().unwrap_or(-1),
             log_start: partition.log.start_offset(),
         }
+    }
+
+    pub(super) fn to_request(self, id: PartitionId, config: &ReplicationConfig) -> FetchPartition {
+        let mut partition = FetchPartition::default();
+        partition.partition = id.partition;
+        partition.current_leader_epoch = self.leader_epoch;
+        partition.fetch_offset = self.offset;
+        partition.last_fetched_epoch = self.last_epoch;
+        partition.log_start_offset = self.log_start;
+        partition.partition_max_bytes = config.partition_max_bytes;
+        partition
     }
 }
 
@@ -107,7 +118,7 @@ pub(super) struct Reopening {
     set_aside: Option<SetAside>,
 }
 
-const FETCH_VERSION: i16 = 17;
+pub(super) const FETCH_VERSION: i16 = 17;
 const LIST_OFFSETS_VERSION: i16 = 10;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -212,13 +223,7 @@ impl Broker {
             if fetcher.session.partitions.insert(id, position) == Some(position) {
                 continue;
             }
-            let mut partition = FetchPartition::default();
-            partition.partition = id.partition;
-            partition.current_leader_epoch = position.leader_epoch;
-            partition.fetch_offset = position.offset;
-            partition.last_fetched_epoch = position.last_epoch;
-            partition.log_start_offset = position.log_start;
-            partition.partition_max_bytes = config.partition_max_bytes;
+            let partition = position.to_request(id, &config);
             match request.topics.last_mut().filter(|topic| from_wire(topic.topic_id) == id.topic) {
                 Some(topic) => topic.partitions.push(partition),
                 None => {
@@ -294,7 +299,11 @@ impl Broker {
             UnknownTopicId, UnknownTopicOrPartition,
         };
         let is_damaged = self.replicas.get(id).is_some_and(|partition| partition.log.damaged_from().is_some());
-        match ErrorCode::from_code(fetched.error_code) {
+        let error = ErrorCode::from_code(fetched.error_code);
+        if matches!(error, Some(ErrorCode::None | OffsetOutOfRange | KafkaStorageError)) {
+            self.confirm_leader(id);
+        }
+        match error {
             // The comparison of the logs may be wrong, and a truncation would delete what the repair keeps.
             _ if is_damaged => self.delay_fetch(leader, id, self.replication.backoff),
             Some(ErrorCode::None) if fetched.diverging_epoch.end_offset >= 0 => {
@@ -337,7 +346,8 @@ impl Broker {
             partition.append_fetched(records, wall).map(drop)
         };
         if let Err(error) = appended {
-            self.log_line(format!("cannot append records of broker {leader}: {}", error.message));
+            let directory = self.replicas.get(id).expect("the partition exists").log.directory().clone();
+            self.log_line(format!("{directory}: cannot append records of broker {leader}: {}", error.message));
             return self.delay_fetch(leader, id, self.replication.backoff);
         }
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };

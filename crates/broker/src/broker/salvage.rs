@@ -1,4 +1,5 @@
-//! A follower that is being repaired takes batches from its kept files if the leader cannot supply them.
+//! A follower that is being repaired takes batches from its kept files, or from the other followers, if the leader
+//! cannot supply them.
 //!
 //! So a partition heals even if every replica is damaged, as long as each batch is intact somewhere. The next fetch has
 //! the leader epoch of the last salvaged batch, so the leader checks these batches like any other end of a log.
@@ -7,12 +8,17 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use shore_base::Duration;
-use shore_log::KeptSearch;
 use shore_log::storage::ReadRange;
+use shore_log::{Appended, KeptSearch};
 use shore_wire::batch::{BatchView, batches};
+use shore_wire::messages::fetch_request::FetchTopic;
+use shore_wire::messages::{FetchRequest, FetchResponse};
 
-use super::{Broker, LoadFor, Timer};
-use crate::replica::PartitionId;
+use super::replication::{FETCH_VERSION, Position};
+use super::{Broker, LoadFor, Purpose, Timer};
+use crate::api::{FUTURE_REPLICA, to_wire};
+use crate::channels::{Destination, Lane};
+use crate::replica::{Partition, PartitionId};
 
 /// The latest search in the kept files of a partition.
 #[derive(Clone, Debug)]
@@ -31,7 +37,48 @@ impl Broker {
     /// Handles a fetch that has failed because the leader cannot read its next batch.
     pub(super) fn salvage_next_batch(&mut self, id: PartitionId) {
         let Some(end) = self.replicas.get(id).map(|partition| partition.log.end_offset()) else { return };
-        self.start_salvage(id, end..end + 1);
+        if !self.start_salvage(id, end..end + 1) {
+            self.fetch_from_peers(id);
+        }
+    }
+
+    /// Another follower may have salvaged the batch. It cannot pass it on as the leader if it waits for a later batch
+    /// that only this replica has.
+    fn fetch_from_peers(&mut self, id: PartitionId) {
+        let Some(record) = self.image.partition(id.topic, id.partition) else { return };
+        let Some(position) = self.replicas.get(id).map(Position::of) else { return };
+        let mut request = FetchRequest::default();
+        request.replica_state.replica_id = FUTURE_REPLICA;
+        let topic = request.topics.push_mut(FetchTopic::default());
+        topic.topic_id = to_wire(id.topic);
+        topic.partitions = vec![position.to_request(id, &self.replication)];
+        let mut peers = record.replicas.clone();
+        peers.retain(|&replica| replica != self.id() && replica != record.leader && self.image.is_active(replica));
+        for peer in peers {
+            let to = (Destination::Node(peer), Lane::Replication);
+            self.send(to, FETCH_VERSION, &request, Purpose::PeerFetch { peer, id, position });
+        }
+    }
+
+    pub(super) fn handle_peer_fetch(
+        &mut self,
+        peer: i32,
+        id: PartitionId,
+        position: Position,
+        response: Option<FetchResponse>,
+    ) {
+        let fetched = response.and_then(|response| response.responses.into_iter().next()?.partitions.pop());
+        let Some(records) = fetched.and_then(|fetched| fetched.records).filter(|records| !records.is_empty()) else {
+            return;
+        };
+        let is_waiting =
+            |partition: &Partition| Position::of(partition) == position && partition.log.damaged_from().is_none();
+        if self.replicas.get(id).is_some_and(is_waiting)
+            && let Some(records) = self.check_for_skipped_batches(id, &records)
+            && self.append_salvaged(id, position.offset, records, &format!("broker {peer}"))
+        {
+            self.resume_following(id);
+        }
     }
 
     /// Returns the fetched records that may be appended. If the leader has skipped offsets, the kept files may have
@@ -63,7 +110,8 @@ impl Broker {
         let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_kept_files()) else {
             return false;
         };
-        if let Some(salvage) = self.salvages.get(&id).filter(|salvage| salvage.search.offsets == offsets) {
+        let covers = |searched: &Range<i64>| searched.start == offsets.start && searched.end >= offsets.end;
+        if let Some(salvage) = self.salvages.get(&id).filter(|salvage| covers(&salvage.search.offsets)) {
             return salvage.is_running;
         }
         let previous = self.salvages.remove(&id).map(|salvage| salvage.search);
@@ -97,7 +145,7 @@ impl Broker {
                 // A deferred load completes without bytes.
                 if let Some(batches) = loaded.first().and_then(|bytes| salvage.search.add_loaded(bytes)) {
                     let offset = salvage.search.offsets.start;
-                    self.append_salvaged(id, offset, &batches, range);
+                    self.append_salvaged(id, offset, &batches, range.file.as_str());
                     return self.end_salvage(id);
                 }
             }
@@ -113,24 +161,25 @@ impl Broker {
         self.continue_salvage(id);
     }
 
-    /// `offset` is where the log ended when the search began.
-    fn append_salvaged(&mut self, id: PartitionId, offset: i64, batches: &[u8], source: &ReadRange) {
+    /// `offset` is where the log ended when the search began. Returns whether the batches were appended.
+    fn append_salvaged(&mut self, id: PartitionId, offset: i64, batches: &[u8], source: &str) -> bool {
         let wall = self.wall;
-        let Some(partition) = self.replicas.get_mut(id) else { return };
+        let Some(partition) = self.replicas.get_mut(id) else { return false };
         // A leader and a replica in an election must not get records that the others do not expect.
         let is_following = partition.leader_id >= 0 && partition.leadership().is_none();
         if !is_following || partition.log.end_offset() != offset {
             self.salvages.remove(&id);
-            return;
+            return false;
         }
-        if let Ok(appended) = partition.append_fetched(batches, wall) {
-            let first = appended.base_offset;
-            let last = appended.last_offset;
-            self.log_line(format!(
-                "the leader cannot supply offset {offset}, so the offsets {first} to {last} are taken from {}",
-                source.file
-            ));
-        }
+        let directory = partition.log.directory().clone();
+        let Ok(Appended { base_offset, last_offset, .. }) = partition.append_fetched(batches, wall) else {
+            return false;
+        };
+        self.log_line(format!(
+            "{directory}: the leader cannot supply offset {offset}, so the offsets {base_offset} to {last_offset} are \
+             taken from {source}"
+        ));
+        true
     }
 
     fn end_salvage(&mut self, id: PartitionId) {

@@ -49,6 +49,8 @@ pub(crate) struct Partition {
     pub log: Log,
     pub leader_id: i32,
     pub leader_epoch: i32,
+    /// The last epoch whose leader has responded to a fetch of this follower. The metadata may name a dead leader.
+    pub confirmed_leader_epoch: i32,
     /// `min.insync.replicas`, but at most the number of replicas.
     pub min_isr: usize,
     /// Whether the partition has several replicas.
@@ -118,6 +120,7 @@ impl Partition {
             log,
             leader_id: -1,
             leader_epoch: -1,
+            confirmed_leader_epoch: -1,
             min_isr: 1,
             is_replicated: false,
             leadership: None,

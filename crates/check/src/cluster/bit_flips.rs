@@ -9,6 +9,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use shore_base::{NodeId, Random};
 use shore_broker::node_directory;
+use shore_broker::view::{NodeView, PartitionView};
 use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_sim::World;
 use shore_wire::batch::{BATCH_HEADER, batches};
@@ -85,8 +86,18 @@ impl BitFlips {
         Some(offset)
     }
 
-    pub fn has_damaged(&self, node: NodeId, partition: &str) -> bool {
-        self.flipped.iter().any(|batch| batch.node == node && batch.partition == partition)
+    /// A view has the batch headers as they are in the files, without a check of their checksums.
+    pub fn hide_flipped_headers(&self, mut view: NodeView) -> NodeView {
+        for flipped in self.flipped.iter().filter(|batch| batch.node == view.node_id) {
+            for topic in &mut view.topics {
+                let is_flipped =
+                    |it: &&mut PartitionView| format!("{}-{}", topic.name, it.partition) == flipped.partition;
+                if let Some(log) = topic.partitions.iter_mut().find(is_flipped).and_then(|it| it.log.as_mut()) {
+                    log.batches.clear();
+                }
+            }
+        }
+        view
     }
 
     /// Call this periodically, and with `lost_files` right after a broker has lost files by a fault.

@@ -158,6 +158,10 @@ impl Run {
         self.repair(plan)?;
         self.wait_until(|_, views| find_unequal_replicas(views))?;
         self.audit()?;
+        // The ledger does not learn that the followers have skipped a batch.
+        if self.bit_flips.has_allowed_loss {
+            return Ok(());
+        }
         let compared = ledger::compare(&self.world, &self.setup.topics(), &self.checker.counts);
         compared.map_err(|details| format!("{details} (rule \"the ledger agrees with the checker and the logs\")"))
     }
@@ -304,7 +308,7 @@ impl Run {
         for view in &views {
             self.checker.check_node(self.world.now(), self.world.wall(), view);
         }
-        let mut broken = self.rules.check(&views, &self.bit_flips);
+        let mut broken = self.rules.check(&views);
         broken.extend(self.in_sync.check_all(&self.world));
         broken.extend(self.in_sync.check_starts(&self.world));
         broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, None));
@@ -383,7 +387,8 @@ impl Run {
     }
 
     fn views(&self, nodes: &[NodeId]) -> Vec<NodeView> {
-        nodes.iter().filter_map(|&node| Some(self.world.node(node)?.view())).collect()
+        let views = nodes.iter().filter_map(|&node| Some(self.world.node(node)?.view()));
+        views.map(|view| self.bit_flips.hide_flipped_headers(view)).collect()
     }
 }
 

@@ -8,7 +8,7 @@ use shore_broker::view::{BrokerView, LogView, NodeView, PartitionView, StoreView
 use shore_log::BatchHeader;
 use shore_sim::{Action, Event, EventKind, NodeAction};
 
-use super::{BitFlips, Partition, partitions_of};
+use super::{Partition, partitions_of};
 use crate::checker::BrokenRule;
 
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Rules {
     }
 
     /// Checks the state of all running nodes. Call this periodically during a run.
-    pub fn check(&mut self, views: &[NodeView], bit_flips: &BitFlips) -> Vec<BrokenRule> {
+    pub fn check(&mut self, views: &[NodeView]) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
         for view in views {
             let epoch = self.epochs.entry(view.node_id).or_default();
@@ -57,9 +57,7 @@ impl Rules {
                     let key = (topic.id, partition.partition);
                     broken.extend(self.check_leader(&partition_name, key, partition));
                     // The internal topics are compacted, which rewrites their batches.
-                    // The view of a damaged replica has its headers as they are in the files.
-                    let is_comparable = !topic.is_internal && !bit_flips.has_damaged(view.node_id, &partition_name);
-                    if let Some(log) = partition.log.as_ref().filter(|_| is_comparable) {
+                    if let Some(log) = partition.log.as_ref().filter(|_| !topic.is_internal) {
                         broken.extend(self.check_committed(view.node_id, &partition_name, key, log));
                     }
                 }

@@ -81,7 +81,12 @@ impl Recovery {
                 }
             }
             let Some(header) = header.filter(|header| tail.position + u64::from(header.size) <= segment.size) else {
-                break;
+                // Intact batches may follow, so this is no gap.
+                let offset = tail.end_offset.min(segment.end_offset - 1);
+                if segment.end_offset > self.start_offset {
+                    self.report_damaged_batch(offset);
+                }
+                return None;
             };
             // The time index has no checksum, and retention would delete the segment early if it were too old.
             if header.max_timestamp > segment.max_timestamp {
@@ -95,6 +100,10 @@ impl Recovery {
             self.gaps.push(tail.end_offset..segment.end_offset);
         }
         None
+    }
+
+    pub(super) fn report_damaged_batch(&mut self, offset: i64) {
+        self.report.damaged_batch = Some(self.report.damaged_batch.map_or(offset, |known| known.min(offset)));
     }
 
     /// Checks the header fields that the checksum does not cover. If they were too high, this log would look more

@@ -209,7 +209,7 @@ impl Recovery {
         let is_added = fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat());
         if is_added {
             // The file still has the wrong offset.
-            self.report.damaged_batch.get_or_insert(offset);
+            self.report_damaged_batch(offset);
         }
         is_added
     }
@@ -220,7 +220,7 @@ impl Recovery {
         let segment = Arc::make_mut(&mut self.log.segments[index]);
         let offset = segment.end_offset;
         segment.add_unreadable_bytes(len as u64);
-        self.report.damaged_batch.get_or_insert(offset);
+        self.report_damaged_batch(offset);
         self.is_after_damaged_batch = true;
     }
 

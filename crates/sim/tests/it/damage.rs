@@ -1,6 +1,6 @@
 //! Files that are damaged or removed while their broker is down.
 
-use shore_base::NodeId;
+use shore_base::{Duration, NodeId};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use shore_wire::batch::{BatchView, batches};
@@ -15,7 +15,7 @@ const CASES: [(&str, Damage, &str); 15] = [
     ("no first segment", |_, segments| delete(&segments[0]), "the offsets 0 to"),
     ("no second segment", |_, segments| delete(&segments[1]), "are missing"),
     ("no last segment", |_, segments| delete(&segments[2]), "to 299 are missing"),
-    ("a short segment", |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 5_000 }, "are missing"),
+    ("a short segment", |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 5_000 }, "is incomplete"),
     ("a changed record", |files, segments| flip(files, &segments[1], |_| 5_500), "has a wrong checksum"),
     ("a changed header", |files, segments| flip(files, &segments[0], |_| 16), "has a wrong checksum or header"),
     ("a changed offset", |files, segments| flip(files, &segments[0], |_| 2), "has a wrong checksum or header"),
@@ -77,6 +77,56 @@ fn a_partition_heals_if_each_replica_is_damaged_at_another_offset() {
             assert!((1..=3).all(|node| kept_files(&cluster, node).is_empty()), "{context}");
         }
     }
+}
+
+/// Each follower waits for a batch that only the other one has.
+#[test]
+fn followers_exchange_the_batches_that_the_leader_cannot_read() {
+    for leader in 1..=3 {
+        let mut cluster = cluster_with_records(&[1, 2, 3]);
+        let complete = records(&cluster, 1);
+        let followers: Vec<i32> = (1..=3).filter(|node| *node != leader).collect();
+        for node in [followers[0], followers[1], leader] {
+            cluster.act(&format!("stop-node node={node}"));
+            cluster.advance(3);
+        }
+        for (node, offset) in [(leader, 20), (leader, 40), (followers[0], 20), (followers[1], 40)] {
+            flip_bit_of_batch(&mut cluster, node, offset, 70);
+        }
+        for node in 1..=3 {
+            cluster.act(&format!("start-node node={node}"));
+        }
+        // Damage is only noticed when it is read, so each broker leads once.
+        for (group, replicas) in ["1,2,3", "2,3,1", "3,1,2"].into_iter().enumerate() {
+            cluster.advance(10);
+            cluster.act(&format!("reassign topic=t partition=0 replicas={replicas}"));
+            cluster.advance(10);
+            cluster.act(&format!("add-consumer name=c{group} group=g{group} topics=t"));
+            cluster.advance(20);
+        }
+        assert!((1..=3).all(|node| records(&cluster, node) == complete), "{leader}: {:#?}", cluster.log);
+    }
+}
+
+#[test]
+fn damaged_followers_keep_their_records_for_the_election_while_their_leader_is_dead() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    cluster.act("add-producer name=late topic=t rate=100 limit=5");
+    cluster.world.advance(cluster.world.now() + Duration::from_millis(500));
+    let complete = records(&cluster, 1);
+    for action in ["stop-node node=2", "stop-node node=3", "kill-node node=1"] {
+        cluster.act(action);
+        cluster.world.advance(cluster.world.now() + Duration::from_millis(100));
+    }
+    for (node, offset) in [(1, 304), (2, 302), (3, 302)] {
+        flip_bit_of_batch(&mut cluster, node, offset, 65);
+    }
+    for node in [2, 3, 1] {
+        cluster.act(&format!("start-node node={node}"));
+        cluster.advance(1);
+    }
+    cluster.advance(40);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -658,21 +708,26 @@ fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usi
     }
     cluster.advance(3);
     for (node, (offset, byte)) in (1..).zip(flips) {
-        let files = cluster.world.files_of(NodeId(node)).unwrap();
-        let flip_in = |file: FileName| {
-            let mut bytes = read(files, &file);
-            let before = batches(&bytes).map(Result::unwrap).take_while(|batch| batch.next_offset() <= offset);
-            let position = before.map(|batch| batch.size()).sum::<usize>() + byte;
-            *bytes.get_mut(position)? ^= 1;
-            Some(StoreOp::Replace { file, bytes: bytes.into() })
-        };
-        let op = segments(files, node).into_iter().find_map(flip_in).unwrap();
-        cluster.world.change_files(NodeId(node), op).unwrap();
+        flip_bit_of_batch(cluster, node, offset, byte);
         cluster.act(&format!("start-node node={node}"));
     }
     cluster.advance(15);
     cluster.act("add-consumer name=books group=readers topics=t");
     cluster.advance(45);
+}
+
+/// Flips a bit at the position `byte` of a batch. The headers before it must be intact.
+fn flip_bit_of_batch(cluster: &mut Cluster, node: i32, offset: i64, byte: usize) {
+    let files = cluster.world.files_of(NodeId(node)).unwrap();
+    let flip_in = |file: FileName| {
+        let mut bytes = read(files, &file);
+        let before = batches(&bytes).map(Result::unwrap).take_while(|batch| batch.next_offset() <= offset);
+        let position = before.map(|batch| batch.size()).sum::<usize>() + byte;
+        *bytes.get_mut(position)? ^= 1;
+        Some(StoreOp::Replace { file, bytes: bytes.into() })
+    };
+    let op = segments(files, node).into_iter().find_map(flip_in).unwrap();
+    cluster.world.change_files(NodeId(node), op).unwrap();
 }
 
 /// A cluster with 300 records in `t`, and one partition of `__consumer_offsets` with this many replicas.
