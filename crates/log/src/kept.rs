@@ -240,11 +240,10 @@ impl KeptSearch {
                     cursor.next_offset = None;
                     1
                 }
-                Content::Intact(header) if !self.has_plausible_offset(&cursor, &header) => {
+                Content::Intact(header) if !self.may_be_wanted(&cursor, &header) => {
                     cursor.next_offset = None;
                     header.size as usize
                 }
-                Content::Intact(header) if header.base_offset >= self.offsets.end => return None,
                 Content::Intact(header) if self.is_wanted(&header) => {
                     return Some(self.take_run(cursor, header, &rest));
                 }
@@ -259,10 +258,12 @@ impl KeptSearch {
         None
     }
 
-    /// No checksum covers the base offset, so it must agree with the batch before it.
-    fn has_plausible_offset(&self, cursor: &Cursor, header: &BatchHeader) -> bool {
+    /// No checksum covers the base offset, so it must agree with the batch before it. For the same reason, an offset
+    /// beyond the wanted ones does not end the search.
+    fn may_be_wanted(&self, cursor: &Cursor, header: &BatchHeader) -> bool {
         let offset = header.base_offset;
-        cursor.next_offset.is_none_or(|next| offset == next || (self.is_compacted && offset > next))
+        let follows = |next: i64| offset == next || (self.is_compacted && offset > next);
+        offset < self.offsets.end && cursor.next_offset.is_none_or(follows)
     }
 
     fn is_wanted(&self, header: &BatchHeader) -> bool {

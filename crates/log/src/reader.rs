@@ -180,12 +180,13 @@ impl SegmentReader<'_> {
 
     /// Whether a batch is damaged, and `offset` really belongs to a later one.
     fn claims_too_many_offsets(&self, position: u64, header: &BatchHeader, offset: i64) -> Result<bool, Blocked> {
-        if header.base_offset >= offset {
+        let end = position + u64::from(header.size);
+        if header.base_offset >= offset || end == self.segment.size {
             return Ok(false);
         }
         // A read loads the next header too, and then searches again.
-        let next = self.readable_header(position + u64::from(header.size)).ok().flatten();
-        Ok(next.is_some_and(|next| next.base_offset <= offset) && !self.is_intact(position, header)?)
+        let Ok(next) = self.readable_header(end) else { return Ok(false) };
+        Ok(next.is_none_or(|next| next.base_offset <= offset) && !self.is_intact(position, header)?)
     }
 
     fn is_intact(&self, position: u64, header: &BatchHeader) -> Result<bool, Blocked> {

@@ -106,8 +106,7 @@ impl Recovery {
     /// Processes the loaded batches at `position` of a segment.
     pub(super) fn scan(&mut self, index: usize, mut position: u64, len: u64, bytes: Bytes) {
         if let Some((_, last_offset)) = self.scan_start.filter(|(start, _)| *start == position) {
-            let header = bytes.first_chunk().and_then(BatchHeader::parse);
-            if header.is_none_or(|header| header.last_offset != last_offset) {
+            if header_of(&bytes).is_none_or(|header| header.last_offset != last_offset) {
                 // The index does not match the segment, so scan the whole segment.
                 self.scan_start = None;
                 self.reset_segment(index);
@@ -141,7 +140,8 @@ impl Recovery {
             if !is_misnumbered && self.reaches_limit(batch) {
                 return self.truncate_at(index, position);
             }
-            if !is_misnumbered && !self.add_batch(index, batch) {
+            let is_added = is_misnumbered || (!self.jumps_too_far(index, batch, after) && self.add_batch(index, batch));
+            if !is_added {
                 if !is_continued_by(batch, after) {
                     return self.load_remainder(index, position);
                 }
@@ -161,22 +161,21 @@ impl Recovery {
     /// Whether a truncation removes this batch. The last offset of a damaged batch may be wrong, and must not remove
     /// the batches after it.
     fn reaches_limit(&self, batch: &[u8]) -> bool {
-        let Some(header) = batch.first_chunk().and_then(BatchHeader::parse) else { return false };
+        let Some(header) = header_of(batch) else { return false };
         header.base_offset >= self.limit
             || (header.last_offset >= self.limit && validate::read_stored_batch(batch, 0).is_some())
     }
 
     /// Adds a batch to its segment. Returns false if the batch is damaged.
     fn add_batch(&mut self, index: usize, bytes: &[u8]) -> bool {
+        let knows_offset = !self.is_at_index_entry(index) && !self.is_after_damaged_batch;
         let segment = Arc::make_mut(&mut self.log.segments[index]);
         let stored = validate::read_stored_batch(bytes, segment.end_offset);
         let Some((header, marker)) = stored.filter(|(header, _)| segment.relative(header.last_offset).is_some()) else {
             return false;
         };
-        // If the scan began at an index entry, the end of the previous batch is unknown.
-        let is_first = self.scan_start.is_some_and(|(position, _)| position == segment.size);
-        let is_after_damage = std::mem::take(&mut self.is_after_damaged_batch);
-        let expected_offset = if is_first || is_after_damage { header.base_offset } else { segment.end_offset };
+        self.is_after_damaged_batch = false;
+        let expected_offset = if knows_offset { segment.end_offset } else { header.base_offset };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         if self.log.epochs.latest().is_none_or(|latest| latest < header.leader_epoch) {
             self.log.epochs.assign(header.leader_epoch, header.base_offset);
@@ -192,10 +191,8 @@ impl Recovery {
     /// Adds a batch whose base offset is wrong, which the checksum does not show, with its real offsets. Returns false
     /// for any other batch. The offset is wrong if the batch would fit exactly between its neighbours at another one.
     fn add_misnumbered_batch(&mut self, index: usize, position: u64, batch: &[u8], after: &[u8]) -> bool {
-        let header_of = |bytes: &[u8]| bytes.first_chunk().and_then(BatchHeader::parse);
         let offset = self.log.segments[index].end_offset;
-        // If the scan began at an index entry, the end of the previous batch is unknown.
-        let is_first = self.scan_start.is_some_and(|(start, _)| start == position);
+        let is_first = self.is_at_index_entry(index);
         let Some(header) = header_of(batch).filter(|header| header.base_offset != offset && !is_first) else {
             return false;
         };
@@ -212,6 +209,31 @@ impl Recovery {
             self.report_damaged_batch(offset);
         }
         is_added
+    }
+
+    /// Whether the offsets of a batch skip others, and may reach those that come later in the log.
+    fn jumps_too_far(&self, index: usize, batch: &[u8], after: &[u8]) -> bool {
+        let end_offset = self.log.segments[index].end_offset;
+        let is_confirmed = self.is_at_index_entry(index) || is_continued_by(batch, after);
+        let header = header_of(batch).filter(|header| header.base_offset > end_offset);
+        let Some(header) = header.filter(|_| !is_confirmed) else { return false };
+        // A wrong offset would hide all batches behind the damaged header.
+        if !self.is_after_damaged_batch && after.len() >= BATCH_HEADER && header_of(after).is_none() {
+            return true;
+        }
+        // If there is no room before the next batch, the offset of that one is wrong.
+        let leaves_room = |next: &i64| next - end_offset > header.last_offset - header.base_offset;
+        let next_batch = header_of(after).map(|next| next.base_offset).filter(leaves_room);
+        let next_segment = self.log.segments.get(index + 1).map(|segment| segment.base_offset);
+        let is_end_known = self.expected.was_closed && self.last_snapshot > 0;
+        let log_end = is_end_known.then(|| self.last_snapshot.max(self.expected.high_watermark));
+        [next_batch, next_segment, log_end].into_iter().flatten().any(|later| header.last_offset >= later)
+    }
+
+    /// Whether the scan began at the next batch. The index confirms its offsets, but the end of the previous batch is
+    /// unknown.
+    fn is_at_index_entry(&self, index: usize) -> bool {
+        self.scan_start.is_some_and(|(position, _)| position == self.log.segments[index].size)
     }
 
     /// Keeps a damaged batch for the sake of the batches after it. None of its fields is trusted, so it counts as one
@@ -241,7 +263,10 @@ impl Recovery {
             return self.continue_scan(index, position + len as u64);
         }
         self.has_invalid_tail |= is_damage;
-        self.remove_remainder(index, position, next_batch.map(|_| bytes));
+        // If an earlier batch has a wrong offset, those of the valid batches seem too low.
+        let base_offset = self.log.segments[index].base_offset;
+        let has_valid_batch = (0..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], base_offset));
+        self.remove_remainder(index, position, has_valid_batch.then_some(bytes));
     }
 
     /// Ends the log at an unreadable batch. Valid batches after it may be the only copy of their records, so later
@@ -335,8 +360,7 @@ impl Recovery {
 
 /// Whether `after` begins with the offset after a batch. The length and the offsets of that batch are then right.
 fn is_continued_by(batch: &[u8], after: &[u8]) -> bool {
-    let [header, next] = [batch, after].map(|bytes| bytes.first_chunk().and_then(BatchHeader::parse));
-    header.zip(next).is_some_and(|(header, next)| next.base_offset - 1 == header.last_offset)
+    header_of(batch).zip(header_of(after)).is_some_and(|(header, next)| next.base_offset - 1 == header.last_offset)
 }
 
 /// Whether the file ends within the batch with which `bytes` begin. If the checksum is right for the first `len` bytes,
@@ -347,9 +371,12 @@ fn is_interrupted_write(bytes: &[u8], len: usize) -> bool {
     is_too_long && !has_checksum_despite_length(&bytes[..len])
 }
 
+fn header_of(bytes: &[u8]) -> Option<BatchHeader> {
+    bytes.first_chunk().and_then(BatchHeader::parse)
+}
+
 fn starts_with_valid_batch(bytes: &[u8], min_offset: i64) -> bool {
-    let header = bytes.first_chunk().and_then(BatchHeader::parse);
-    let header = header.filter(|header| header.fits_segment(min_offset));
+    let header = header_of(bytes).filter(|header| header.fits_segment(min_offset));
     let batch = header.and_then(|header| bytes.get(..header.size as usize));
     batch.is_some_and(|batch| validate::read_stored_batch(batch, min_offset).is_some())
 }

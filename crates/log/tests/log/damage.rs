@@ -1,7 +1,8 @@
 //! A flipped bit costs only its own batch.
 
+use bytes::Bytes;
 use shore_log::storage::{FileName, ReadRange, StoreOp};
-use shore_log::{Lookup, ReadError};
+use shore_log::{CleanupPolicy, LogConfig, Lookup, ReadError};
 use shore_wire::batch::{BATCH_HEADER, BatchBuilder, BatchOptions, batches};
 
 use crate::support::*;
@@ -14,10 +15,11 @@ const LEADER_EPOCH: std::ops::Range<usize> = 12..16;
 #[test]
 fn all_batches_beside_a_damaged_header_can_be_read() {
     // Recovery scans all segments of a log without snapshots, and almost nothing of a closed one.
-    for is_closed in [false, true] {
-        let mut disk = Disk::new(small_segments());
-        for n in 0..BATCHES {
-            disk.append_in_epoch(0, &idempotent_batch(1, 0, n * 2, 2));
+    for (is_closed, compact) in [(false, false), (true, false), (false, true), (true, true)] {
+        let cleanup_policy = CleanupPolicy { compact, delete: !compact };
+        let mut disk = Disk::new(LogConfig { cleanup_policy, ..small_segments() });
+        for _ in 0..BATCHES {
+            disk.append_in_epoch(0, &keyed_batch());
         }
         disk.log.close();
         disk.flush();
@@ -26,15 +28,47 @@ fn all_batches_beside_a_damaged_header_can_be_read() {
                 disk.store.apply(StoreOp::Delete { file: dir().join(&format!("{offset:020}.snapshot")) }).unwrap();
             }
         }
-        // An unreadable last batch looks like an interrupted write.
-        for offset in (0..END - 2).step_by(2) {
-            for byte in (0..=BATCH_HEADER).filter(|byte| !LEADER_EPOCH.contains(byte)) {
+        for offset in (0..END).step_by(2) {
+            // No later batch shows that the base offset of the last one is wrong.
+            let first_byte = if offset == END - 2 { size_of::<i64>() } else { 0 };
+            for byte in (first_byte..=BATCH_HEADER).filter(|byte| !LEADER_EPOCH.contains(byte)) {
                 // The low bytes of the offset, the length and the offset delta give the most plausible headers.
                 let bits = if [7, 11, 26].contains(&byte) { 0..8 } else { 0..1 };
                 for bit in bits {
-                    let mut damaged = flip(&disk, offset, byte, 1 << bit);
+                    let mut damaged = flip(&disk, &[(offset, byte, 1 << bit)]);
                     let expected: Vec<i64> = (0..END).step_by(2).filter(|other| *other != offset).collect();
-                    let context = format!("bit {bit} of byte {byte} at offset {offset}, closed: {is_closed}");
+                    let context = format!("bit {bit} of byte {byte} at offset {offset}, {is_closed}, {compact}");
+                    assert_eq!(read_past_damage(&mut damaged), expected, "{context}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn two_damaged_headers_cost_only_their_batches() {
+    // The byte and the bits that flip: in the base offset, the length, the format version and the offset delta.
+    let damages = [(6, 1), (10, 1), (11, 4), (16, 1), (26, 8)];
+    for is_closed in [false, true] {
+        let mut disk = Disk::new(LogConfig { index_interval_bytes: 500, ..LogConfig::default() });
+        for _ in 0..BATCHES {
+            disk.append_in_epoch(0, &keyed_batch());
+        }
+        if is_closed {
+            disk.log.close();
+        }
+        disk.flush();
+        for first in (0..END - 6).step_by(2) {
+            for second in [first + 2, first + 4] {
+                for ((byte, bits), (second_byte, second_bits)) in damages.iter().flat_map(|a| damages.map(|b| (*a, b)))
+                {
+                    // Neighbours whose offsets change in the same way confirm each other.
+                    if (byte, second_byte, second) == (6, 6, first + 2) {
+                        continue;
+                    }
+                    let mut damaged = flip(&disk, &[(second, second_byte, second_bits), (first, byte, bits)]);
+                    let expected: Vec<i64> = (0..END).step_by(2).filter(|it| ![first, second].contains(it)).collect();
+                    let context = format!("byte {byte} at {first}, byte {second_byte} at {second}, {is_closed}");
                     assert_eq!(read_past_damage(&mut damaged), expected, "{context}");
                 }
             }
@@ -56,18 +90,21 @@ fn an_interrupted_write_of_a_record_that_contains_a_batch_adds_no_records() {
     assert_eq!(disk.reopen().0.log.end_offset(), 0);
 }
 
-/// Opens a copy of the log in which the batch at `offset` has other bits.
-fn flip(disk: &Disk, offset: i64, byte: usize, bits: u8) -> Disk {
-    let segment = disk.log.segments().find(|segment| segment.end_offset > offset).unwrap();
-    let file = segment_file(segment.base_offset);
-    let range = ReadRange { file: file.clone(), position: 0, len: u64::MAX };
-    let mut bytes = disk.store.current().read(&range).unwrap().to_vec();
-    let before = batches(&bytes).flatten().take_while(|batch| batch.base_offset() < offset);
-    let position: usize = before.map(|batch| batch.size()).sum();
-    bytes[position + byte] ^= bits;
+/// Opens a damaged copy of the log. Each flip has the offset of a batch, a position in it, and the bits. Later batches
+/// must come first.
+fn flip(disk: &Disk, flips: &[(i64, usize, u8)]) -> Disk {
     let mut store = disk.store.clone();
-    store.apply(StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
-    recover(store, small_segments()).0
+    for &(offset, byte, bits) in flips {
+        let segment = disk.log.segments().find(|segment| segment.end_offset > offset).unwrap();
+        let file = segment_file(segment.base_offset);
+        let range = ReadRange { file: file.clone(), position: 0, len: u64::MAX };
+        let mut bytes = store.current().read(&range).unwrap().to_vec();
+        let before = batches(&bytes).flatten().take_while(|batch| batch.base_offset() < offset);
+        let position: usize = before.map(|batch| batch.size()).sum();
+        bytes[position + byte] ^= bits;
+        store.apply(StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
+    }
+    recover(store, disk.log.config().clone()).0
 }
 
 /// Reads as a follower does if no replica has the damaged batch. Returns the base offsets.
@@ -94,4 +131,12 @@ fn read_past_damage(disk: &mut Disk) -> Vec<i64> {
 
 fn segment_file(base_offset: i64) -> FileName {
     dir().join(&format!("{base_offset:020}.log"))
+}
+
+fn keyed_batch() -> Bytes {
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    for key in [b"a", b"b"] {
+        builder.append(NOW.as_millis(), Some(key), Some(b"the value of a record"), []);
+    }
+    builder.finish()
 }
