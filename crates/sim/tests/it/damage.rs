@@ -195,6 +195,9 @@ fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap
     let position: usize =
         batches(&last_segment).flatten().filter(|it| it.base_offset() < 298).map(|it| it.size()).sum();
     cluster.world.change_files(NodeId(2), flip(files, &segments(files, 2)[2], |_| position + 70)).unwrap();
+    // Only this makes the follower notice damage, and set its segments aside.
+    let first_segment = segments(cluster.world.files_of(NodeId(2)).unwrap(), 2).remove(0);
+    cluster.world.change_files(NodeId(2), delete(&first_segment)).unwrap();
     let file = segments(cluster.world.files_of(NodeId(1)).unwrap(), 1).remove(2);
     cluster.world.change_files(NodeId(1), StoreOp::Truncate { file, len: position as u64 }).unwrap();
     for node in [1, 2] {

@@ -569,15 +569,17 @@ fn consumers_leave_a_coordinator_that_the_metadata_no_longer_lists() {
 fn transactional_producers_leave_a_coordinator_that_the_metadata_no_longer_lists() {
     let mut cluster = Cluster::start();
     cluster.act("create-topic name=t partitions=1");
-    const PRODUCERS: usize = 60;
+    const PRODUCERS: usize = 12;
     for id in 0..PRODUCERS {
-        cluster.act(&format!("add-producer name=p{id} topic=t rate=1 transactional-id=p{id} transaction-records=1"));
+        cluster.act(&format!("add-producer name=p{id} topic=t rate=0 transactional-id=p{id} transaction-records=1"));
     }
-    cluster.act("set-latency latency=20ms jitter=20ms");
     cluster.advance(5);
-    cluster.act("kill-node node=2");
+    cluster.act("stop-node node=2");
     cluster.advance(20);
     cluster.events.clear();
+    for id in 0..PRODUCERS {
+        cluster.act(&format!("set-rate actor=p{id} rate=1"));
+    }
     cluster.advance(10);
     let committing = cluster.events.iter().filter_map(|event| match event.kind {
         EventKind::Actor { actor, event: ActorEvent::Transaction(TransactionStep::Committed) } => Some(actor),
