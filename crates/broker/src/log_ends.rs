@@ -19,6 +19,8 @@ pub(crate) struct LogEnd {
     /// The leader epoch of the last record, or -1 if the log has no records.
     pub last_epoch: i32,
     pub offset: i64,
+    /// The log knows that it has lost the batches from `offset` on. As the leader, it does not use their offsets again.
+    pub has_lost_end: bool,
     pub is_damaged: bool,
 }
 
@@ -33,6 +35,7 @@ pub(crate) fn encode(ends: &LogEnds) -> TaggedFields {
         writer.i32(end.leader_epoch);
         writer.i32(end.last_epoch);
         writer.i64(end.offset);
+        writer.bool(end.has_lost_end);
         writer.bool(end.is_damaged);
     }
     TaggedFields::from_sorted(vec![TaggedField::new(TAG, writer.into_bytes())]).expect("one field is sorted")
@@ -50,6 +53,7 @@ fn read_entry(reader: &mut Reader<'_>) -> Result<(PartitionId, LogEnd), DecodeEr
         leader_epoch: reader.i32()?,
         last_epoch: reader.i32()?,
         offset: reader.i64()?,
+        has_lost_end: reader.bool()?,
         is_damaged: reader.bool()?,
     };
     Ok((id, end))

@@ -150,7 +150,16 @@ impl Log {
             (Some((first, _)), Some((last, _))) => (first.base_offset, last.last_offset),
             _ => (self.end_offset, self.end_offset - 1),
         };
+        let ends_with_jump = match &batches[..] {
+            [.., (previous, _), (last, _)] => last.base_offset > previous.last_offset + 1,
+            [(only, _)] => only.base_offset > self.end_offset,
+            [] => false,
+        };
         self.commit(&batches, Bytes::copy_from_slice(&records[..size]), now);
+        if ends_with_jump {
+            // No checksum covers the base offset, so only the snapshot tells recovery that this one is right.
+            self.checkpoint();
+        }
         Ok(Appended {
             base_offset,
             last_offset,

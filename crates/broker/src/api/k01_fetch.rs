@@ -503,7 +503,8 @@ fn read_partition(
     let last_stable_offset = log.last_stable_offset();
     let end = match parked.read_committed {
         // A record that is not stored may still be replaced by another one.
-        _ if is_follower || parked.replica.0 == FUTURE_REPLICA => log.durable_end(),
+        _ if is_follower => log.durable_end(),
+        _ if parked.replica.0 == FUTURE_REPLICA => log.trusted_end(),
         true => last_stable_offset,
         false => log.high_watermark(),
     };

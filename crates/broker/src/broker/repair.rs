@@ -62,7 +62,10 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         if partition.leadership_mut().is_some_and(|leadership| leadership.record_blocked_fetch(replica, offset)) {
             let directory = partition.log.directory().clone();
-            self.log_line(format!("{directory}: no replica has an intact batch at offset {offset}, so it is skipped"));
+            self.log_line(format!(
+                "{directory}: no replica has an intact batch at offset {offset}, so it is skipped; if it was a transaction \
+                 marker, the next marker of its producer decides that transaction too"
+            ));
         }
     }
 
@@ -80,7 +83,7 @@ impl Broker {
     /// must then neither win an election nor join the ISR, except as a last resort.
     pub(super) fn is_of_unknown_topic(&self, id: PartitionId, log: &Log) -> bool {
         let has_other_replicas = |record: &PartitionRecord| record.replicas.len() > 1;
-        let is_unidentified = log.topic_id().is_none() && log.size_bytes() > 0;
+        let is_unidentified = log.topic_id().is_none() && (log.size_bytes() > 0 || log.has_kept_files());
         is_unidentified
             && !self.is_relied_on(id)
             && self.image.partition(id.topic, id.partition).is_some_and(has_other_replicas)
@@ -124,7 +127,8 @@ impl Broker {
 
     /// Whether the controller could still elect a damaged replica although there is a better one.
     pub(super) fn has_unreported_damage(&self, id: PartitionId) -> bool {
-        self.next_repair_step(id) == Some(Step::Assign(LOST_DIRECTORY))
+        let is_damaged = self.replicas.get(id).is_some_and(|partition| partition.log.damaged_from().is_some());
+        is_damaged && self.next_repair_step(id) == Some(Step::Assign(LOST_DIRECTORY))
     }
 
     pub(super) fn has_any_unreported_damage(&self) -> bool {
@@ -184,16 +188,31 @@ impl Broker {
             let to = (Destination::Controller, Lane::InSyncReplicas);
             self.send(to, ASSIGNMENT_VERSION, &request, Purpose::DirectoryAssignment);
         }
+        self.continue_fetches();
     }
 
     fn set_aside(&mut self, id: PartitionId) {
         let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
+        if log.topic_id().is_none() {
+            return self.remove_unidentified_log(id);
+        }
         let Some(set_aside) = log.plan_set_aside() else { return };
         // If nothing is left, the leader says where the log starts. The local start offset may be wrong too.
         let start = log.start_offset();
         let offsets = if start < set_aside.from { start..set_aside.from } else { 0..0 };
         self.salvages.remove(&id);
         self.reopen(id, offsets, Some(set_aside));
+    }
+
+    /// The records may belong to a deleted topic, so no repair may take a batch from them.
+    fn remove_unidentified_log(&mut self, id: PartitionId) {
+        let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
+        let directory = log.directory().clone();
+        let files = log.irreplaceable_files();
+        let stray = self.move_to_stray_directory(&directory, id.topic, files);
+        self.log_line(format!("{directory}: the records of the unknown topic stay in {stray} until you delete them"));
+        self.salvages.remove(&id);
+        self.reopen(id, 0..0, None);
     }
 
     fn finish_repair(&mut self, id: PartitionId) {

@@ -182,7 +182,7 @@ impl Broker {
             return;
         }
         self.apply_partition_changes();
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
+        let Some(fetcher) = self.fetchers.get(&leader) else { return };
         // The leader treats everything before the fetch offset as stored, so wait until it is. This includes records
         // from an earlier leader.
         let is_storing = |partition: &Partition| partition.log.durable_end() != partition.log.end_offset();
@@ -192,11 +192,14 @@ impl Broker {
         }
         let (now, config) = (self.now, self.replication);
         let is_salvaging = |id: PartitionId| self.salvages.get(&id).is_some_and(|salvage| salvage.is_running);
-        let is_paused =
-            |id: PartitionId, from: Instant| from > now || self.replicas.get(id).is_none() || is_salvaging(id);
+        // A fetch could bring a damaged replica into the ISR, until the controller knows of the damage.
+        let is_paused = |id: PartitionId, from: Instant| {
+            from > now || self.replicas.get(id).is_none() || is_salvaging(id) || self.has_unreported_damage(id)
+        };
         let followed = fetcher.changed.iter().filter_map(|id| fetcher.partitions.get_key_value(id));
         let paused: BTreeSet<PartitionId> =
             followed.filter(|(id, from)| is_paused(**id, **from)).map(|(id, _)| *id).collect();
+        let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
         if paused.len() == fetcher.partitions.len() {
             if let Some(&next) = fetcher.partitions.values().filter(|from| **from > now).min() {
                 self.set_timer(next, Timer::Replication);

@@ -59,7 +59,7 @@ fn longest_log(candidates: &[Candidate]) -> Option<&Candidate> {
     let (index, _) = reported.max_by_key(|&(index, end)| {
         // Retention may have deleted all records of a complete log.
         let epoch = if end.last_epoch < 0 { latest_epoch } else { end.last_epoch };
-        (epoch, end.offset, !end.is_damaged, candidates[index].is_live, Reverse(index))
+        (epoch, end.offset, end.has_lost_end, !end.is_damaged, candidates[index].is_live, Reverse(index))
     })?;
     Some(&candidates[index])
 }
@@ -68,7 +68,7 @@ fn longest_log(candidates: &[Candidate]) -> Option<&Candidate> {
 mod tests {
     use super::*;
 
-    /// Parses `EPOCH:OFFSET`, `pending`, `kafka` or `down`, followed by any of `damaged`, `fenced` and `replaced`.
+    /// Parses `EPOCH:OFFSET`, `pending`, `kafka` or `down`, followed by any of `damaged`, `gap`, `fenced` and `replaced`.
     fn candidate(broker: i32, text: &str) -> Candidate {
         let first = text.split(' ').next().unwrap();
         let report = match first.split_once(':') {
@@ -76,6 +76,7 @@ mod tests {
                 leader_epoch: 9,
                 last_epoch: epoch.parse().unwrap(),
                 offset: offset.parse().unwrap(),
+                has_lost_end: text.contains("gap"),
                 is_damaged: text.contains("damaged"),
             }),
             None if first == "pending" => Report::Pending,
@@ -94,6 +95,8 @@ mod tests {
             (["1:60", "1:60", "2:50"], Some(3), Some(3)),
             (["2:40", "-1:50", "2:45"], Some(2), Some(2)),
             (["2:50 damaged", "2:50", "2:50"], Some(2), Some(2)),
+            (["2:50", "2:50 damaged gap", "2:50"], Some(2), Some(2)),
+            (["2:51", "2:50 damaged gap", "2:50"], Some(1), Some(1)),
             (["2:50 fenced", "2:50", "2:50"], Some(2), Some(2)),
             (["2:60 fenced", "2:50", "2:50"], None, Some(3)),
             (["pending fenced", "2:50", "2:40"], None, Some(3)),

@@ -85,9 +85,11 @@ impl RecordChecker {
             }
             ActorEvent::Failed { topic, partition, error, numbers } => {
                 self.on_failed(actor, numbers);
-                // A transactional producer cannot send the batch again with a new epoch, and aborts instead.
+                // A transactional producer cannot send the batch again with a new epoch. It aborts, and its unsent batches
+                // for other partitions fail with the same error.
                 let at = (topic.clone(), *partition);
-                let is_lost = self.lost_sequences.contains(&at) && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER");
+                let has_lost_sequence = self.lost_sequences.iter().any(|(lost, _)| lost == topic);
+                let is_lost = has_lost_sequence && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER");
                 if is_lost || (self.overtaken_first_batches.contains(&at) && error.contains("delivery.timeout.ms")) {
                     return Vec::new();
                 }

@@ -41,6 +41,7 @@ struct CommittedFetch {
     log: PartitionKey,
     first_offset: i64,
     last_offset: i64,
+    log_start_offset: i64,
     /// The aborted transactions that the response lists: producer id and first offset.
     aborted: BTreeSet<(i64, i64)>,
 }
@@ -124,7 +125,8 @@ impl TransactionLogChecker {
     ) {
         let Some(aborted) = &data.aborted_transactions else { return };
         let aborted = aborted.iter().map(|aborted| (aborted.producer_id, aborted.first_offset)).collect();
-        self.fetches.push(CommittedFetch { log, first_offset, last_offset, aborted });
+        let log_start_offset = data.log_start_offset;
+        self.fetches.push(CommittedFetch { log, first_offset, last_offset, log_start_offset, aborted });
     }
 
     /// Called at the end of a run, when all logs have been read.
@@ -147,7 +149,7 @@ impl TransactionLogChecker {
 impl CommittedFetch {
     /// Rule 44. The response may list later transactions too: the broker chooses the list before it truncates the
     /// records to the size limit. It may lack one without records in the response: a replica that began at the leader's
-    /// log start offset has never seen the records before it.
+    /// log start offset has never seen the records before it. For the same reason, it may list a later first offset.
     fn check(&self, aborted: &[AbortedTransaction], batches: &BTreeMap<i64, Batch>) -> Option<BrokenRule> {
         let relevant = aborted.iter().filter(|aborted| aborted.marker_offset >= self.first_offset);
         let has_records = |aborted: &&AbortedTransaction| {
@@ -158,9 +160,18 @@ impl CommittedFetch {
                     && batch.last_offset >= self.first_offset
             })
         };
-        let as_listed = |aborted: &AbortedTransaction| (aborted.producer_id, aborted.first_offset);
-        let missing = relevant.clone().filter(has_records).map(as_listed).find(|entry| !self.aborted.contains(entry));
-        let relevant: Vec<(i64, i64)> = relevant.map(as_listed).collect();
+        // The true first offset, and the first one that this replica has.
+        let valid_entries = |aborted: &AbortedTransaction| {
+            let mut stored = batches.range(aborted.first_offset..aborted.marker_offset);
+            let first_stored = stored.find(|(_, batch)| {
+                batch.producer_id == aborted.producer_id && batch.last_offset >= self.log_start_offset
+            });
+            let first_stored = first_stored.map_or(aborted.first_offset, |(&base_offset, _)| base_offset);
+            [aborted.first_offset, first_stored].map(|offset| (aborted.producer_id, offset))
+        };
+        let is_missing = |entries: &[(i64, i64); 2]| !entries.iter().any(|entry| self.aborted.contains(entry));
+        let missing = relevant.clone().filter(has_records).map(valid_entries).find(is_missing).map(|[entry, _]| entry);
+        let relevant: Vec<(i64, i64)> = relevant.flat_map(valid_entries).collect();
         let unexpected = self.aborted.iter().find(|listed| !relevant.contains(listed));
         (missing.is_some() || unexpected.is_some()).then(|| {
             let (first, last, partition) = (self.first_offset, self.last_offset, self.log.1);

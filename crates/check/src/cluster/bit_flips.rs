@@ -12,7 +12,7 @@ use shore_broker::node_directory;
 use shore_broker::view::{NodeView, PartitionView};
 use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_sim::World;
-use shore_wire::batch::{BATCH_HEADER, batches};
+use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 
 use crate::checker::BrokenRule;
 
@@ -39,6 +39,7 @@ struct FlippedBatch {
     partition: String,
     node: NodeId,
     offset: i64,
+    next_offset: i64,
     intact: Bytes,
     /// The brokers that had an intact copy at the last check.
     holders: Vec<NodeId>,
@@ -59,18 +60,24 @@ impl BitFlips {
         let mut segments = files(world, node, partition);
         segments.retain(|(file, bytes)| file.as_str().ends_with(".log") && !bytes.is_empty());
         let (file, bytes) = segments.get(random.below(segments.len().max(1) as u64) as usize)?;
-        let is_flipped = |offset| self.flipped.iter().any(|old| old.partition == partition && old.offset == offset);
+        // Only intact neighbours show that the base offset of a batch is wrong.
+        let conflicts = |old: &FlippedBatch, batch: &BatchView<'_>| {
+            let is_neighbour = old.next_offset == batch.base_offset() || old.offset == batch.next_offset();
+            old.partition == partition && (old.offset == batch.base_offset() || (old.node == node && is_neighbour))
+        };
         let mut candidates = Vec::new();
         let mut position = 0;
         for batch in batches(bytes).map_while(Result::ok) {
-            if batch.next_offset() <= committed && !is_flipped(batch.base_offset()) {
-                candidates.push((batch.base_offset(), position..position + batch.size()));
+            if batch.next_offset() <= committed && !self.flipped.iter().any(|old| conflicts(old, &batch)) {
+                candidates.push((batch.base_offset(), batch.next_offset(), position..position + batch.size()));
             }
             position += batch.size();
         }
-        let (offset, range) = candidates.get(random.below(candidates.len().max(1) as u64) as usize)?.clone();
+        let (offset, next_offset, range) =
+            candidates.get(random.below(candidates.len().max(1) as u64) as usize)?.clone();
         let intact = bytes.slice(range.clone());
-        let mut batch = FlippedBatch { partition: partition.to_owned(), node, offset, intact, holders: Vec::new() };
+        let mut batch =
+            FlippedBatch { partition: partition.to_owned(), node, offset, next_offset, intact, holders: Vec::new() };
         batch.holders = batch.find_holders(world, brokers);
         batch.holders.retain(|holder| *holder != node);
         if batch.holders.is_empty() {

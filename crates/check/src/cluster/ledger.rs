@@ -57,14 +57,15 @@ fn count_copies(
 ) -> Result<bool, String> {
     let known = ledger.partition(topic, partition);
     let Some((leader, log)) = known.and_then(|known| known.leader_log(world, partition)) else { return Ok(true) };
-    let start = known.map_or(0, |known| known.deleted_to).clamp(log.start_offset(), log.end_offset());
+    // A new leader can have records that its predecessor had deleted. The ledger knows only those that it had lost.
+    let deleted_to = known.map_or(0, |known| known.deleted_to).max(log.start_offset());
     let mut result = Ok(());
-    let is_readable = world.read_batches(leader, log, start..log.end_offset(), |batch| {
+    let is_readable = world.read_batches(leader, log, log.start_offset()..log.end_offset(), |batch| {
         let records = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control());
         for record in records.iter().flat_map(|records| records.iter().flatten()) {
             let content = (record.key.map(Preview::new), record.value.map(Preview::new));
             match ledger.record_at(topic, partition, record.offset) {
-                _ if record.offset < start => {}
+                None if record.offset < deleted_to => {}
                 Some((id, entry)) if entry.details.as_ref().is_none_or(|known| known.content == Some(content)) => {
                     *copies.entry(id).or_default() += 1;
                 }

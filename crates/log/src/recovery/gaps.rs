@@ -1,5 +1,5 @@
 //! Finds records that are missing from a log: between its segments, before the first one, and after the last one. Also
-//! finds wrong offsets and leader epochs.
+//! finds wrong leader epochs.
 
 use std::sync::Arc;
 
@@ -106,12 +106,9 @@ impl Recovery {
         self.report.damaged_batch = Some(self.report.damaged_batch.map_or(offset, |known| known.min(offset)));
     }
 
-    /// Checks the header fields that the checksum does not cover. If they were too high, this log would look more
-    /// complete than the other replicas.
-    pub(super) fn check_offset_and_epoch(&mut self, header: &BatchHeader, expected_offset: i64) {
-        let may_jump = self.log.config.cleanup_policy.compact || header.base_offset <= self.expected.cleaned_to;
-        let has_jumped = header.base_offset > expected_offset && !may_jump;
-        self.last_jump = has_jumped.then_some(expected_offset);
+    /// The checksum does not cover the leader epoch. If it were too high, this log would look more complete than the
+    /// other replicas.
+    pub(super) fn check_epoch(&mut self, header: &BatchHeader, expected_offset: i64) {
         let entry = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.entry_at(header.base_offset));
         let from = match entry {
             Some((epoch, start)) if (0..epoch).contains(&header.leader_epoch) => start,

@@ -81,9 +81,6 @@ pub struct Recovery {
     has_invalid_tail: bool,
     /// Whether the last batch that the scan has added is damaged, so that its end offset is unknown.
     is_after_damaged_batch: bool,
-    /// The offset at which the last scanned batch should begin, if it begins later. A jump that another batch continues
-    /// is real: it comes from an earlier compaction, or from a batch that no replica had.
-    last_jump: Option<i64>,
     report: RecoveryReport,
 }
 
@@ -96,7 +93,7 @@ pub struct RecoveryReport {
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum or header, and was kept.
     pub damaged_batch: Option<i64>,
-    /// From this offset on, the offsets of the batches jump, or their leader epochs contradict the checkpoint.
+    /// From this offset on, the leader epochs of the batches contradict the checkpoint.
     pub untrusted_from: Option<i64>,
     /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
     pub kept_damaged_bytes: bool,
@@ -175,7 +172,6 @@ impl Recovery {
             last_snapshot: 0,
             has_invalid_tail: false,
             is_after_damaged_batch: false,
-            last_jump: None,
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();
@@ -281,7 +277,6 @@ impl Recovery {
     /// Returns the opened log. All of its records are durable. Its ops repair the files if necessary.
     pub fn finish(mut self) -> (Log, RecoveryReport) {
         debug_assert!(self.next_reads().is_empty(), "there is more to load");
-        self.report.untrusted_from = self.report.untrusted_from.into_iter().chain(self.last_jump).min();
         let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();

@@ -136,7 +136,7 @@ impl Recovery {
             let Some((batch, after)) = rest.split_at_checked(size) else {
                 return self.load_remainder(index, position);
             };
-            let is_misnumbered = self.add_misnumbered_batch(index, position, batch, after);
+            let is_misnumbered = self.add_misnumbered_batch(index, batch, after);
             if !is_misnumbered && self.reaches_limit(batch) {
                 return self.truncate_at(index, position);
             }
@@ -184,24 +184,27 @@ impl Recovery {
             let (_, aborted) = self.log.producers.append(&header, marker);
             aborted.into_iter().for_each(|aborted| segment.aborted.push(aborted));
         }
-        self.check_offset_and_epoch(&header, expected_offset);
+        self.check_epoch(&header, expected_offset);
         true
     }
 
     /// Adds a batch whose base offset is wrong, which the checksum does not show, with its real offsets. Returns false
     /// for any other batch. The offset is wrong if the batch would fit exactly between its neighbours at another one.
-    fn add_misnumbered_batch(&mut self, index: usize, position: u64, batch: &[u8], after: &[u8]) -> bool {
+    fn add_misnumbered_batch(&mut self, index: usize, batch: &[u8], after: &[u8]) -> bool {
         let offset = self.log.segments[index].end_offset;
         let is_first = self.is_at_index_entry(index);
         let Some(header) = header_of(batch).filter(|header| header.base_offset != offset && !is_first) else {
             return false;
         };
         let end = offset.saturating_add(header.last_offset - header.base_offset + 1);
+        let known_end = self.last_snapshot.max(self.expected.high_watermark);
         let fits = match (header_of(after), self.log.segments.get(index + 1)) {
             (Some(next), _) => next.base_offset == end,
-            _ if position + (batch.len() as u64) < self.log_len(index) => false,
+            _ if after.len() >= BATCH_HEADER => false,
             (None, Some(next)) => next.base_offset == end,
-            (None, None) => self.last_snapshot == end || self.expected.high_watermark == end,
+            (None, None) if self.is_after_damaged_batch => known_end == end,
+            // A follower writes a snapshot if its last batch skips offsets.
+            (None, None) => known_end <= header.last_offset.max(end),
         };
         let is_added = fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat());
         if is_added {

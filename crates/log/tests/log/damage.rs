@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use shore_log::storage::{FileName, ReadRange, StoreOp};
-use shore_log::{CleanupPolicy, LogConfig, Lookup, ReadError};
+use shore_log::{CleanupPolicy, LogConfig, Lookup, Origin, ReadError};
 use shore_wire::batch::{BATCH_HEADER, BatchBuilder, BatchOptions, batches};
 
 use crate::support::*;
@@ -29,9 +29,7 @@ fn all_batches_beside_a_damaged_header_can_be_read() {
             }
         }
         for offset in (0..END).step_by(2) {
-            // No later batch shows that the base offset of the last one is wrong.
-            let first_byte = if offset == END - 2 { size_of::<i64>() } else { 0 };
-            for byte in (first_byte..=BATCH_HEADER).filter(|byte| !LEADER_EPOCH.contains(byte)) {
+            for byte in (0..=BATCH_HEADER).filter(|byte| !LEADER_EPOCH.contains(byte)) {
                 // The low bytes of the offset, the length and the offset delta give the most plausible headers.
                 let bits = if [7, 11, 26].contains(&byte) { 0..8 } else { 0..1 };
                 for bit in bits {
@@ -74,6 +72,18 @@ fn two_damaged_headers_cost_only_their_batches() {
             }
         }
     }
+}
+
+#[test]
+fn a_last_batch_that_really_skips_offsets_is_not_damaged() {
+    let mut disk = Disk::new(small_segments());
+    for base_offset in [0, 5] {
+        let batch = batch_at(&[1], BatchOptions { base_offset, leader_epoch: 0, ..BatchOptions::default() });
+        disk.log.append(&batch, Origin::Replica, NOW).unwrap();
+    }
+    disk.flush();
+    let log = disk.reopen().0.log;
+    assert_eq!((log.end_offset(), log.damaged_from()), (6, None));
 }
 
 #[test]

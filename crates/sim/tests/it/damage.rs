@@ -720,7 +720,7 @@ fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usi
 }
 
 /// Flips a bit at the position `byte` of a batch. The headers before it must be intact.
-fn flip_bit_of_batch(cluster: &mut Cluster, node: i32, offset: i64, byte: usize) {
+pub fn flip_bit_of_batch(cluster: &mut Cluster, node: i32, offset: i64, byte: usize) {
     let files = cluster.world.files_of(NodeId(node)).unwrap();
     let flip_in = |file: FileName| {
         let mut bytes = read(files, &file);

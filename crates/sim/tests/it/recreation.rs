@@ -3,6 +3,7 @@
 use shore_base::NodeId;
 use shore_log::storage::StoreOp;
 
+use crate::damage::flip_bit_of_batch;
 use crate::replication::Cluster;
 
 /// The metadata log is trimmed at once, so a broker that was down gets a snapshot and never sees the deletion.
@@ -46,6 +47,31 @@ fn a_log_without_a_topic_id_does_not_become_a_part_of_a_recreated_topic() {
     cluster.act("start-node node=1");
     cluster.advance(10);
     assert_eq!(values_read_from_broker_1(&mut cluster), (30, 0));
+}
+
+#[test]
+fn a_repair_takes_no_batch_from_a_log_without_a_topic_id() {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    create_with_records(&mut cluster, "old", 30);
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    cluster.world.change_files(NodeId(1), StoreOp::Delete { file: "n1/d0/t-0/partition.metadata".into() }).unwrap();
+    cluster.act("delete-topic name=t");
+    cluster.advance(3);
+    create_with_records(&mut cluster, "new", 30);
+    for node in [2, 3] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+        flip_bit_of_batch(&mut cluster, node, 10, 65);
+    }
+    for node in [3, 2, 1] {
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(30);
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(30);
+    let count = |prefix: &str| cluster.consumed().keys().filter(|value| value.starts_with(prefix)).count();
+    assert_eq!((count("new"), count("old")), (29, 0), "{:#?}", cluster.log);
 }
 
 #[test]
