@@ -105,13 +105,13 @@ impl Recovery {
 
     /// Processes the loaded batches at `position` of a segment.
     pub(super) fn scan(&mut self, index: usize, mut position: u64, len: u64, bytes: Bytes) {
-        if let Some((_, last_offset)) = self.scan_start.filter(|(start, _)| *start == position) {
-            if header_of(&bytes).is_none_or(|header| header.last_offset != last_offset) {
-                // The index does not match the segment, so scan the whole segment.
-                self.scan_start = None;
-                self.reset_segment(index);
-                return self.continue_scan(index, 0);
-            }
+        if let Some((_, last_offset)) = self.scan_start.filter(|(start, _)| *start == position)
+            && header_of(&bytes).is_none_or(|header| header.last_offset != last_offset)
+        {
+            // The index does not match the segment, so scan the whole segment.
+            self.scan_start = None;
+            self.reset_segment(index);
+            return self.continue_scan(index, 0);
         }
         let end = position + bytes.len() as u64;
         let mut rest = &bytes[..];
