@@ -67,6 +67,11 @@ impl Log {
         self.damage.gaps.iter().find(|gap| gap.contains(&offset))
     }
 
+    /// Whether the last records are missing. The log does not know how many, so its end offset may be too low.
+    pub fn has_lost_end(&self) -> bool {
+        self.damage.gaps.iter().any(|gap| gap.end >= self.durable_end)
+    }
+
     /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
     pub fn trusted_end(&self) -> i64 {
         self.end_of_batches().min(self.damage.untrusted_from.unwrap_or(i64::MAX))

@@ -20,6 +20,9 @@ pub(crate) enum FileKind {
     Snapshot,
 }
 
+/// No log gets this far. Calculations with higher offsets could overflow.
+const MAX_OFFSET: i64 = i64::MAX / 2;
+
 impl FileKind {
     pub const ALL: [Self; 5] = [Self::Log, Self::Index, Self::TimeIndex, Self::TxnIndex, Self::Snapshot];
 
@@ -44,7 +47,7 @@ impl FileKind {
             return None;
         }
         let kind = Self::ALL.into_iter().find(|kind| kind.suffix() == suffix)?;
-        Some((digits.parse().ok()?, kind))
+        Some((digits.parse().ok().filter(|offset| *offset <= MAX_OFFSET)?, kind))
     }
 }
 
@@ -316,6 +319,7 @@ mod tests {
             assert_eq!(FileKind::parse(file.base_name()), Some((1234, kind)));
         }
         assert_eq!(FileKind::Log.file(&dir, 1234).as_str(), "n1/d0/orders-0/00000000000000001234.log");
+        assert_eq!(FileKind::parse("09223372036854775807.log"), None);
         for other in ["123.log", "0000000000000000000x.log", "00000000000000000000.log.deleted", "partition.metadata"] {
             assert_eq!(FileKind::parse(other), None, "{other}");
         }

@@ -179,7 +179,7 @@ impl Broker {
             let offset = partition.log.trusted_end();
             let last_epoch = partition.log.epoch_at(offset - 1).unwrap_or(-1);
             let is_damaged = partition.log.damaged_from().is_some();
-            let has_lost_end = partition.log.gap_at(offset).is_some();
+            let has_lost_end = partition.log.has_lost_end();
             let leader_epoch = partition.leader_epoch;
             (partition.id, LogEnd { leader_epoch, last_epoch, offset, has_lost_end, is_damaged })
         };

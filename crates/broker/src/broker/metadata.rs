@@ -11,7 +11,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 use std::collections::BTreeSet;
 
-use super::repair::untrusted_batches;
+use super::repair::{missing_offsets, untrusted_batches};
 use super::{Broker, BrokerOutput, LoadFor, Parked, Timer};
 use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{log_config, topic_config, topic_value};
@@ -176,14 +176,15 @@ impl Broker {
     fn open(&mut self, id: PartitionId, topic: &Arc<str>, config: LogConfig) -> bool {
         let name = directory_name(topic, id.partition);
         let dir = self.directory_of(topic, id.partition);
-        let expected = Expected {
-            was_closed: self.clean_epoch >= 0 && !self.is_running(),
-            high_watermark: self.replicas.recorded_high_watermark(&name),
-            cleaned_to: self.cleaned_to(&name),
-        };
-        // A directory that had records at the shutdown and is gone is as damaged as one without its segments.
-        let has_vanished = expected.was_closed && expected.high_watermark > 0;
-        match self.unopened.remove(&name).or(has_vanished.then(Vec::new)) {
+        let was_closed = self.clean_epoch >= 0 && !self.is_running();
+        let high_watermark = self.replicas.recorded_high_watermark(&name);
+        let files = self.unopened.remove(&name);
+        // A directory that existed at the shutdown and is gone is as damaged as one without its segments.
+        let has_followers = self.image.partition(id.topic, id.partition).is_some_and(|it| it.replicas.len() > 1);
+        let has_existed = high_watermark > 0 || (has_followers && self.is_relied_on(id));
+        let has_vanished = was_closed && has_existed && files.is_none();
+        let expected = Expected { was_closed, has_vanished, high_watermark, cleaned_to: self.cleaned_to(&name) };
+        match files.or(has_vanished.then(Vec::new)) {
             None => {
                 self.reset_cleaning(id, &dir);
                 self.replicas.insert(Partition::create(topic.clone(), id, dir, config, self.wall));
@@ -269,7 +270,7 @@ impl Broker {
             }
         } else {
             let high_watermark = self.replicas.recorded_high_watermark(log.directory().base_name());
-            let gaps = log.gaps().iter().map(|gap| format!("the offsets {} to {} are missing", gap.start, gap.end - 1));
+            let gaps = log.gaps().iter().map(missing_offsets);
             let batch = report
                 .damaged_batch
                 .map(|offset| format!("the batch at offset {offset} is incomplete or has a wrong checksum or header"));

@@ -8,9 +8,11 @@
 //! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
 //! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
 //!
-//! A replica on a new disk only takes the third step. If no other replica is in sync, a damaged one stays as it is.
+//! A replica on a new disk only takes the third step. If no other replica is in sync, a damaged one stays as it is,
+//! unless it has lost the end of its log.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use shore_base::{Duration, Uuid};
 use shore_log::Log;
@@ -150,7 +152,11 @@ impl Broker {
         }
         let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
         let candidates = if record.isr.is_empty() { eligible } else { &record.isr };
-        if candidates.iter().all(|&replica| replica == self.id()) {
+        // Replicas that have left the ISR may still have the lost records, and would delete them as followers. Without a
+        // candidate, the controller compares the logs.
+        let needs_election = log.has_lost_end() && record.replicas.len() > 1 && !self.is_running();
+        let may_lead = candidates.iter().all(|&replica| replica == self.id() && !needs_election);
+        if may_lead {
             return assign(self.directory_id);
         }
         // After the death of the leader, an election may need the records that this replica would set aside.
@@ -240,6 +246,13 @@ impl Broker {
     pub(super) fn handle_assignment_response(&mut self) {
         self.repairs.is_assigning = false;
         self.set_timer(self.now + BACKOFF, Timer::Repair);
+    }
+}
+
+pub(super) fn missing_offsets(gap: &Range<i64>) -> String {
+    match gap.end - gap.start {
+        0 => "its directory is missing".to_owned(),
+        _ => format!("the offsets {} to {} are missing", gap.start, gap.end - 1),
     }
 }
 

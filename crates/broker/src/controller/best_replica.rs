@@ -33,6 +33,12 @@ pub(super) fn best_replica(candidates: &[Candidate], last_leader: i32, can_wait:
     if candidates.len() == 1 || baseline.report == Report::Unavailable {
         return Some(baseline.broker);
     }
+    // The last leader cannot show that the running replicas are complete if it has lost records itself.
+    let has_lost_end = matches!(baseline.report, Report::Known(end) if end.has_lost_end);
+    let is_down = |candidate: &Candidate| !candidate.is_live && candidate.report == Report::Unavailable;
+    if can_wait && has_lost_end && candidates.iter().any(is_down) {
+        return None;
+    }
     let is_pending = |candidate: &Candidate| candidate.report == Report::Pending;
     let best = longest_log(candidates).filter(|best| best.is_live && !candidates.iter().any(is_pending));
     best.or((!can_wait).then_some(baseline)).map(|candidate| candidate.broker)
@@ -97,6 +103,7 @@ mod tests {
             (["2:50 damaged", "2:50", "2:50"], Some(2), Some(2)),
             (["2:50", "2:50 damaged gap", "2:50"], Some(2), Some(2)),
             (["2:51", "2:50 damaged gap", "2:50"], Some(1), Some(1)),
+            (["down", "2:40", "2:30 damaged gap"], None, Some(2)),
             (["2:50 fenced", "2:50", "2:50"], Some(2), Some(2)),
             (["2:60 fenced", "2:50", "2:50"], None, Some(3)),
             (["pending fenced", "2:50", "2:40"], None, Some(3)),

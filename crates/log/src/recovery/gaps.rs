@@ -16,6 +16,8 @@ use crate::storage::ReadRange;
 pub struct Expected {
     /// Whether the node was shut down cleanly, so that no write can have been lost.
     pub was_closed: bool,
+    /// Whether the log had a directory, which is gone.
+    pub has_vanished: bool,
     /// The checkpointed high watermark, or 0.
     pub high_watermark: i64,
     /// Compaction may have removed records before this offset.
@@ -157,6 +159,9 @@ impl Recovery {
             self.log.add_gap(self.log.end_offset..expected_end);
             self.log.end_offset = expected_end;
             self.log.roll_empty(self.now);
+        } else if self.expected.has_vanished {
+            // No checkpoint says how many records are missing.
+            self.log.add_gap(self.log.end_offset..self.log.end_offset);
         }
     }
 

@@ -259,7 +259,7 @@ impl Recovery {
         let end_offset = self.log.segments[index].end_offset;
         let next_batch = (1..bytes.len()).find(|&start| starts_with_valid_batch(&bytes[start..], end_offset));
         let len = next_batch.unwrap_or(bytes.len());
-        let is_damage = !is_interrupted_write(&bytes, len);
+        let is_damage = self.expected.was_closed || !is_interrupted_write(&bytes, len);
         let has_later_records = (index + 1..self.log.segments.len()).any(|later| self.log_len(later) > 0);
         if is_damage && (next_batch.is_some() || has_later_records) {
             self.add_damaged_bytes(index, len);

@@ -391,6 +391,28 @@ fn a_late_fetch_does_not_bring_a_truncated_replica_into_the_isr() {
     assert!(records(&cluster, 1) == complete);
 }
 
+/// Broker 1 stops last, so only it is eligible. Its checkpoint may be older than its log, or gone.
+#[test]
+fn the_last_leader_does_not_lead_again_without_its_directory() {
+    for checkpoint in ["0\n0\n", "0\n1\nt 0 290\n"] {
+        let mut cluster = cluster_with_records(&[1, 2, 3]);
+        let complete = records(&cluster, 1);
+        for node in [3, 2, 1] {
+            cluster.act(&format!("stop-node node={node}"));
+            cluster.advance(3);
+        }
+        change_files(&mut cluster, |_, segments| delete_ancestor(&segments[0], 3));
+        let file = "n1/d0/replication-offset-checkpoint".into();
+        cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: checkpoint.into() }).unwrap();
+        for node in 1..=3 {
+            cluster.act(&format!("start-node node={node}"));
+            cluster.advance(10);
+        }
+        assert!((1..=3).all(|node| records(&cluster, node) == complete), "{checkpoint}: {:#?}", cluster.log);
+        assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{checkpoint}: {:#?}", cluster.log);
+    }
+}
+
 #[test]
 fn a_directory_that_was_deleted_under_a_running_broker_is_fetched_again() {
     let mut cluster = cluster_with_records(&[1, 2, 3]);
