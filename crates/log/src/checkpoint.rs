@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use crate::segment::MAX_OFFSET;
+
 pub const START_OFFSET_CHECKPOINT: &str = "log-start-offset-checkpoint";
 pub const HIGH_WATERMARK_CHECKPOINT: &str = "replication-offset-checkpoint";
 pub const CLEANER_OFFSET_CHECKPOINT: &str = "cleaner-offset-checkpoint";
@@ -69,7 +71,7 @@ impl OffsetCheckpoint {
         for entry in &entries {
             let mut words = entry.split_whitespace();
             let (topic, partition) = (words.next()?, words.next()?.parse::<i32>().ok()?);
-            let offset: i64 = words.next()?.parse().ok().filter(|offset| *offset >= 0)?;
+            let offset: i64 = words.next()?.parse().ok().filter(|offset| (0..=MAX_OFFSET).contains(offset))?;
             offsets.insert(format!("{topic}-{partition}"), offset);
         }
         (offsets.len() == entries.len()).then_some(Self { offsets })
@@ -89,6 +91,7 @@ mod tests {
         assert_eq!(OffsetCheckpoint::decode(&checkpoint.encode()), Some(checkpoint.clone()));
         assert!(checkpoint.set("orders-0", None) && checkpoint.set("a-b-12", None));
         assert_eq!(&checkpoint.encode()[..], b"0\n0\n");
+        assert_eq!(OffsetCheckpoint::decode(b"0\n1\norders 0 9223372036854775807\n"), None);
         for bad in ["", "1\n0\n", "0\n2\norders 0 1\n", "0\n1\norders 0\n", "0\n1\norders 0 1", "0\n1\norders 0 -1\n"] {
             assert_eq!(OffsetCheckpoint::decode(bad.as_bytes()), None, "{bad:?}");
         }

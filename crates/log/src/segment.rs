@@ -21,7 +21,7 @@ pub(crate) enum FileKind {
 }
 
 /// No log gets this far. Calculations with higher offsets could overflow.
-const MAX_OFFSET: i64 = i64::MAX / 2;
+pub(crate) const MAX_OFFSET: i64 = i64::MAX / 2;
 
 impl FileKind {
     pub const ALL: [Self; 5] = [Self::Log, Self::Index, Self::TimeIndex, Self::TxnIndex, Self::Snapshot];

@@ -228,7 +228,9 @@ impl Broker {
             self.keep_repair_files(id, "the leader lacks records that this replica had before its repair");
         } else {
             let directory = partition.log.directory().clone();
-            self.log_line(format!("{directory} is repaired"));
+            self.log_line(format!(
+                "{directory} has the same records as its leader again; any that no replica had are lost"
+            ));
         }
     }
 
