@@ -12,7 +12,7 @@ use crate::replica::PartitionId;
 
 pub(crate) type LogEnds = BTreeMap<PartitionId, LogEnd>;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LogEnd {
     /// The partition's current leader epoch. It has no leader, so the log cannot change during this epoch.
     pub leader_epoch: i32,
@@ -22,6 +22,16 @@ pub(crate) struct LogEnd {
     /// The log knows that it has lost the batches from `offset` on. As the leader, it does not use their offsets again.
     pub has_lost_end: bool,
     pub is_damaged: bool,
+    /// The leader epochs that begin at or after the replica's high watermark, with their start offsets.
+    pub uncommitted_epochs: Vec<(i32, i64)>,
+}
+
+impl LogEnd {
+    /// Whether this log has begun a later epoch at an offset where `other` still has records of an earlier one.
+    pub fn diverges_from(&self, other: &LogEnd) -> bool {
+        let overlaps = |&(epoch, start): &(i32, i64)| epoch > other.last_epoch && start < other.offset;
+        other.last_epoch >= 0 && self.uncommitted_epochs.iter().any(overlaps)
+    }
 }
 
 /// Apache Kafka numbers its tags from 0.
@@ -37,6 +47,11 @@ pub(crate) fn encode(ends: &LogEnds) -> TaggedFields {
         writer.i64(end.offset);
         writer.bool(end.has_lost_end);
         writer.bool(end.is_damaged);
+        writer.i32(end.uncommitted_epochs.len() as i32);
+        for &(epoch, start) in &end.uncommitted_epochs {
+            writer.i32(epoch);
+            writer.i64(start);
+        }
     }
     TaggedFields::from_sorted(vec![TaggedField::new(TAG, writer.into_bytes())]).expect("one field is sorted")
 }
@@ -55,6 +70,12 @@ fn read_entry(reader: &mut Reader<'_>) -> Result<(PartitionId, LogEnd), DecodeEr
         offset: reader.i64()?,
         has_lost_end: reader.bool()?,
         is_damaged: reader.bool()?,
+        uncommitted_epochs: read_epochs(reader)?,
     };
     Ok((id, end))
+}
+
+fn read_epochs(reader: &mut Reader<'_>) -> Result<Vec<(i32, i64)>, DecodeError> {
+    let count = reader.i32()?;
+    (0..count).map(|_| Ok((reader.i32()?, reader.i64()?))).collect()
 }

@@ -181,7 +181,10 @@ impl Broker {
             let is_damaged = partition.log.damaged_from().is_some();
             let has_lost_end = partition.log.has_lost_end();
             let leader_epoch = partition.leader_epoch;
-            (partition.id, LogEnd { leader_epoch, last_epoch, offset, has_lost_end, is_damaged })
+            let uncommitted = partition.log.high_watermark()..offset;
+            let epochs = partition.log.epochs().iter().copied();
+            let uncommitted_epochs = epochs.filter(|(_, start)| uncommitted.contains(start)).collect();
+            (partition.id, LogEnd { leader_epoch, last_epoch, offset, has_lost_end, is_damaged, uncommitted_epochs })
         };
         leaderless.map(log_end).collect()
     }

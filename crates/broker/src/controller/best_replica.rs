@@ -9,17 +9,17 @@ use crate::log_ends::LogEnd;
 
 /// What the controller knows about a replica.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Candidate {
+pub(super) struct Candidate<'a> {
     pub broker: i32,
     pub is_live: bool,
     /// The broker has a new disk, so the replica has no records.
     pub is_replaced: bool,
-    pub report: Report,
+    pub report: Report<'a>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Report {
-    Known(LogEnd),
+pub(super) enum Report<'a> {
+    Known(&'a LogEnd),
     /// The broker runs, and will report when it has opened the log.
     Pending,
     /// The broker is down, or it is a broker of Apache Kafka.
@@ -28,25 +28,25 @@ pub(super) enum Report {
 
 /// Returns the replica to elect, or `None` if the election has to wait. `candidates` are in order of preference. An
 /// unclean election does not wait for better replicas, so it passes `can_wait = false`.
-pub(super) fn best_replica(candidates: &[Candidate], last_leader: i32, can_wait: bool) -> Option<i32> {
+pub(super) fn best_replica(candidates: &[Candidate<'_>], last_leader: i32, can_wait: bool) -> Option<i32> {
     let baseline = baseline(candidates, last_leader)?;
     if candidates.len() == 1 || baseline.report == Report::Unavailable {
         return Some(baseline.broker);
     }
     // The last leader cannot show that the running replicas are complete if it has lost records itself.
     let has_lost_end = matches!(baseline.report, Report::Known(end) if end.has_lost_end);
-    let is_down = |candidate: &Candidate| !candidate.is_live && candidate.report == Report::Unavailable;
+    let is_down = |candidate: &Candidate<'_>| !candidate.is_live && candidate.report == Report::Unavailable;
     if can_wait && has_lost_end && candidates.iter().any(is_down) {
         return None;
     }
-    let is_pending = |candidate: &Candidate| candidate.report == Report::Pending;
-    let best = longest_log(candidates).filter(|best| best.is_live && !candidates.iter().any(is_pending));
+    let is_pending = |candidate: &Candidate<'_>| candidate.report == Report::Pending;
+    let best = longest_log(candidates, last_leader).filter(|best| best.is_live && !candidates.iter().any(is_pending));
     best.or((!can_wait).then_some(baseline)).map(|candidate| candidate.broker)
 }
 
 /// The live replica that the others are compared with. Unless it has lost records, the last leader has the most. If its
 /// disk is new, any replica with an old disk is better.
-fn baseline(candidates: &[Candidate], last_leader: i32) -> Option<&Candidate> {
+fn baseline<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a Candidate<'a>> {
     let has_old_disks = candidates.iter().any(|candidate| !candidate.is_replaced);
     let mut useful = candidates.iter().filter(|candidate| !(candidate.is_replaced && has_old_disks));
     match useful.clone().find(|candidate| candidate.broker == last_leader) {
@@ -55,12 +55,15 @@ fn baseline(candidates: &[Candidate], last_leader: i32) -> Option<&Candidate> {
     }
 }
 
-/// As in Raft, a log with a later leader epoch has all committed records of a log with an earlier one.
-fn longest_log(candidates: &[Candidate]) -> Option<&Candidate> {
+/// Prefers the log with the later leader epoch, as Raft does. But unlike a leader of Raft, a partition's leader can commit
+/// records of earlier epochs without writing one of its own. So a log that diverges from the last leader's does not count.
+fn longest_log<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a Candidate<'a>> {
     let reported = candidates.iter().enumerate().filter_map(|(index, candidate)| match candidate.report {
         Report::Known(end) => Some((index, end)),
         Report::Pending | Report::Unavailable => None,
     });
+    let last_leader_end = reported.clone().find(|&(index, _)| candidates[index].broker == last_leader);
+    let reported = reported.filter(|(_, end)| last_leader_end.is_none_or(|(_, last)| !end.diverges_from(last)));
     let latest_epoch = reported.clone().map(|(_, end)| end.last_epoch).max()?;
     let (index, _) = reported.max_by_key(|&(index, end)| {
         // Retention may have deleted all records of a complete log.
@@ -74,21 +77,29 @@ fn longest_log(candidates: &[Candidate]) -> Option<&Candidate> {
 mod tests {
     use super::*;
 
-    /// Parses `EPOCH:OFFSET`, `pending`, `kafka` or `down`, followed by any of `damaged`, `gap`, `fenced` and `replaced`.
-    fn candidate(broker: i32, text: &str) -> Candidate {
-        let first = text.split(' ').next().unwrap();
-        let report = match first.split_once(':') {
-            Some((epoch, offset)) => Report::Known(LogEnd {
-                leader_epoch: 9,
-                last_epoch: epoch.parse().unwrap(),
-                offset: offset.parse().unwrap(),
-                has_lost_end: text.contains("gap"),
-                is_damaged: text.contains("damaged"),
-            }),
-            None if first == "pending" => Report::Pending,
+    /// Parses `EPOCH:OFFSET`, followed by any of `damaged`, `gap` and `since=START_OF_THE_EPOCH`.
+    fn log_end(text: &str) -> Option<LogEnd> {
+        let (epoch, offset) = text.split(' ').next()?.split_once(':')?;
+        let last_epoch = epoch.parse().unwrap();
+        let epoch_start = text.split_once("since=").map(|(_, start)| (last_epoch, start.parse().unwrap()));
+        Some(LogEnd {
+            leader_epoch: 9,
+            last_epoch,
+            offset: offset.parse().unwrap(),
+            has_lost_end: text.contains("gap"),
+            is_damaged: text.contains("damaged"),
+            uncommitted_epochs: epoch_start.into_iter().collect(),
+        })
+    }
+
+    /// Parses a log end, `pending`, `kafka` or `down`, followed by any of `fenced` and `replaced`.
+    fn candidate<'a>(broker: i32, text: &str, end: Option<&'a LogEnd>) -> Candidate<'a> {
+        let report = match end {
+            Some(end) => Report::Known(end),
+            None if text.starts_with("pending") => Report::Pending,
             None => Report::Unavailable,
         };
-        let is_live = first != "down" && !text.contains("fenced");
+        let is_live = !text.starts_with("down") && !text.contains("fenced");
         Candidate { broker, is_live, is_replaced: text.contains("replaced"), report }
     }
 
@@ -99,6 +110,10 @@ mod tests {
             (["2:50", "2:50", "2:50"], Some(1), Some(1)),
             (["2:40", "2:50", "2:45"], Some(2), Some(2)),
             (["1:60", "1:60", "2:50"], Some(3), Some(3)),
+            (["2:55 since=48", "1:48", "1:50"], Some(3), Some(3)),
+            (["2:55 since=48", "1:52", "1:50"], Some(2), Some(2)),
+            (["2:55 since=50", "1:48", "1:50"], Some(1), Some(1)),
+            (["2:55 since=48", "2:55 since=48", "-1:50"], Some(1), Some(1)),
             (["2:40", "-1:50", "2:45"], Some(2), Some(2)),
             (["2:50 damaged", "2:50", "2:50"], Some(2), Some(2)),
             (["2:50", "2:50 damaged gap", "2:50"], Some(2), Some(2)),
@@ -115,7 +130,8 @@ mod tests {
             (["down replaced", "down replaced", "-1:0 replaced"], Some(3), Some(3)),
         ];
         for (texts, clean, unclean) in cases {
-            let candidates: Vec<Candidate> = (1..).zip(texts).map(|(broker, text)| candidate(broker, text)).collect();
+            let ends = texts.map(log_end);
+            let candidates = [0, 1, 2].map(|index| candidate(index as i32 + 1, texts[index], ends[index].as_ref()));
             let elected = [true, false].map(|can_wait| best_replica(&candidates, 3, can_wait));
             assert_eq!(elected, [clean, unclean], "{texts:?}");
         }

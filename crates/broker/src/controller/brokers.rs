@@ -346,19 +346,19 @@ impl Controller {
                     && directory(broker).is_some_and(|old| !self.image.has_directory(broker, old)),
                 report: self.report_of(broker, old),
             };
-            let candidates: Vec<Candidate> = change.replicas.iter().map(candidate).collect();
+            let candidates: Vec<Candidate<'_>> = change.replicas.iter().map(candidate).collect();
             change.best_replica = best_replica(&candidates, last_leader, change.election != Election::Unclean);
         }
         change.record(&is_live, &|id| self.image.directory_of(id)).map(MetadataRecord::PartitionChange)
     }
 
     /// Returns a broker's report on its replica of a leaderless partition.
-    fn report_of(&self, broker: i32, partition: &PartitionRecord) -> Report {
+    fn report_of(&self, broker: i32, partition: &PartitionRecord) -> Report<'_> {
         let session =
             self.sessions.get(&broker).filter(|session| self.now < session.last_contact + self.session_timeout);
         let Some(ends) = session.and_then(|session| session.log_ends.as_ref()) else { return Report::Unavailable };
         let end = ends.get(&PartitionId { topic: partition.topic_id, partition: partition.partition });
-        end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(Report::Pending, |end| Report::Known(*end))
+        end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(Report::Pending, Report::Known)
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {
