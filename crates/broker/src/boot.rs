@@ -186,6 +186,7 @@ impl Boot {
         let image = metadata.base.image_at_end(&metadata.log)?;
         let disk = DiskState {
             directory_id,
+            topic_ids: image.topics.iter().map(|(id, topic)| (topic.name.clone(), *id)).collect(),
             // Without `meta.properties`, the directory was deleted while the node ran.
             clean_epoch: self.state_files.directory_id.and(self.state_files.clean_epoch).unwrap_or(-1),
             partition_files: self.partition_files(),

@@ -263,8 +263,8 @@ impl Broker {
                 "{directory}: ignoring the checkpointed start offset {offset}: leader-epoch-checkpoint contradicts it"
             ));
         }
-        if let Some(found) = log.topic_id().filter(|found| *found != id.topic) {
-            self.remove_foreign_log(id, &name, &log, found);
+        if self.is_foreign_log(id, &name, &log) {
+            self.remove_foreign_log(id, &name, &log);
             if !self.open(id, &name, log.config().clone()) {
                 return;
             }
@@ -292,18 +292,34 @@ impl Broker {
         self.lead_or_follow(id, self.min_insync_replicas(&name));
     }
 
-    /// Removes a log that has the id of another topic. Unless that topic is known to be deleted, `partition.metadata` may
-    /// just be damaged, so the segments move to a directory that Apache Kafka would call stray.
-    fn remove_foreign_log(&mut self, id: PartitionId, topic: &str, log: &Log, found: Uuid) {
+    /// Whether a recovered log belongs to another topic with the same name.
+    fn is_foreign_log(&self, id: PartitionId, topic: &str, log: &Log) -> bool {
+        match log.topic_id() {
+            Some(found) => found != id.topic,
+            // A repair will replace it.
+            None if self.is_of_unknown_topic(id, log) => false,
+            // A power loss can take `partition.metadata`, but not the topic's record in the metadata log.
+            None => self.topic_ids_at_start.get(topic).is_some_and(|known| *known != id.topic),
+        }
+    }
+
+    /// Unless the log has the id of a deleted topic, `partition.metadata` may just be damaged, so the segments move to a
+    /// directory that Apache Kafka would call stray.
+    fn remove_foreign_log(&mut self, id: PartitionId, topic: &str, log: &Log) {
         let directory = log.directory().clone();
-        let is_deleted = self.deleted_topics.contains(&found);
-        self.forget_foreign_offsets(id, &directory, is_deleted);
+        let is_deleted = log.topic_id().is_some_and(|found| self.deleted_topics.contains(&found));
+        let may_be_current = log.topic_id().is_some() && !is_deleted;
+        self.forget_foreign_offsets(id, &directory, may_be_current);
         if !is_deleted && (log.size_bytes() > 0 || log.has_kept_files()) {
             let segments = log.segments().map(|segment| directory.join(&format!("{:020}.log", segment.base_offset)));
             let files = segments.chain(log.kept_files().cloned()).collect();
             let stray = self.move_to_stray_directory(&directory, id.topic, files);
+            let problem = match log.topic_id() {
+                Some(found) => format!("has the unknown topic id {found}"),
+                None => "is missing, and the directory is older than its topic".to_owned(),
+            };
             self.log_line(format!(
-                "{directory}/partition.metadata has the unknown topic id {found}, so the segments are now in {stray}; \
+                "{directory}/partition.metadata {problem}, so the segments are now in {stray}; \
                  delete them, or stop the broker and move them back if they belong to the topic {topic}"
             ));
         }
@@ -311,11 +327,11 @@ impl Broker {
     }
 
     /// The checkpoints have names instead of topic ids, so their offsets may be those of the other topic.
-    fn forget_foreign_offsets(&mut self, id: PartitionId, directory: &FileName, is_deleted: bool) {
+    fn forget_foreign_offsets(&mut self, id: PartitionId, directory: &FileName, may_be_current: bool) {
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
         self.replicas.forget_checkpoints(directory.base_name());
         self.reset_cleaning(id, directory);
-        if !is_deleted && self.is_relied_on(id) {
+        if may_be_current && self.is_relied_on(id) {
             // If only `partition.metadata` was damaged, this offset shows that the replica has lost records.
             self.replicas.record_high_watermark(directory.base_name(), Some(high_watermark));
         }

@@ -91,6 +91,8 @@ pub(crate) struct Broker {
     unopened: BTreeMap<String, Vec<FileEntry>>,
     /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
     deleted_topics: BTreeSet<Uuid>,
+    /// See [`DiskState::topic_ids`].
+    topic_ids_at_start: BTreeMap<Arc<str>, Uuid>,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Partitions whose logs will be truncated, once the store has listed their files.
@@ -142,6 +144,8 @@ pub(crate) struct Broker {
 /// What the boot has read from the disk.
 pub(crate) struct DiskState {
     pub directory_id: Uuid,
+    /// The topics in the node's own metadata log. It is synced before their directories are created.
+    pub topic_ids: BTreeMap<Arc<str>, Uuid>,
     pub clean_epoch: i64,
     /// The files of each partition directory.
     pub partition_files: BTreeMap<String, Vec<FileEntry>>,
@@ -296,8 +300,15 @@ impl Broker {
     ) -> Self {
         let mut random = Random::stream(node.seed, &format!("incarnation {epoch}"));
         let slots = settings.long("max.incremental.fetch.session.cache.slots").max(0) as usize;
-        let DiskState { directory_id, clean_epoch, partition_files, start_offsets, high_watermarks, cleaned_offsets } =
-            disk;
+        let DiskState {
+            directory_id,
+            topic_ids,
+            clean_epoch,
+            partition_files,
+            start_offsets,
+            high_watermarks,
+            cleaned_offsets,
+        } = disk;
         let mut broker = Self {
             directory_id,
             incarnation_id: Uuid::random(&mut random),
@@ -317,6 +328,7 @@ impl Broker {
             salvages: BTreeMap::new(),
             unopened: partition_files,
             deleted_topics: BTreeSet::new(),
+            topic_ids_at_start: topic_ids,
             recent_deletions: topic_creation::RecentDeletions::default(),
             opening: BTreeMap::new(),
             reopening: BTreeMap::new(),

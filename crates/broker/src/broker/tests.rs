@@ -53,6 +53,7 @@ fn broker(topics: &[&str]) -> Broker {
     };
     let settings = Settings::new(BTreeMap::new()).expect("the defaults are valid");
     let disk = DiskState {
+        topic_ids: Default::default(),
         directory_id: Uuid([2; 16]),
         clean_epoch: -1,
         partition_files: BTreeMap::new(),

@@ -50,6 +50,33 @@ fn a_log_without_a_topic_id_does_not_become_a_part_of_a_recreated_topic() {
 }
 
 #[test]
+fn the_only_replica_of_a_new_topic_does_not_adopt_an_older_log_without_a_topic_id() {
+    let mut cluster = Cluster::with_configs(1, &[("auto.create.topics.enable", "false")]);
+    create_with_records(&mut cluster, "old", 50);
+    for node in [1, 2, 3] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+        let file = format!("n{node}/d0/t-0/partition.metadata").as_str().into();
+        cluster.world.change_files(NodeId(node), StoreOp::Delete { file }).unwrap();
+    }
+    cluster.act("start-node node=3");
+    cluster.advance(5);
+    cluster.act("delete-topic name=t");
+    cluster.advance(3);
+    cluster.act("stop-node node=3");
+    cluster.advance(3);
+    cluster.act("start-node node=1");
+    cluster.advance(5);
+    cluster.act("create-topic name=t partitions=1 replication=1");
+    cluster.advance(3);
+    cluster.act("send topic=t value=new");
+    cluster.advance(3);
+    let leader = cluster.world.node(NodeId(1)).unwrap();
+    let log = leader.log(leader.partition("t", 0).unwrap().topic_id, 0).unwrap();
+    assert_eq!(log.end_offset(), 1, "{:#?}", cluster.log);
+}
+
+#[test]
 fn a_repair_takes_no_batch_from_a_log_without_a_topic_id() {
     let mut cluster = Cluster::with_configs(1, &[]);
     create_with_records(&mut cluster, "old", 30);
