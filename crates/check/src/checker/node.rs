@@ -149,7 +149,9 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
     let partition_name = format!("{topic}-{}", partition.partition);
     let are_increasing = epochs.windows(2).all(|pair| pair[0].0 < pair[1].0 && pair[0].1 < pair[1].1);
     let newest = epochs.last().map_or(-1, |(epoch, _)| *epoch);
-    if !are_increasing || newest > partition.leader_epoch {
+    // A log of an unknown topic can have any epochs until its repair.
+    let has_future_epoch = newest > partition.leader_epoch && !log.is_damaged;
+    if !are_increasing || has_future_epoch {
         let details =
             format!("{partition_name} is in leader epoch {}, and its log has {epochs:?}", partition.leader_epoch);
         return Some((RULE, details));

@@ -181,7 +181,8 @@ impl RecordChecker {
     }
 
     /// As in Apache Kafka, a new leader accepts any sequence number from a producer that it does not know. If the first
-    /// batch was still in flight to the old leader, it can never be written, and times out.
+    /// batch was still in flight to the old leader, it can never be written, and times out. Other overtaken batches are
+    /// then sent again with a new epoch, and so they follow later records.
     pub fn record_overtaken_first_batch(&mut self, topic_partition: TopicAndPartition) {
         self.overtaken_first_batches.insert(topic_partition);
     }
@@ -427,8 +428,9 @@ impl RecordChecker {
                     broken.push(("27: records of idempotent producers are written once", details));
                 }
                 // A new topic knows no sequence numbers, so it may take the batches in flight in any order.
+                let may_be_reordered = changes.deleted || self.overtaken_first_batches.contains(topic_partition);
                 let previous = last_numbers.insert(producer, number);
-                if previous.is_some_and(|previous| previous > number) && !changes.deleted {
+                if previous.is_some_and(|previous| previous > number) && !may_be_reordered {
                     let details = format!("{value:?} at {offset} of {topic}-{partition} follows a later record");
                     broken.push(("28: records of a producer are in order", details));
                 }

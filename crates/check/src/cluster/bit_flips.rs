@@ -14,6 +14,7 @@ use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_sim::World;
 use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 
+use super::in_sync::Committed;
 use crate::checker::BrokenRule;
 
 /// The positions in a batch at which bits flip. Each range is equally likely. A replica cannot always notice a wrong
@@ -46,14 +47,14 @@ struct FlippedBatch {
 }
 
 impl BitFlips {
-    /// Flips a bit of a batch before the offset `committed`. `seed` chooses them. Returns the batch's
-    /// offset, or `None` if there is no suitable batch.
+    /// Flips a bit of a committed batch. `seed` chooses them. Returns the batch's offset, or `None` if there is no
+    /// suitable batch.
     pub fn flip(
         &mut self,
         world: &mut World,
         (node, brokers): (NodeId, &[NodeId]),
         partition: &str,
-        committed: i64,
+        committed: &Committed,
         seed: u64,
     ) -> Option<i64> {
         let random = &mut Random::stream(seed, "bit flip");
@@ -68,7 +69,7 @@ impl BitFlips {
         let mut candidates = Vec::new();
         let mut position = 0;
         for batch in batches(bytes).map_while(Result::ok) {
-            if batch.next_offset() <= committed && !self.flipped.iter().any(|old| conflicts(old, &batch)) {
+            if batch.next_offset() <= committed.end && !self.flipped.iter().any(|old| conflicts(old, &batch)) {
                 candidates.push((batch.base_offset(), batch.next_offset(), position..position + batch.size()));
             }
             position += batch.size();
@@ -79,8 +80,9 @@ impl BitFlips {
         let mut batch =
             FlippedBatch { partition: partition.to_owned(), node, offset, next_offset, intact, holders: Vec::new() };
         batch.holders = batch.find_holders(world, brokers);
+        let is_committed = batch.holders.iter().any(|holder| committed.replicas.contains(holder));
         batch.holders.retain(|holder| *holder != node);
-        if batch.holders.is_empty() {
+        if !is_committed || batch.holders.is_empty() {
             return None;
         }
         let mut damaged = bytes.to_vec();

@@ -54,6 +54,12 @@ struct State {
     deleted_before: i64,
 }
 
+pub(super) struct Committed {
+    pub end: i64,
+    /// The replicas that must have the committed records. Others can have different records at the same offsets.
+    pub replicas: Vec<NodeId>,
+}
+
 /// The records of a log before `end`. Logs whose last record has the same leader epoch agree in all earlier ones.
 #[derive(Clone, Copy, Debug)]
 struct Prefix {
@@ -102,10 +108,12 @@ impl InSyncChecker {
         }
     }
 
-    /// The end of the committed records of a partition, such as `source-0`.
-    pub fn committed_end(&self, partition: &str) -> i64 {
-        let state = self.partitions.values().find(|state| state.name == partition);
-        state.and_then(|state| state.committed).map_or(0, |committed| committed.end)
+    /// The committed records of a partition, such as `source-0`.
+    pub fn committed(&self, partition: &str) -> Option<Committed> {
+        let state = self.partitions.values().find(|state| state.name == partition)?;
+        let PartitionRecord { isr, eligible_leader_replicas: eligible, .. } = &state.record;
+        let replicas = isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)).collect();
+        Some(Committed { end: state.committed?.end, replicas })
     }
 
     fn observe_node(&mut self, world: &World, node: NodeId, event: &NodeEvent) -> Option<BrokenRule> {

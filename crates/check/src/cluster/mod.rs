@@ -200,9 +200,9 @@ impl Run {
         if self.world.node(node).is_some() || self.setup.memory_ceiling_bytes.is_some() {
             return;
         }
-        let committed = self.in_sync.committed_end(partition);
+        let Some(committed) = self.in_sync.committed(partition) else { return };
         let brokers = &self.setup.brokers;
-        if let Some(offset) = self.bit_flips.flip(&mut self.world, (node, brokers), partition, committed, seed) {
+        if let Some(offset) = self.bit_flips.flip(&mut self.world, (node, brokers), partition, &committed, seed) {
             self.in_sync.on_bit_flipped(node, partition);
             self.checker.counts.flipped_bits += 1;
             self.log.push(format!("{} node {node}: the batch at {offset} of {partition} is damaged", self.world.now()));
