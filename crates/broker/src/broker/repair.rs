@@ -216,7 +216,10 @@ impl Broker {
         let directory = log.directory().clone();
         let files = log.irreplaceable_files();
         let stray = self.move_to_stray_directory(&directory, id.topic, files);
-        self.log_line(format!("{directory}: the records of the unknown topic stay in {stray} until you delete them"));
+        self.log_line(format!(
+            "{directory}: its segments stay in {stray} until you delete them; without partition.metadata a repair cannot \
+             use them, although they may have records that no other replica has"
+        ));
         self.salvages.remove(&id);
         self.reopen(id, 0..0, None);
     }
