@@ -77,18 +77,15 @@ fn run_trunk_build(profile: Profile) -> Outcome {
     trunk("build").args(release).args(["--dist", output_directory(profile)]).quiet_step("Bundling the page with Trunk")
 }
 
-/// Compiles the wasm modules as Trunk does.
+/// Compiles the wasm modules in parallel. Trunk would compile one after another.
 fn compile(profile: Profile) -> Outcome {
     let (name, usual_time) = match profile {
         Profile::Dev => ("dev", "3 minutes"),
         Profile::Release => ("wasm", "7 minutes"),
     };
     eprintln!("Compiling the page ({usual_time} the first time)");
-    for WasmModule { selection, binary } in wasm_modules()? {
-        let command = format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} {selection}");
-        Run::line(&command).args(binary.map(|binary| format!("--bin={binary}"))).show()?;
-    }
-    Ok(())
+    let packages = "-p kafka-shore -p shore-js --features shore-js/page";
+    Run::line(&format!("cargo build --locked --target wasm32-unknown-unknown --profile {name} {packages}")).show()
 }
 
 /// Installs wasm-bindgen if Trunk failed to download it. Only Trunk knows whether it can download wasm-bindgen or
@@ -105,7 +102,7 @@ fn install_wasm_bindgen_after(trunk_error: String) -> Outcome {
 /// and with it all crates that depend on it.
 pub fn check_single_compilation() -> Outcome {
     let modules = wasm_modules()?;
-    let builds = modules.iter().map(|module| wasm_features(&module.selection)).collect::<Outcome<Vec<_>>>()?;
+    let builds = modules.iter().map(|module| wasm_features(module)).collect::<Outcome<Vec<_>>>()?;
     let mut differences = Vec::new();
     for (index, build) in builds.iter().enumerate() {
         for (package, features) in build {
@@ -124,15 +121,8 @@ pub fn check_single_compilation() -> Outcome {
     ))
 }
 
-/// A wasm module that index.html lets Trunk build.
-struct WasmModule {
-    /// Cargo's options for the package and its features.
-    selection: String,
-    /// `None` for a library.
-    binary: Option<String>,
-}
-
-fn wasm_modules() -> Outcome<Vec<WasmModule>> {
+/// Returns Cargo's options for the package and the features of each wasm module that index.html lets Trunk build.
+fn wasm_modules() -> Outcome<Vec<String>> {
     let html = fs::read_to_string(root().join("index.html")).map_err(|error| format!("index.html: {error}"))?;
     let module = |link: &str| {
         let attribute = |name: &str| link.split_once(&format!(" {name}=\""))?.1.split('"').next();
@@ -140,7 +130,7 @@ fn wasm_modules() -> Outcome<Vec<WasmModule>> {
         if let Some(features) = attribute("data-cargo-features") {
             selection += &format!(" --features {features}");
         }
-        WasmModule { selection, binary: attribute("data-bin").map(str::to_owned) }
+        selection
     };
     Ok(html.split('<').filter(|tag| tag.contains(r#"rel="rust""#)).map(module).collect())
 }
