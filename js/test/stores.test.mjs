@@ -1,7 +1,7 @@
 // The file store conforms to the suite that all stores pass.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -23,6 +23,18 @@ const open = (name) => FileStore.open(`file://${name}`, join(base, name));
 
 test('the file store passes the suite', async () => {
   assert.ok((await runSuite(cases, open)) > 20);
+});
+
+test('a listing follows symbolic links, and fails at a broken one', async () => {
+  const store = await open('links');
+  store.append('moved/a', 0, Uint8Array.of(1, 2));
+  store.append('d/b', 0, Uint8Array.of(3));
+  await store.commit();
+  symlinkSync(join(base, 'links/moved'), join(base, 'links/d/t-0'));
+  assert.deepEqual(await store.list('d'), [['d/b', 1], ['d/t-0/a', 2]]);
+  rmSync(join(base, 'links/moved'), { recursive: true });
+  await assert.rejects(store.list('d'), /t-0/);
+  await store.close();
 });
 
 test('a store can use more files than may be open at once', async () => {

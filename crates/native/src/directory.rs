@@ -10,6 +10,8 @@ use shore_broker::node_directory;
 use shore_log::storage::FileName;
 use shore_sim::layout::{StoredNode, quorum_state_file};
 
+use crate::buffers::Buffers;
+use crate::file_store::FileStore;
 use crate::serve::Failure;
 
 const CLUSTER_ID: &str = "cluster.id";
@@ -94,13 +96,16 @@ impl Directory {
         Ok(nodes)
     }
 
-    /// Like [`Directory::nodes`], with the voters that each node has stored.
+    /// Like [`Directory::nodes`], with the files and the voters that each node has stored.
     pub fn stored_nodes(&self) -> Result<Vec<StoredNode>, Failure> {
         let read = |id: NodeId| {
             let quorum_state = fs::read_to_string(self.path.join(quorum_state_file(id).as_str())).unwrap_or_default();
-            StoredNode { id, quorum_state }
+            let files = FileStore::new(&self.path, Buffers::default()).list(&node_directory(id));
+            let files =
+                files.map_err(|error| Failure::Directory(format!("cannot use {}: {error}", self.path.display())))?;
+            Ok(StoredNode { id, quorum_state, files })
         };
-        Ok(self.nodes()?.into_iter().map(read).collect())
+        self.nodes()?.into_iter().map(read).collect()
     }
 
     /// The brokers of the last start. A broker whose folder is lost still belongs to the cluster.

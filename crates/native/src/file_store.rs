@@ -237,7 +237,7 @@ impl FileStore {
         read.map(|()| bytes).map_err(store_error)
     }
 
-    fn list(&mut self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
+    pub fn list(&mut self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
         // The files may have been replaced while their node was down. Writes to the old handles would be lost.
         self.close_below(directory);
         let mut entries = Vec::new();
@@ -256,10 +256,11 @@ impl FileStore {
             // The store only creates UTF-8 names, so this file is not ours.
             let Ok(name) = entry.file_name().into_string() else { continue };
             let file = directory.join(&name);
-            if entry.file_type()?.is_dir() {
+            // Reads and writes follow symbolic links, so the listing must too. A broken link may be an unmounted disk.
+            let metadata = fs::metadata(entry.path()).map_err(|error| io::Error::other(format!("{file}: {error}")))?;
+            if metadata.is_dir() {
                 self.list_recursively(&entry.path(), &file, entries)?;
             } else if !name.ends_with(TEMP_SUFFIX) {
-                let metadata = entry.metadata()?;
                 // A killed process may have left the file unsynced.
                 if metadata.modified()?.elapsed().is_ok_and(|age| age < WRITEBACK_TIME) {
                     self.dirty.insert(file.clone());

@@ -2,7 +2,7 @@
 
 use shore_base::{NodeId, Uuid};
 use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_configs, node_directory};
-use shore_log::storage::FileName;
+use shore_log::storage::{FileEntry, FileName};
 
 pub const FIRST_BROKER: NodeId = NodeId(1);
 /// The default port of the first broker.
@@ -46,10 +46,13 @@ impl Layout {
     }
 }
 
-/// Like [`Layout::node_configs`], for a cluster that does not grow while it runs. A single broker runs standalone.
+/// Like [`Layout::node_configs`], for a cluster that does not grow while it runs. A single broker that is its own
+/// controller runs standalone.
 pub fn fixed_node_configs(base: NodeConfig, brokers: &[NodeAddress], controllers: &[NodeId]) -> Vec<NodeConfig> {
     match brokers {
-        [only] => vec![NodeConfig { advertised_host: only.host.clone(), advertised_port: only.port, ..base }],
+        [only] if controllers == [only.id] => {
+            vec![NodeConfig { advertised_host: only.host.clone(), advertised_port: only.port, ..base }]
+        }
         _ => base.cluster(brokers, &NodeAddress::of_controllers(controllers)),
     }
 }
@@ -60,10 +63,31 @@ pub struct StoredNode {
     pub id: NodeId,
     /// The contents of [`quorum_state_file`], which lists the voters. Empty if the file is missing.
     pub quorum_state: String,
+    pub files: Vec<FileEntry>,
+}
+
+impl StoredNode {
+    /// Whether the metadata log has a record or a snapshot.
+    fn has_metadata(&self) -> bool {
+        let directory = metadata_directory(self.id);
+        let has_records = |name: &str| name.ends_with(".log") || name.ends_with(".checkpoint");
+        self.files
+            .iter()
+            .any(|entry| entry.len > 0 && entry.file.is_below(&directory) && has_records(entry.file.as_str()))
+    }
+
+    fn has_partitions(&self) -> bool {
+        let directory = metadata_directory(self.id);
+        self.files.iter().any(|entry| entry.file.as_str().ends_with(".log") && !entry.file.is_below(&directory))
+    }
+}
+
+fn metadata_directory(node: NodeId) -> FileName {
+    node_directory(node).join("__cluster_metadata-0")
 }
 
 pub fn quorum_state_file(node: NodeId) -> FileName {
-    node_directory(node).join("__cluster_metadata-0/quorum-state")
+    metadata_directory(node).join("quorum-state")
 }
 
 /// Chooses the controllers. In a new cluster, a single broker is its own controller, and several brokers get dedicated
@@ -78,13 +102,16 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
             _ => CONTROLLERS.to_vec(),
         });
     };
-    let has_log = |id: &NodeId| stored.iter().any(|node| node.id == *id && !node.quorum_state.is_empty());
+    // A new cluster may have been killed before its first commit. A partition shows that there was one.
+    let may_be_new = !stored.iter().any(StoredNode::has_partitions);
+    let is_intact = |node: &StoredNode| !node.quorum_state.is_empty() && (may_be_new || node.has_metadata());
+    let has_log = |id: &NodeId| stored.iter().any(|node| node.id == *id && is_intact(node));
     let missing: Vec<String> = voters.iter().filter(|id| !has_log(id)).map(|id| format!("n{id}")).collect();
     // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.
     if missing.len() * 2 >= voters.len() {
         return Err(format!(
             "the cluster has {} controllers, and needs __cluster_metadata-0 with its quorum-state from a majority, \
-             but these are missing: {}",
+             but these are missing or empty: {}",
             voters.len(),
             missing.join(", ")
         ));
@@ -151,13 +178,14 @@ mod tests {
             (&[1, 2, 101], &[101], Ok(&[101])),
             (&[1, 2], &[], Ok(&[1])),
             (&[1, 2, 102], &[], Ok(&[101, 102, 103])),
-            (&[1, 2, 3, 102], &[101, 102, 103], Err("missing: n101, n103")),
-            (&[1, 3], &[2], Err("missing: n2")),
+            (&[1, 2, 3, 102], &[101, 102, 103], Err("empty: n101, n103")),
+            (&[1, 3], &[2], Err("empty: n2")),
         ];
         for (nodes, voters, expected) in cases {
             let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
             let quorum_state = format!(r#"{{"leaderEpoch":4,"currentVoters":[{}]}}"#, voters.join(","));
-            let stored = |&id: &i32| StoredNode { id: NodeId(id), quorum_state: quorum_state.clone() };
+            let stored =
+                |&id: &i32| StoredNode { id: NodeId(id), quorum_state: quorum_state.clone(), files: Vec::new() };
             match (Layout::restore(3, &nodes.iter().map(stored).collect::<Vec<_>>()), expected) {
                 (Ok(layout), Ok(ids)) => assert!(layout.controllers.iter().map(|id| &id.0).eq(ids), "{nodes:?}"),
                 (Err(error), Err(part)) => assert!(error.contains(part), "{error}"),

@@ -116,9 +116,10 @@ impl NodeSlot {
     pub fn model_disk(&mut self) -> Result<&mut ModelDisk, String> {
         match &mut self.disk {
             NodeDisk::Model(disk) => Ok(disk),
-            NodeDisk::External(_) => {
-                Err(format!("node {} has a real disk: this needs a modelled one", self.config.node_id))
-            }
+            NodeDisk::External(_) => Err(format!(
+                "this action needs a simulated disk, as on the page, and node {} has none",
+                self.config.node_id
+            )),
         }
     }
 

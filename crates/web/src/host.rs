@@ -46,8 +46,9 @@ pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layo
     }
     let mut nodes = Vec::new();
     for id in (1..=stored).map(NodeId).chain(CONTROLLERS) {
-        if stored > 0 && store.has_node(id).await? {
-            nodes.push(StoredNode { id, quorum_state: store.read_text(quorum_state_file(id)).await });
+        let files = if stored > 0 { store.files_of(id).await? } else { Vec::new() };
+        if !files.is_empty() {
+            nodes.push(StoredNode { id, quorum_state: store.read_text(quorum_state_file(id)).await, files });
         }
     }
     Layout::restore(brokers, &nodes).map_err(|problem| format!("{problem}; restore them, or start with an empty store"))

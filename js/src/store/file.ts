@@ -132,11 +132,11 @@ export class FileStore implements Files {
       const children = await orIfMissing(fs.readdir(this.#path(name), { withFileTypes: true }), []);
       for (const child of children) {
         const childName = `${name}/${child.name}`;
-        if (child.isDirectory()) await visit(childName);
-        else if (!child.name.endsWith(TEMPORARY_SUFFIX)) {
-          const stats = await orIfMissing<Stats | undefined>(fs.stat(this.#path(childName)), undefined);
-          if (stats?.isFile()) entries.push([childName, stats.size]);
-        }
+        // Reads and writes follow symbolic links, so the listing must too. A broken link may be an unmounted disk.
+        const reading = fs.stat(this.#path(childName));
+        const stats = await (child.isSymbolicLink() ? reading : orIfMissing<Stats | undefined>(reading, undefined));
+        if (stats?.isDirectory()) await visit(childName);
+        else if (stats?.isFile() && !child.name.endsWith(TEMPORARY_SUFFIX)) entries.push([childName, stats.size]);
       }
     };
     await visit(directory);

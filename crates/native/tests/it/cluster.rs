@@ -113,7 +113,69 @@ fn a_controller_whose_folder_is_lost_stays_a_voter() {
     std::fs::remove_dir_all(directory.path().join("n103/d0/__cluster_metadata-0")).unwrap();
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
-    assert!(log.contains("from a majority, but these are missing: n101, n103"), "{log}");
+    assert!(log.contains("from a majority, but these are missing or empty: n101, n103"), "{log}");
+}
+
+#[test]
+fn a_cluster_that_shrinks_to_one_broker_keeps_its_controllers() {
+    let directory = TempDir::new();
+    Broker::start(&["--data", directory.as_str(), "--brokers", "2"]).stop();
+    std::fs::remove_dir_all(directory.path().join("n2")).unwrap();
+    let single = Broker::start(&["--data", directory.as_str(), "--broker", "1:0", "--topic", "orders"]);
+    assert_eq!(single.connect().produce("orders", 0, b"alone"), 0);
+    single.stop();
+    let quorum_state = std::fs::read_to_string(directory.path().join("n1/d0/__cluster_metadata-0/quorum-state"));
+    assert!(quorum_state.unwrap().contains(r#""voterId":101"#));
+    let cluster = Broker::start(&["--data", directory.as_str(), "--brokers", "2"]);
+    let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
+    assert_eq!(client.read_all("orders", 0), [(0, b"alone".to_vec())]);
+}
+
+#[test]
+fn a_rolling_restart_does_not_wait_for_a_broker_that_was_left_out() {
+    let directory = TempDir::new();
+    Broker::start(&["--data", directory.as_str(), "--brokers", "3"]).stop();
+    std::fs::remove_dir_all(directory.path().join("n3")).unwrap();
+    let mut cluster = Broker::start(&["--data", directory.as_str(), "--brokers", "2", "--actions", "-"]);
+    assert_eq!(cluster.act("rolling-restart"), "ok");
+    // The second one is refused until the first has ended.
+    wait_until(|| cluster.act("rolling-restart") == "ok");
+}
+
+#[test]
+fn controllers_with_emptied_logs_do_not_erase_the_metadata_of_the_other_nodes() {
+    let directory = TempDir::new();
+    let args = ["--data", directory.as_str(), "--brokers", "3", "--topic", "orders"];
+    Broker::start(&args).stop();
+    for node in [101, 102] {
+        std::fs::write(directory.path().join(format!("n{node}/d0/__cluster_metadata-0/{:020}.log", 0)), "").unwrap();
+    }
+    let (code, log) = start_and_fail(&args);
+    assert_eq!(code, Some(4));
+    assert!(log.contains("missing or empty: n101, n102"), "{log}");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_partition_or_a_segment_can_be_a_symbolic_link() {
+    for name in ["n1/d0/orders-0", "n1/d0/orders-0/00000000000000000000.log"] {
+        let directory = TempDir::new();
+        let args = ["--data", directory.as_str(), "--topic", "orders"];
+        let broker = Broker::start(&args);
+        assert_eq!(broker.connect().produce("orders", 0, b"before"), 0);
+        broker.stop();
+        let target = directory.path().join("moved");
+        std::fs::rename(directory.path().join(name), &target).unwrap();
+        std::os::unix::fs::symlink(&target, directory.path().join(name)).unwrap();
+        let broker = Broker::start(&args);
+        assert_eq!(broker.connect().read_all("orders", 0), [(0, b"before".to_vec())], "{name}");
+        broker.stop();
+
+        std::fs::rename(&target, directory.path().join("unmounted")).unwrap();
+        let (code, log) = start_and_fail(&args);
+        assert_eq!(code, Some(4));
+        assert!(log.contains(name), "{log}");
+    }
 }
 
 #[test]

@@ -51,8 +51,8 @@ impl World {
             RestartAction::Cancel => {
                 return self.rolling_restart.take().map(drop).ok_or_else(|| "no rolling restart is in progress".into());
             }
-            _ if self.rolling_restart.is_some() => {
-                return Err("a rolling restart is in progress; wait for its end, or cancel it".into());
+            _ if let Some(status) = self.rolling_restart_status() => {
+                return Err(format!("a rolling restart is in progress ({status}); wait for its end, or cancel it"));
             }
             RestartAction::All => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
             RestartAction::AssignRacks { racks } => {
@@ -107,7 +107,9 @@ impl World {
             }
         }
         let newest = views.iter().max_by_key(|view| view.metadata_end)?;
-        if let Some(fenced) = newest.brokers.iter().find(|broker| broker.is_fenced) {
+        // A broker that has left the cluster stays registered. It matters only if it has replicas.
+        let mut local_brokers = newest.brokers.iter().filter(|broker| self.nodes.contains_key(&NodeId(broker.id)));
+        if let Some(fenced) = local_brokers.find(|broker| broker.is_fenced) {
             return Some(format!("broker {}, which is fenced", fenced.id));
         }
         let topics = self.node(newest.node_id)?.view().topics;

@@ -141,12 +141,14 @@ impl Store {
 
     /// Whether there are files of a node.
     pub async fn has_node(&self, node: NodeId) -> Result<bool, String> {
+        Ok(!self.files_of(node).await?.is_empty())
+    }
+
+    pub async fn files_of(&self, node: NodeId) -> Result<Vec<FileEntry>, String> {
         let call = StoreCall::List { token: Token(0), directory: node_directory(node) };
         match self.execute(vec![call]).await.pop() {
-            Some(StoreReply::Listed { result, .. }) => {
-                result.map(|files| !files.is_empty()).map_err(|error| error.to_string())
-            }
-            _ => Ok(false),
+            Some(StoreReply::Listed { result, .. }) => result.map_err(|error| error.to_string()),
+            _ => Ok(Vec::new()),
         }
     }
 
