@@ -19,6 +19,8 @@ pub(crate) struct LogEnd {
     /// The leader epoch of the last record, or -1 if the log has no records.
     pub last_epoch: i32,
     pub offset: i64,
+    /// The log may once have had committed records from `offset` on.
+    pub is_incomplete: bool,
     /// The log knows that it has lost the batches from `offset` on. As the leader, it does not use their offsets again.
     pub has_lost_end: bool,
     pub is_damaged: bool,
@@ -45,6 +47,7 @@ pub(crate) fn encode(ends: &LogEnds) -> TaggedFields {
         writer.i32(end.leader_epoch);
         writer.i32(end.last_epoch);
         writer.i64(end.offset);
+        writer.bool(end.is_incomplete);
         writer.bool(end.has_lost_end);
         writer.bool(end.is_damaged);
         writer.i32(end.uncommitted_epochs.len() as i32);
@@ -68,6 +71,7 @@ fn read_entry(reader: &mut Reader<'_>) -> Result<(PartitionId, LogEnd), DecodeEr
         leader_epoch: reader.i32()?,
         last_epoch: reader.i32()?,
         offset: reader.i64()?,
+        is_incomplete: reader.bool()?,
         has_lost_end: reader.bool()?,
         is_damaged: reader.bool()?,
         uncommitted_epochs: read_epochs(reader)?,

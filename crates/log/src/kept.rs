@@ -248,6 +248,8 @@ impl KeptSearch {
                     return Some(self.take_run(cursor, header, &rest));
                 }
                 Content::Intact(header) => {
+                    // A batch with the wanted offsets gets here only if its leader epoch does not fit.
+                    self.has_passed_damage |= header.last_offset >= self.offsets.start;
                     cursor.next_offset = Some(header.last_offset + 1);
                     header.size as usize
                 }

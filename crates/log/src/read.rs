@@ -127,7 +127,6 @@ impl Log {
         if from >= end || (max_bytes == 0 && !whole_first_batch) {
             return Ok(empty);
         }
-        let max_epoch_at = |offset| self.epochs.epoch_at(offset).or(self.latest_epoch()).unwrap_or(i32::MAX);
         for segment in &self.segments[self.segment_at(from)..] {
             let found =
                 self.reader(segment).seek(from).map_err(|blocked| segment.extend_load(blocked, None, max_bytes))?;
@@ -138,9 +137,7 @@ impl Log {
             }
             return self
                 .find_read_end(segment, position, end, position.saturating_add(limit))
-                .and_then(|(stop, next_offset)| {
-                    self.reader(segment).checked_slices(position, stop, next_offset, max_epoch_at)
-                })
+                .and_then(|(stop, next_offset)| self.reader(segment).checked_slices(position, stop, next_offset))
                 .map_err(|blocked| segment.extend_load(blocked, Some(position), limit));
         }
         Ok(empty)

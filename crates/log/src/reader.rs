@@ -5,8 +5,9 @@
 //! header costs only its own batch.
 
 use bytes::Bytes;
-use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
+use shore_wire::batch::{BATCH_HEADER, BatchView, batches, patch};
 
+use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
 use crate::index::OffsetEntry;
 use crate::log::Log;
@@ -17,6 +18,7 @@ use crate::storage::FileName;
 pub(crate) struct SegmentReader<'a> {
     segment: &'a Segment,
     dir: &'a FileName,
+    epochs: &'a EpochCache,
     is_compacted: bool,
 }
 
@@ -32,7 +34,12 @@ struct Boundary {
 
 impl Log {
     pub(crate) fn reader<'a>(&'a self, segment: &'a Segment) -> SegmentReader<'a> {
-        SegmentReader { segment, dir: &self.dir, is_compacted: self.config.cleanup_policy.compact }
+        SegmentReader {
+            segment,
+            dir: &self.dir,
+            epochs: &self.epochs,
+            is_compacted: self.config.cleanup_policy.compact,
+        }
     }
 }
 
@@ -84,15 +91,9 @@ impl SegmentReader<'_> {
     }
 
     /// Returns the batches `from..to`, which end at `next_offset`, and that offset. Batches that were loaded from the
-    /// store are checked, and the result ends before the first one with a wrong checksum or base offset, or with a
-    /// leader epoch above the one that `max_epoch_at` returns for its offset. A search must have found the first batch.
-    pub fn checked_slices(
-        &self,
-        from: u64,
-        to: u64,
-        next_offset: i64,
-        max_epoch_at: impl Fn(i64) -> i32,
-    ) -> Result<(Vec<Bytes>, i64), Blocked> {
+    /// store are checked, and the result ends before the first one with a wrong checksum or base offset. A search
+    /// must have found the first batch.
+    pub fn checked_slices(&self, from: u64, to: u64, next_offset: i64) -> Result<(Vec<Bytes>, i64), Blocked> {
         let slices = self.segment.slices(from, to)?;
         if !self.segment.cache.has_loaded(from, to) {
             return Ok((slices, next_offset));
@@ -101,19 +102,25 @@ impl SegmentReader<'_> {
         // The size of the valid batches, and their end offset.
         let mut valid = 0;
         let mut next = self.segment.header(from)?.base_offset;
+        let mut corrected = None;
         for batch in batches(&bytes).map_while(Result::ok) {
             let position = from + valid as u64;
             let header = batch.bytes().first_chunk().and_then(BatchHeader::parse);
             let Some(header) = header.filter(|header| self.segment.contains(position, header)) else { break };
-            let is_valid = batch.crc_matches()
-                && header.leader_epoch <= max_epoch_at(header.last_offset)
-                && self.is_in_order(position, &header, next)?;
-            if !is_valid {
+            if !batch.crc_matches() || !self.is_in_order(position, &header, next)? {
                 break;
+            }
+            // No checksum covers the epoch. A follower that got another one than the leader's epoch cache has would
+            // truncate the batch and fetch it again, for ever.
+            if let Some(epoch) = self.epochs.epoch_at(header.last_offset).filter(|epoch| *epoch != header.leader_epoch)
+            {
+                let corrected = corrected.get_or_insert_with(|| bytes.to_vec());
+                patch(&mut corrected[valid..], header.base_offset, epoch);
             }
             valid += batch.size();
             next = batch.next_offset();
         }
+        let bytes = corrected.map_or(bytes, Bytes::from);
         match valid {
             0 => Err(Blocked::Corrupt { file: self.segment.log.clone(), position: from }),
             _ if valid == bytes.len() => Ok((vec![bytes], next_offset)),

@@ -177,14 +177,18 @@ impl Broker {
         let leaderless = self.replicas.iter().filter(|partition| partition.is_replicated && partition.leader_id < 0);
         let log_end = |partition: &Partition| {
             let offset = partition.log.trusted_end();
-            let last_epoch = partition.log.epoch_at(offset - 1).unwrap_or(-1);
-            let is_damaged = partition.log.damaged_from().is_some();
-            let has_lost_end = partition.log.has_lost_end();
-            let leader_epoch = partition.leader_epoch;
             let uncommitted = partition.log.high_watermark()..offset;
             let epochs = partition.log.epochs().iter().copied();
-            let uncommitted_epochs = epochs.filter(|(_, start)| uncommitted.contains(start)).collect();
-            (partition.id, LogEnd { leader_epoch, last_epoch, offset, has_lost_end, is_damaged, uncommitted_epochs })
+            let end = LogEnd {
+                leader_epoch: partition.leader_epoch,
+                last_epoch: partition.log.epoch_at(offset - 1).unwrap_or(-1),
+                offset,
+                is_incomplete: partition.is_incomplete(),
+                has_lost_end: partition.log.has_lost_end(),
+                is_damaged: partition.log.damaged_from().is_some(),
+                uncommitted_epochs: epochs.filter(|(_, start)| uncommitted.contains(start)).collect(),
+            };
+            (partition.id, end)
         };
         leaderless.map(log_end).collect()
     }

@@ -128,6 +128,9 @@ impl Broker {
         let partition = partition.expect("the partition is open");
         partition.min_isr = min_isr.min(record.replicas.len());
         partition.is_replicated = is_replicated;
+        if record.leader >= 0 {
+            partition.lost_high_watermark = None;
+        }
         if record.leader == broker_id {
             partition.lead(record, now);
             if is_new_epoch {
@@ -151,6 +154,7 @@ impl Broker {
             }
             self.fail_waiting_requests(id, waiters);
             self.start_following(id);
+            self.log_waiting_election(id);
             if record.leader < 0 && is_replicated && self.is_running() {
                 // The election may be waiting for this log's end, which the heartbeat reports.
                 self.set_timer(now, Timer::Heartbeat);
@@ -187,7 +191,10 @@ impl Broker {
         match files.or(has_vanished.then(Vec::new)) {
             None => {
                 self.reset_cleaning(id, &dir);
-                self.replicas.insert(Partition::create(topic.clone(), id, dir, config, self.wall));
+                let mut partition = Partition::create(topic.clone(), id, dir, config, self.wall);
+                let is_old_topic = high_watermark > 0 || self.topic_ids_at_start.get(topic) == Some(&id.topic);
+                partition.lost_high_watermark = (is_old_topic && !self.is_running()).then_some(high_watermark);
+                self.replicas.insert(partition);
                 true
             }
             Some(files) => {
@@ -263,6 +270,12 @@ impl Broker {
                 "{directory}: ignoring the checkpointed start offset {offset}: leader-epoch-checkpoint contradicts it"
             ));
         }
+        if let Some(offset) = report.corrected_epoch {
+            let directory = log.directory();
+            self.log_line(format!(
+                "{directory}: the batch at offset {offset} has a wrong leader epoch; using the one in leader-epoch-checkpoint"
+            ));
+        }
         if self.is_foreign_log(id, &name, &log) {
             self.remove_foreign_log(id, &name, &log);
             if !self.open(id, &name, log.config().clone()) {
@@ -331,7 +344,7 @@ impl Broker {
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
         self.replicas.forget_checkpoints(directory.base_name());
         self.reset_cleaning(id, directory);
-        if may_be_current && self.is_relied_on(id) {
+        if may_be_current && (self.is_relied_on(id) || self.is_last_leader(id)) {
             // If only `partition.metadata` was damaged, this offset shows that the replica has lost records.
             self.replicas.record_high_watermark(directory.base_name(), Some(high_watermark));
         }

@@ -98,6 +98,24 @@ impl Broker {
         record.isr.contains(&self.id()) || eligible.contains(&self.id())
     }
 
+    /// Whether the partition has no leader, and this broker was its last one.
+    pub(super) fn is_last_leader(&self, id: PartitionId) -> bool {
+        let record = self.image.partition(id.topic, id.partition);
+        record.is_some_and(|record| record.last_known_elr.as_deref() == Some(&[self.id()]))
+    }
+
+    /// Says why a partition stays offline although its last leader is back.
+    pub(super) fn log_waiting_election(&mut self, id: PartitionId) {
+        let partition = self.replicas.get(id).filter(|partition| partition.is_replicated && partition.is_incomplete());
+        if let Some(partition) = partition.filter(|_| self.is_last_leader(id)) {
+            self.log_line(format!(
+                "{}: the last leader may have lost records, so the partition may be offline until all its replicas \
+                 run; an unclean election does not wait for them",
+                partition.log.directory()
+            ));
+        }
+    }
+
     /// Reports a batch from a leader epoch that has not begun yet. The checksum does not cover a batch's epoch.
     pub(super) fn check_epochs(&mut self, id: PartitionId) {
         let Some(record) = self.image.partition(id.topic, id.partition) else { return };

@@ -34,9 +34,10 @@ pub(super) fn best_replica(candidates: &[Candidate<'_>], last_leader: i32, can_w
         return Some(baseline.broker);
     }
     // The last leader cannot show that the running replicas are complete if it has lost records itself.
-    let has_lost_end = matches!(baseline.report, Report::Known(end) if end.has_lost_end);
+    let has_lost_records =
+        baseline.broker != last_leader || matches!(baseline.report, Report::Known(end) if end.is_incomplete);
     let is_down = |candidate: &Candidate<'_>| !candidate.is_live && candidate.report == Report::Unavailable;
-    if can_wait && has_lost_end && candidates.iter().any(is_down) {
+    if can_wait && has_lost_records && candidates.iter().any(|candidate| is_down(candidate) && !candidate.is_replaced) {
         return None;
     }
     let is_pending = |candidate: &Candidate<'_>| candidate.report == Report::Pending;
@@ -77,7 +78,7 @@ fn longest_log<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<
 mod tests {
     use super::*;
 
-    /// Parses `EPOCH:OFFSET`, followed by any of `damaged`, `gap` and `since=START_OF_THE_EPOCH`.
+    /// Parses `EPOCH:OFFSET`, followed by any of `damaged`, `gap`, `short` and `since=START_OF_THE_EPOCH`.
     fn log_end(text: &str) -> Option<LogEnd> {
         let (epoch, offset) = text.split(' ').next()?.split_once(':')?;
         let last_epoch = epoch.parse().unwrap();
@@ -86,6 +87,7 @@ mod tests {
             leader_epoch: 9,
             last_epoch,
             offset: offset.parse().unwrap(),
+            is_incomplete: text.contains("gap") || text.contains("short"),
             has_lost_end: text.contains("gap"),
             is_damaged: text.contains("damaged"),
             uncommitted_epochs: epoch_start.into_iter().collect(),
@@ -126,7 +128,9 @@ mod tests {
             (["2:50", "pending", "kafka"], Some(3), Some(3)),
             (["2:50", "2:50", "down"], None, None),
             (["down", "down", "-1:0 replaced"], None, None),
-            (["down", "2:40", "down replaced"], Some(2), Some(2)),
+            (["down", "2:40", "down replaced"], None, Some(2)),
+            (["2:30", "2:40", "down replaced"], Some(2), Some(2)),
+            (["down", "2:40", "2:30 short"], None, Some(2)),
             (["down replaced", "down replaced", "-1:0 replaced"], Some(3), Some(3)),
         ];
         for (texts, clean, unclean) in cases {

@@ -109,14 +109,17 @@ impl MetadataRecovery {
                         return Ok(RecoveryStep::Load(reads));
                     }
                     let expected = Expected { was_closed: self.was_closed, ..Expected::default() };
-                    let log = Box::new(recovery.expecting(expected).finish().0);
+                    let (log, report) = recovery.expecting(expected).finish();
+                    if let Some(offset) = report.untrusted_from {
+                        return Err(damage(&log, offset));
+                    }
                     if !self.continues_snapshot(&log)? {
                         return self.finish_with_new_log();
                     }
                     // A read begins at an index entry, which can be anywhere before its offset in the same segment.
                     let bases = log.segments().map(|segment| segment.base_offset);
                     let next_offset = bases.filter(|&base| base <= self.latest.end_offset).max().unwrap_or(0);
-                    Stage::Loading { log, next_offset, ranges: Vec::new() }
+                    Stage::Loading { log: Box::new(log), next_offset, ranges: Vec::new() }
                 }
                 Stage::Loading { log, next_offset, .. } if next_offset >= log.end_offset() => {
                     return self.finish(*log, Vec::new());

@@ -70,7 +70,8 @@ impl Replicas {
         let mut has_changed = std::mem::take(&mut self.has_unsaved_high_watermarks);
         for partition in self.partitions.values().flat_map(BTreeMap::values).filter(|partition| partition.is_replicated)
         {
-            let (name, offset) = (partition.log.directory().base_name(), partition.log.high_watermark());
+            let name = partition.log.directory().base_name();
+            let offset = partition.lost_high_watermark.unwrap_or(partition.log.high_watermark());
             has_changed |= self.high_watermarks.set(name, Some(offset));
         }
         let file = self.directory.join(HIGH_WATERMARK_CHECKPOINT);

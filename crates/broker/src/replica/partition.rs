@@ -47,6 +47,9 @@ pub(crate) struct Partition {
     pub topic: Arc<str>,
     pub id: PartitionId,
     pub log: Log,
+    /// The checkpointed high watermark, if the log ends before it or has lost its directory. It stays in the checkpoint
+    /// until the partition has a leader, so that a restart does not hide the loss from the election.
+    pub lost_high_watermark: Option<i64>,
     pub leader_id: i32,
     pub leader_epoch: i32,
     /// The last epoch whose leader has responded to a fetch of this follower. The metadata may name a dead leader.
@@ -110,7 +113,13 @@ impl Partition {
     /// Creates a partition from a recovered log. `high_watermark` is the last known one.
     pub fn recovered(topic: Arc<str>, id: PartitionId, mut log: Log, high_watermark: i64) -> Self {
         log.set_high_watermark(high_watermark);
-        Self::new(topic, id, log)
+        let lost_high_watermark = (log.end_offset() < high_watermark).then_some(high_watermark);
+        Self { lost_high_watermark, ..Self::new(topic, id, log) }
+    }
+
+    /// Whether the log may once have had committed records after its trusted end.
+    pub fn is_incomplete(&self) -> bool {
+        self.lost_high_watermark.is_some() || self.log.has_lost_end() || self.log.trusted_end() < self.log.durable_end()
     }
 
     fn new(topic: Arc<str>, id: PartitionId, log: Log) -> Self {
@@ -118,6 +127,7 @@ impl Partition {
             topic,
             id,
             log,
+            lost_high_watermark: None,
             leader_id: -1,
             leader_epoch: -1,
             confirmed_leader_epoch: -1,

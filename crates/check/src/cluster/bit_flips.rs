@@ -17,16 +17,17 @@ use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 use super::in_sync::Committed;
 use crate::checker::BrokenRule;
 
-/// The positions in a batch at which bits flip. Each range is equally likely. A replica cannot always notice a wrong
-/// leader epoch (docs/FIDELITY.md), so that field is left out.
-const FIELDS: [Range<usize>; 6] = [
+/// The positions in a batch at which bits flip. Each range is equally likely.
+const FIELDS: [Range<usize>; 7] = [
     0..8,   // base offset
     8..12,  // length
     16..17, // format version
     23..27, // last offset delta
     17..BATCH_HEADER,
     17..usize::MAX,
+    LEADER_EPOCH,
 ];
+const LEADER_EPOCH: Range<usize> = 12..16;
 
 #[derive(Default)]
 pub(super) struct BitFlips {
@@ -87,6 +88,13 @@ impl BitFlips {
         }
         let mut damaged = bytes.to_vec();
         let field = FIELDS[random.below(FIELDS.len() as u64) as usize].clone();
+        // A replica can always correct a wrong leader epoch only if the next batch has the right one (docs/FIDELITY.md).
+        let confirms_epoch = |next: BatchView<'_>| {
+            next.next_offset() <= committed.end && next.bytes()[LEADER_EPOCH] == batch.intact[LEADER_EPOCH]
+        };
+        if field == LEADER_EPOCH && !BatchView::parse(&bytes[range.end..]).is_ok_and(confirms_epoch) {
+            return None;
+        }
         let len = field.end.min(range.len()) - field.start;
         let byte = range.start + field.start + random.below(len as u64) as usize;
         damaged[byte] ^= 1 << random.below(8);

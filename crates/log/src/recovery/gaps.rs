@@ -108,13 +108,28 @@ impl Recovery {
         self.report.damaged_batch = Some(self.report.damaged_batch.map_or(offset, |known| known.min(offset)));
     }
 
-    /// The checksum does not cover the leader epoch. If it were too high, this log would look more complete than the
-    /// other replicas.
-    pub(super) fn check_epoch(&mut self, header: &BatchHeader, expected_offset: i64) {
-        let entry = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.entry_at(header.base_offset));
-        let from = match entry {
-            Some((epoch, start)) if (0..epoch).contains(&header.leader_epoch) => start,
-            Some((epoch, _)) if header.leader_epoch > epoch => expected_offset,
+    /// Adds the leader epoch of a scanned batch to the epoch cache. The checksum does not cover it. If it were too high,
+    /// this log would look more complete than the other replicas.
+    pub(super) fn add_epoch(&mut self, header: &BatchHeader, expected_offset: i64, next_epoch: Option<i32>) {
+        let epoch = header.leader_epoch;
+        let previous_epoch = self.previous_epoch.replace(epoch);
+        let checkpointed = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.epoch_at(header.base_offset));
+        if let Some(expected) = checkpointed.filter(|expected| *expected != epoch) {
+            // After a power loss, the checkpoint can lack the latest epochs.
+            let may_begin_epoch = epoch > expected && (!self.expected.was_closed || next_epoch == Some(epoch));
+            let is_header_wrong =
+                next_epoch == Some(expected) || (previous_epoch == Some(expected) && !may_begin_epoch);
+            if is_header_wrong {
+                self.report.corrected_epoch.get_or_insert(header.base_offset);
+                return;
+            }
+        }
+        if self.log.epochs.latest().is_none_or(|latest| latest < epoch) {
+            self.log.epochs.assign(epoch, header.base_offset);
+        }
+        let from = match self.log.epochs.entry_at(header.base_offset) {
+            Some((cached, start)) if (0..cached).contains(&epoch) => start,
+            _ if checkpointed.is_some_and(|expected| epoch > expected) => expected_offset,
             _ => return,
         };
         self.report.untrusted_from = Some(self.report.untrusted_from.map_or(from, |known| known.min(from)));

@@ -81,6 +81,8 @@ pub struct Recovery {
     has_invalid_tail: bool,
     /// Whether the last batch that the scan has added is damaged, so that its end offset is unknown.
     is_after_damaged_batch: bool,
+    /// The leader epoch in the header of the last intact batch that the scan has added.
+    previous_epoch: Option<i32>,
     report: RecoveryReport,
 }
 
@@ -93,8 +95,10 @@ pub struct RecoveryReport {
     pub truncated_segments: usize,
     /// The offset of the first batch that has a wrong checksum or header, and was kept.
     pub damaged_batch: Option<i64>,
-    /// From this offset on, the leader epochs of the batches contradict the checkpoint.
+    /// From this offset on, the leader epochs of the batches contradict the checkpoint or each other.
     pub untrusted_from: Option<i64>,
+    /// The offset of the first batch whose leader epoch is wrong according to both the checkpoint and a neighbour.
+    pub corrected_epoch: Option<i64>,
     /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
     pub kept_damaged_bytes: bool,
     /// A checkpointed start offset that the leader epochs contradict.
@@ -172,6 +176,7 @@ impl Recovery {
             last_snapshot: 0,
             has_invalid_tail: false,
             is_after_damaged_batch: false,
+            previous_epoch: None,
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();

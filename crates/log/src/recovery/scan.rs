@@ -17,6 +17,7 @@ const SCAN_BYTES: u64 = 1 << 20;
 
 impl Recovery {
     pub(super) fn begin_scan(&mut self) {
+        self.previous_epoch = None;
         let from = self.snapshot.min(self.rescan_from).min(self.replay_from);
         for index in 0..self.log.segments.len() {
             self.restore_aborted(index);
@@ -140,7 +141,8 @@ impl Recovery {
             if !is_misnumbered && self.reaches_limit(batch) {
                 return self.truncate_at(index, position);
             }
-            let is_added = is_misnumbered || (!self.jumps_too_far(index, batch, after) && self.add_batch(index, batch));
+            let is_added =
+                is_misnumbered || (!self.jumps_too_far(index, batch, after) && self.add_batch(index, batch, after));
             if !is_added {
                 if !is_continued_by(batch, after) {
                     return self.load_remainder(index, position);
@@ -167,7 +169,7 @@ impl Recovery {
     }
 
     /// Adds a batch to its segment. Returns false if the batch is damaged.
-    fn add_batch(&mut self, index: usize, bytes: &[u8]) -> bool {
+    fn add_batch(&mut self, index: usize, bytes: &[u8], after: &[u8]) -> bool {
         let knows_offset = !self.is_at_index_entry(index) && !self.is_after_damaged_batch;
         let segment = Arc::make_mut(&mut self.log.segments[index]);
         let stored = validate::read_stored_batch(bytes, segment.end_offset);
@@ -177,14 +179,11 @@ impl Recovery {
         self.is_after_damaged_batch = false;
         let expected_offset = if knows_offset { segment.end_offset } else { header.base_offset };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
-        if self.log.epochs.latest().is_none_or(|latest| latest < header.leader_epoch) {
-            self.log.epochs.assign(header.leader_epoch, header.base_offset);
-        }
         if header.producer_id >= 0 && header.base_offset >= self.snapshot {
             let (_, aborted) = self.log.producers.append(&header, marker);
             aborted.into_iter().for_each(|aborted| segment.aborted.push(aborted));
         }
-        self.check_epoch(&header, expected_offset);
+        self.add_epoch(&header, expected_offset, header_of(after).map(|next| next.leader_epoch));
         true
     }
 
@@ -206,7 +205,8 @@ impl Recovery {
             // A follower writes a snapshot if its last batch skips offsets.
             (None, None) => known_end <= header.last_offset.max(end),
         };
-        let is_added = fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat());
+        let is_added =
+            fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat(), after);
         if is_added {
             // The file still has the wrong offset.
             self.report_damaged_batch(offset);

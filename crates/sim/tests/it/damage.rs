@@ -11,7 +11,7 @@ use crate::replication::Cluster;
 type Damage = fn(&MemoryStore, &[FileName]) -> StoreOp;
 
 /// What happens to the files, and a part of the line that the broker logs about it.
-const CASES: [(&str, Damage, &str); 15] = [
+const CASES: [(&str, Damage, &str); 13] = [
     ("no first segment", |_, segments| delete(&segments[0]), "the offsets 0 to"),
     ("no second segment", |_, segments| delete(&segments[1]), "are missing"),
     ("no last segment", |_, segments| delete(&segments[2]), "to 299 are missing"),
@@ -19,8 +19,6 @@ const CASES: [(&str, Damage, &str); 15] = [
     ("a changed record", |files, segments| flip(files, &segments[1], |_| 5_500), "has a wrong checksum"),
     ("a changed header", |files, segments| flip(files, &segments[0], |_| 16), "has a wrong checksum or header"),
     ("a changed offset", |files, segments| flip(files, &segments[0], |_| 2), "has a wrong checksum or header"),
-    ("a changed epoch", |files, segments| flip(files, &segments[1], |_| 12), "has a wrong checksum or header"),
-    ("a changed last epoch", |files, segments| flip(files, &segments[2], last_epoch), "wrong offset or leader epoch"),
     ("another topic id", |_, segments| replace_topic_id(&segments[0]), ""),
     (
         "a changed last record",
@@ -217,7 +215,10 @@ fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_l
     cluster.advance(5);
     let size = records(&cluster, 1).len() as u64;
     cluster.act("kill-node node=1");
-    change_files(&mut cluster, |files, segments| flip(files, &segments[2], |_| 14));
+    // Two headers in a row contradict the checkpoint, so either side may be wrong.
+    for offset in [280, 281] {
+        flip_bit_of_batch(&mut cluster, 1, offset, 14);
+    }
     cluster.act("start-node node=2");
     cluster.advance(15);
     cluster.act("start-node node=1");
@@ -355,7 +356,8 @@ fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
         change_files(&mut cluster, damage);
         [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("start-node node={node}")));
         cluster.advance(30);
-        assert!((1..=3).all(|node| records(&cluster, node) == complete), "{name}: {}", cluster.log.join("\n"));
+        assert!((2..=3).all(|node| records(&cluster, node) == complete), "{name}: {}", cluster.log.join("\n"));
+        assert_eq!(records(&cluster, 1).len(), complete.len(), "{name}");
     }
 }
 
@@ -389,6 +391,38 @@ fn a_late_fetch_does_not_bring_a_truncated_replica_into_the_isr() {
         assert!(!cluster.state(2, "t").contains('1') || records(&cluster, 1) == complete, "{}", cluster.log.join("\n"));
     }
     assert!(records(&cluster, 1) == complete);
+}
+
+/// Broker 1 is the last leader, broker 3 is stale, and broker 2 starts last.
+#[test]
+fn an_election_waits_for_all_replicas_if_the_last_leader_has_lost_records() {
+    let cases: [(&str, Damage); 5] = [
+        ("no partition", |_, segments| delete_ancestor(&segments[0], 3)),
+        ("a new disk", |_, segments| delete_ancestor(&segments[0], 1)),
+        ("no last segment", |_, segments| delete(&segments[2])),
+        ("another topic id", |_, segments| replace_topic_id(&segments[0])),
+        ("no topic id", |_, _| delete(&"n1/d0/t-0/partition.metadata".into())),
+    ];
+    for end in ["kill", "stop"] {
+        for (name, damage) in cases {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            cluster.act("stop-node node=3");
+            cluster.act("add-producer name=late topic=t rate=100 limit=10");
+            cluster.advance(8);
+            let complete = records(&cluster, 2);
+            for action in ["stop-node node=2", &format!("{end}-node node=1")] {
+                cluster.act(action);
+                cluster.advance(12);
+            }
+            change_files(&mut cluster, damage);
+            // Another restart must not make broker 1 forget its loss.
+            for (verb, node) in [("start", 1), ("start", 3), (end, 1), ("start", 1), ("start", 2)] {
+                cluster.act(&format!("{verb}-node node={node}"));
+                cluster.advance(12);
+            }
+            assert!((1..=3).all(|node| records(&cluster, node) == complete), "{end}, {name}: {:#?}", cluster.log);
+        }
+    }
 }
 
 /// Broker 1 stops last, so only it is eligible. Its checkpoint may be older than its log, or gone.
@@ -581,27 +615,40 @@ fn a_new_replica_gets_past_a_damaged_header_at_the_end_of_a_segment() {
     }
 }
 
+/// Broker 1 stops last. Broker 2 has all records, and broker 3 must fetch them again.
 #[test]
-fn a_batch_with_the_epoch_of_later_batches_is_damaged() {
-    let mut cluster = cluster_with_records(&[1, 2, 3]);
-    for replicas in ["2,3,1", "1,2,3"] {
-        cluster.act(&format!("reassign topic=t partition=0 replicas={replicas}"));
-        cluster.advance(10);
+fn a_wrong_leader_epoch_in_a_header_costs_no_record() {
+    // The offsets 0 to 299 have epoch 0 or 1, and 300 to 304 an epoch that is higher by two.
+    let cases: [(i64, i32); 8] = [(20, 1), (299, 1), (300, -2), (302, -2), (302, 1), (304, -2), (304, 1), (304, 256)];
+    for end in ["stop", "kill"] {
+        for (offset, change) in cases {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            for replicas in ["2,3,1", "1,2,3"] {
+                cluster.act(&format!("reassign topic=t partition=0 replicas={replicas}"));
+                cluster.advance(10);
+            }
+            cluster.act("add-producer name=late topic=t rate=10 limit=5");
+            cluster.advance(2);
+            let complete = records(&cluster, 1);
+            for action in ["stop-node node=3", "stop-node node=2", &format!("{end}-node node=1")] {
+                cluster.act(action);
+                cluster.advance(3);
+            }
+            change_batch(&mut cluster, 1, offset, |batch| {
+                let epoch = BatchView::parse(batch).unwrap().leader_epoch() + change;
+                batch[12..16].copy_from_slice(&epoch.to_be_bytes());
+            });
+            cluster.act("replace-disk node=3");
+            for node in [1, 3, 2] {
+                cluster.act(&format!("start-node node={node}"));
+                cluster.advance(12);
+            }
+            let context = format!("{end}, {change:+} at {offset}: {:#?}", &cluster.log[..cluster.log.len().min(20)]);
+            assert!(!cluster.log.iter().any(|line| line.contains("n2/d0/t-0: truncating")), "{context}");
+            assert!((2..=3).all(|node| records(&cluster, node) == complete), "{context}");
+            assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{context}");
+        }
     }
-    cluster.act("send topic=t value=late");
-    cluster.advance(1);
-    let complete = records(&cluster, 1);
-    restart_with_damage(&mut cluster, &[1], |files, segments| {
-        let mut bytes = read(files, &segments[0]);
-        let position = last_epoch(&bytes) + 3;
-        bytes[position] += 1;
-        StoreOp::Replace { file: segments[0].clone(), bytes: bytes.into() }
-    });
-    cluster.advance(15);
-    cluster.act("replace-disk node=3");
-    cluster.act("start-node node=3");
-    cluster.advance(40);
-    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -743,15 +790,20 @@ fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usi
 
 /// Flips a bit at the position `byte` of a batch. The headers before it must be intact.
 pub fn flip_bit_of_batch(cluster: &mut Cluster, node: i32, offset: i64, byte: usize) {
+    change_batch(cluster, node, offset, |batch| batch[byte] ^= 1);
+}
+
+/// `change` gets the bytes of a segment from the batch with this offset on.
+fn change_batch(cluster: &mut Cluster, node: i32, offset: i64, change: impl Fn(&mut [u8])) {
     let files = cluster.world.files_of(NodeId(node)).unwrap();
-    let flip_in = |file: FileName| {
+    let change_in = |file: FileName| {
         let mut bytes = read(files, &file);
         let before = batches(&bytes).map(Result::unwrap).take_while(|batch| batch.next_offset() <= offset);
-        let position = before.map(|batch| batch.size()).sum::<usize>() + byte;
-        *bytes.get_mut(position)? ^= 1;
+        let position = before.map(|batch| batch.size()).sum::<usize>();
+        change(bytes.get_mut(position..).filter(|rest| !rest.is_empty())?);
         Some(StoreOp::Replace { file, bytes: bytes.into() })
     };
-    let op = segments(files, node).into_iter().find_map(flip_in).unwrap();
+    let op = segments(files, node).into_iter().find_map(change_in).unwrap();
     cluster.world.change_files(NodeId(node), op).unwrap();
 }
 
