@@ -25,15 +25,13 @@ test('the file store passes the suite', async () => {
   assert.ok((await runSuite(cases, open)) > 20);
 });
 
-test('a listing follows symbolic links, and fails at a broken one', async () => {
+test('a listing refuses a symbolic link', async () => {
   const store = await open('links');
   store.append('moved/a', 0, Uint8Array.of(1, 2));
   store.append('d/b', 0, Uint8Array.of(3));
   await store.commit();
   symlinkSync(join(base, 'links/moved'), join(base, 'links/d/t-0'));
-  assert.deepEqual(await store.list('d'), [['d/b', 1], ['d/t-0/a', 2]]);
-  rmSync(join(base, 'links/moved'), { recursive: true });
-  await assert.rejects(store.list('d'), /t-0/);
+  await assert.rejects(store.list('d'), /t-0 is a symbolic link/);
   await store.close();
 });
 

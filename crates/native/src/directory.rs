@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use shore_base::{NodeId, Uuid};
 use shore_broker::node_directory;
 use shore_log::storage::FileName;
-use shore_sim::layout::{StoredNode, quorum_state_file};
+use shore_sim::layout::{StoredNode, first_metadata_range, quorum_state_file};
 
 use crate::buffers::Buffers;
-use crate::file_store::FileStore;
+use crate::file_store::{FileStore, symbolic_link_error};
 use crate::serve::Failure;
 
 const CLUSTER_ID: &str = "cluster.id";
@@ -90,7 +90,12 @@ impl Directory {
         for entry in fs::read_dir(&self.path).map_err(directory_error)? {
             let name = entry.map_err(directory_error)?.file_name();
             let id = name.to_str().and_then(|name| name.strip_prefix('n')?.parse().ok()).map(NodeId);
-            nodes.extend(id.filter(|id| self.path.join(node_directory(*id).as_str()).is_dir()));
+            let Some(id) = id else { continue };
+            let log_directory = self.path.join(node_directory(id).as_str());
+            if let Some(link) = log_directory.ancestors().take(2).find(|path| path.is_symlink()) {
+                return Err(directory_error(symbolic_link_error(link)));
+            }
+            nodes.extend(log_directory.is_dir().then_some(id));
         }
         nodes.sort();
         Ok(nodes)
@@ -100,10 +105,12 @@ impl Directory {
     pub fn stored_nodes(&self) -> Result<Vec<StoredNode>, Failure> {
         let read = |id: NodeId| {
             let quorum_state = fs::read_to_string(self.path.join(quorum_state_file(id).as_str())).unwrap_or_default();
-            let files = FileStore::new(&self.path, Buffers::default()).list(&node_directory(id));
+            let mut store = FileStore::new(&self.path, Buffers::default());
+            let first_metadata = store.load(&first_metadata_range(id)).unwrap_or_default();
+            let files = store.list(&node_directory(id));
             let files =
                 files.map_err(|error| Failure::Directory(format!("cannot use {}: {error}", self.path.display())))?;
-            Ok(StoredNode { id, quorum_state, files })
+            Ok(StoredNode { id, quorum_state, first_metadata, files })
         };
         self.nodes()?.into_iter().map(read).collect()
     }

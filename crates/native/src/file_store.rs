@@ -221,7 +221,7 @@ impl FileStore {
         from_path.take_while(|dirty| dirty.starts_with(path)).cloned().collect()
     }
 
-    fn load(&mut self, range: &ReadRange) -> Result<Bytes, StoreError> {
+    pub fn load(&mut self, range: &ReadRange) -> Result<Bytes, StoreError> {
         let buffers = self.buffers.clone();
         let Some(handle) = self.handle(&range.file)? else { return Err(StoreError::NotFound(range.file.clone())) };
         let len = range.len.min(handle.len.saturating_sub(range.position));
@@ -256,8 +256,10 @@ impl FileStore {
             // The store only creates UTF-8 names, so this file is not ours.
             let Ok(name) = entry.file_name().into_string() else { continue };
             let file = directory.join(&name);
-            // Reads and writes follow symbolic links, so the listing must too. A broken link may be an unmounted disk.
-            let metadata = fs::metadata(entry.path()).map_err(|error| io::Error::other(format!("{file}: {error}")))?;
+            let metadata = entry.metadata()?;
+            if metadata.is_symlink() {
+                return Err(symbolic_link_error(&entry.path()));
+            }
             if metadata.is_dir() {
                 self.list_recursively(&entry.path(), &file, entries)?;
             } else if !name.ends_with(TEMP_SUFFIX) {
@@ -387,6 +389,14 @@ fn remove_directory_atomically(path: &Path) -> io::Result<()> {
         fs::rename(path, &deleted)?;
     }
     fs::remove_dir_all(&deleted)
+}
+
+/// The lock of the data directory does not cover the target of a link, and a rename cannot cross file systems.
+pub fn symbolic_link_error(link: &Path) -> io::Error {
+    io::Error::other(format!(
+        "{} is a symbolic link; replace it by its target, because only the data directory itself can be a link",
+        link.display()
+    ))
 }
 
 fn temp_path(path: &Path) -> PathBuf {

@@ -1,8 +1,10 @@
 //! The layout of a cluster: which nodes are brokers and controllers, and the config of each node. All hosts share it.
 
+use bytes::Bytes;
 use shore_base::{NodeId, Uuid};
 use shore_broker::{CONTROLLERS, Durability, NodeAddress, NodeConfig, default_configs, node_directory};
-use shore_log::storage::{FileEntry, FileName};
+use shore_log::storage::{FileEntry, FileName, ReadRange};
+use shore_wire::batch::BatchView;
 
 pub const FIRST_BROKER: NodeId = NodeId(1);
 /// The default port of the first broker.
@@ -63,6 +65,8 @@ pub struct StoredNode {
     pub id: NodeId,
     /// The contents of [`quorum_state_file`], which lists the voters. Empty if the file is missing.
     pub quorum_state: String,
+    /// The bytes of [`first_metadata_range`]. Empty if the file is missing.
+    pub first_metadata: Bytes,
     pub files: Vec<FileEntry>,
 }
 
@@ -70,10 +74,8 @@ impl StoredNode {
     /// Whether the metadata log has a record or a snapshot.
     fn has_metadata(&self) -> bool {
         let directory = metadata_directory(self.id);
-        let has_records = |name: &str| name.ends_with(".log") || name.ends_with(".checkpoint");
-        self.files
-            .iter()
-            .any(|entry| entry.len > 0 && entry.file.is_below(&directory) && has_records(entry.file.as_str()))
+        let is_snapshot = |file: &FileName| file.is_below(&directory) && file.as_str().ends_with(".checkpoint");
+        BatchView::parse(&self.first_metadata).is_ok() || self.files.iter().any(|entry| is_snapshot(&entry.file))
     }
 
     fn has_partitions(&self) -> bool {
@@ -88,6 +90,11 @@ fn metadata_directory(node: NodeId) -> FileName {
 
 pub fn quorum_state_file(node: NodeId) -> FileName {
     metadata_directory(node).join("quorum-state")
+}
+
+/// A range that contains the first batch of a metadata log that has not been trimmed.
+pub fn first_metadata_range(node: NodeId) -> ReadRange {
+    ReadRange { file: metadata_directory(node).join("00000000000000000000.log"), position: 0, len: 64 << 10 }
 }
 
 /// Chooses the controllers. In a new cluster, a single broker is its own controller, and several brokers get dedicated
@@ -110,9 +117,8 @@ pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<V
     // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.
     if missing.len() * 2 >= voters.len() {
         return Err(format!(
-            "the cluster has {} controllers, and needs __cluster_metadata-0 with its quorum-state from a majority, \
-             but these are missing or empty: {}",
-            voters.len(),
+            "the cluster needs __cluster_metadata-0 with its quorum-state from a majority of its controllers, \
+             but these are missing, damaged or empty: {}",
             missing.join(", ")
         ));
     }
@@ -184,8 +190,12 @@ mod tests {
         for (nodes, voters, expected) in cases {
             let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
             let quorum_state = format!(r#"{{"leaderEpoch":4,"currentVoters":[{}]}}"#, voters.join(","));
-            let stored =
-                |&id: &i32| StoredNode { id: NodeId(id), quorum_state: quorum_state.clone(), files: Vec::new() };
+            let stored = |&id: &i32| StoredNode {
+                id: NodeId(id),
+                quorum_state: quorum_state.clone(),
+                first_metadata: Bytes::new(),
+                files: Vec::new(),
+            };
             match (Layout::restore(3, &nodes.iter().map(stored).collect::<Vec<_>>()), expected) {
                 (Ok(layout), Ok(ids)) => assert!(layout.controllers.iter().map(|id| &id.0).eq(ids), "{nodes:?}"),
                 (Err(error), Err(part)) => assert!(error.contains(part), "{error}"),

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{CONTROLLERS, Durability, NodeConfig};
 use shore_log::storage::{StoreCall, StoreReply};
-use shore_sim::layout::{Layout, StoredNode, base_config, quorum_state_file};
+use shore_sim::layout::{Layout, StoredNode, base_config, first_metadata_range, quorum_state_file};
 use shore_sim::pace::Pace;
 use shore_sim::recording::Setup;
 use shore_sim::{Action, Disk, SealedCluster, Ticket, World, WorldOutput};
@@ -48,7 +48,9 @@ pub async fn stored_layout(store: &Store, requested: Option<i32>) -> Result<Layo
     for id in (1..=stored).map(NodeId).chain(CONTROLLERS) {
         let files = if stored > 0 { store.files_of(id).await? } else { Vec::new() };
         if !files.is_empty() {
-            nodes.push(StoredNode { id, quorum_state: store.read_text(quorum_state_file(id)).await, files });
+            let quorum_state = store.read_text(quorum_state_file(id)).await;
+            let first_metadata = store.read_range(first_metadata_range(id)).await.into();
+            nodes.push(StoredNode { id, quorum_state, first_metadata, files });
         }
     }
     Layout::restore(brokers, &nodes).map_err(|problem| format!("{problem}; restore them, or start with an empty store"))

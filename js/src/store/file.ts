@@ -129,18 +129,24 @@ export class FileStore implements Files {
     await this.#closeBelow(directory);
     const entries: [string, number][] = [];
     const visit = async (name: string): Promise<void> => {
-      const children = await orIfMissing(fs.readdir(this.#path(name), { withFileTypes: true }), []);
-      for (const child of children) {
-        const childName = `${name}/${child.name}`;
-        // Reads and writes follow symbolic links, so the listing must too. A broken link may be an unmounted disk.
-        const reading = fs.stat(this.#path(childName));
-        const stats = await (child.isSymbolicLink() ? reading : orIfMissing<Stats | undefined>(reading, undefined));
-        if (stats?.isDirectory()) await visit(childName);
-        else if (stats?.isFile() && !child.name.endsWith(TEMPORARY_SUFFIX)) entries.push([childName, stats.size]);
+      const stats = await this.#statUnlessLink(name);
+      if (stats?.isDirectory()) {
+        for (const child of await orIfMissing(fs.readdir(this.#path(name)), [])) await visit(`${name}/${child}`);
+      } else if (stats?.isFile() && name !== directory && !name.endsWith(TEMPORARY_SUFFIX)) {
+        entries.push([name, stats.size]);
       }
     };
+    if (directory.includes('/')) await this.#statUnlessLink(path.posix.dirname(directory));
     await visit(directory);
     return entries.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+  }
+
+  /** The lock of the store does not cover the target of a link, and a rename cannot cross file systems. */
+  async #statUnlessLink(name: string): Promise<Stats | undefined> {
+    const stats = await orIfMissing<Stats | undefined>(fs.lstat(this.#path(name)), undefined);
+    if (!stats?.isSymbolicLink()) return stats;
+    const remedy = 'replace it by its target, because only the data directory itself can be a link';
+    throw new Error(`${this.#path(name)} is a symbolic link; ${remedy}`);
   }
 
   async close(): Promise<void> {

@@ -113,7 +113,7 @@ fn a_controller_whose_folder_is_lost_stays_a_voter() {
     std::fs::remove_dir_all(directory.path().join("n103/d0/__cluster_metadata-0")).unwrap();
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
-    assert!(log.contains("from a majority, but these are missing or empty: n101, n103"), "{log}");
+    assert!(log.contains("these are missing, damaged or empty: n101, n103"), "{log}");
 }
 
 #[test]
@@ -147,18 +147,18 @@ fn controllers_with_emptied_logs_do_not_erase_the_metadata_of_the_other_nodes() 
     let directory = TempDir::new();
     let args = ["--data", directory.as_str(), "--brokers", "3", "--topic", "orders"];
     Broker::start(&args).stop();
-    for node in [101, 102] {
-        std::fs::write(directory.path().join(format!("n{node}/d0/__cluster_metadata-0/{:020}.log", 0)), "").unwrap();
+    for (node, bytes) in [(101, Vec::new()), (102, vec![0; 1_000])] {
+        std::fs::write(directory.path().join(format!("n{node}/d0/__cluster_metadata-0/{:020}.log", 0)), bytes).unwrap();
     }
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
-    assert!(log.contains("missing or empty: n101, n102"), "{log}");
+    assert!(log.contains("damaged or empty: n101, n102"), "{log}");
 }
 
 #[cfg(unix)]
 #[test]
-fn a_partition_or_a_segment_can_be_a_symbolic_link() {
-    for name in ["n1/d0/orders-0", "n1/d0/orders-0/00000000000000000000.log"] {
+fn a_symbolic_link_within_the_data_directory_stops_the_start() {
+    for name in ["n1", "n1/d0", "n1/d0/orders-0", "n1/d0/orders-0/00000000000000000000.log"] {
         let directory = TempDir::new();
         let args = ["--data", directory.as_str(), "--topic", "orders"];
         let broker = Broker::start(&args);
@@ -167,14 +167,9 @@ fn a_partition_or_a_segment_can_be_a_symbolic_link() {
         let target = directory.path().join("moved");
         std::fs::rename(directory.path().join(name), &target).unwrap();
         std::os::unix::fs::symlink(&target, directory.path().join(name)).unwrap();
-        let broker = Broker::start(&args);
-        assert_eq!(broker.connect().read_all("orders", 0), [(0, b"before".to_vec())], "{name}");
-        broker.stop();
-
-        std::fs::rename(&target, directory.path().join("unmounted")).unwrap();
         let (code, log) = start_and_fail(&args);
         assert_eq!(code, Some(4));
-        assert!(log.contains(name), "{log}");
+        assert!(log.contains(&format!("{name} is a symbolic link")), "{log}");
     }
 }
 

@@ -154,10 +154,14 @@ impl Store {
 
     /// The contents of a small text file. Empty if the file cannot be read.
     pub async fn read_text(&self, file: FileName) -> String {
-        let call = StoreCall::Load { token: Token(0), reads: vec![ReadRange { file, position: 0, len: 64 << 10 }] };
-        match self.execute(vec![call]).await.pop() {
-            Some(StoreReply::Loaded { result: Ok(loaded), .. }) => String::from_utf8_lossy(&loaded.concat()).into(),
-            _ => String::new(),
+        String::from_utf8_lossy(&self.read_range(ReadRange { file, position: 0, len: 64 << 10 }).await).into()
+    }
+
+    /// Empty if the file cannot be read.
+    pub async fn read_range(&self, range: ReadRange) -> Vec<u8> {
+        match self.execute(vec![StoreCall::Load { token: Token(0), reads: vec![range] }]).await.pop() {
+            Some(StoreReply::Loaded { result: Ok(loaded), .. }) => loaded.concat(),
+            _ => Vec::new(),
         }
     }
 
