@@ -71,8 +71,7 @@ impl Log {
         let damaged_from = self.damaged_from()?;
         let from = damaged_from.min(self.segments[self.segment_at(damaged_from)].base_offset);
         let offset = self.end_of_batches();
-        let is_trusted = offset == self.trusted_end();
-        let epoch = self.epoch_at(offset - 1).filter(|_| is_trusted).unwrap_or(-1);
+        let epoch = self.epoch_at(offset - 1).unwrap_or(-1);
         Some(SetAside { from, old_end: EpochEnd { offset, epoch } })
     }
 
@@ -102,7 +101,7 @@ impl Log {
 
     /// Logs whose last record has the same leader epoch agree in all earlier records.
     fn has_records_before(&self, end: EpochEnd) -> bool {
-        let is_same_epoch = end.epoch < 0 || self.epoch_at(end.offset - 1) == Some(end.epoch);
+        let is_same_epoch = self.epoch_at(end.offset - 1) == Some(end.epoch);
         end.offset <= self.start_offset || (end.offset <= self.durable_end && is_same_epoch)
     }
 

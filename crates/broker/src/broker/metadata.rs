@@ -273,7 +273,13 @@ impl Broker {
         if let Some(offset) = report.corrected_epoch {
             let directory = log.directory();
             self.log_line(format!(
-                "{directory}: the batch at offset {offset} has a wrong leader epoch; using the one in leader-epoch-checkpoint"
+                "{directory}: the batch at offset {offset} has a wrong leader epoch, which reads will correct"
+            ));
+        }
+        if report.has_rebuilt_epochs {
+            self.log_line(format!(
+                "{}: rebuilt leader-epoch-checkpoint, because the batches contradict it",
+                log.directory()
             ));
         }
         if self.is_foreign_log(id, &name, &log) {

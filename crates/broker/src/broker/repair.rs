@@ -246,7 +246,7 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         self.outputs.extend(partition.log.delete_replaced_files().into_iter().map(BrokerOutput::Store));
         if partition.log.has_repair_files() {
-            self.keep_repair_files(id, "the leader lacks records that this replica had before its repair");
+            self.keep_repair_files(id, "the leader may lack records that this replica had before its repair");
         } else {
             let directory = partition.log.directory().clone();
             self.log_line(format!(

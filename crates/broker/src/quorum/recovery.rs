@@ -110,7 +110,7 @@ impl MetadataRecovery {
                     }
                     let expected = Expected { was_closed: self.was_closed, ..Expected::default() };
                     let (log, report) = recovery.expecting(expected).finish();
-                    if let Some(offset) = report.untrusted_from {
+                    if let Some(offset) = report.untrusted_from.or(report.corrected_epoch) {
                         return Err(damage(&log, offset));
                     }
                     if !self.continues_snapshot(&log)? {

@@ -88,11 +88,13 @@ impl BitFlips {
         }
         let mut damaged = bytes.to_vec();
         let field = FIELDS[random.below(FIELDS.len() as u64) as usize].clone();
-        // A replica can always correct a wrong leader epoch only if the next batch has the right one (docs/FIDELITY.md).
-        let confirms_epoch = |next: BatchView<'_>| {
-            next.next_offset() <= committed.end && next.bytes()[LEADER_EPOCH] == batch.intact[LEADER_EPOCH]
+        // Only two neighbours with the right leader epoch always correct a wrong one (docs/FIDELITY.md).
+        let confirms_epoch = |other: &BatchView<'_>| {
+            let is_neighbour = other.next_offset() == offset || other.base_offset() == next_offset;
+            let has_same_epoch = other.bytes()[LEADER_EPOCH] == batch.intact[LEADER_EPOCH];
+            is_neighbour && has_same_epoch && other.next_offset() <= committed.end
         };
-        if field == LEADER_EPOCH && !BatchView::parse(&bytes[range.end..]).is_ok_and(confirms_epoch) {
+        if field == LEADER_EPOCH && batches(bytes).map_while(Result::ok).filter(confirms_epoch).count() < 2 {
             return None;
         }
         let len = field.end.min(range.len()) - field.start;

@@ -1,5 +1,4 @@
-//! Finds records that are missing from a log: between its segments, before the first one, and after the last one. Also
-//! finds wrong leader epochs.
+//! Finds records that are missing from a log: between its segments, before the first one, and after the last one.
 
 use std::sync::Arc;
 
@@ -108,33 +107,6 @@ impl Recovery {
         self.report.damaged_batch = Some(self.report.damaged_batch.map_or(offset, |known| known.min(offset)));
     }
 
-    /// Adds the leader epoch of a scanned batch to the epoch cache. The checksum does not cover it. If it were too high,
-    /// this log would look more complete than the other replicas.
-    pub(super) fn add_epoch(&mut self, header: &BatchHeader, expected_offset: i64, next_epoch: Option<i32>) {
-        let epoch = header.leader_epoch;
-        let previous_epoch = self.previous_epoch.replace(epoch);
-        let checkpointed = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.epoch_at(header.base_offset));
-        if let Some(expected) = checkpointed.filter(|expected| *expected != epoch) {
-            // After a power loss, the checkpoint can lack the latest epochs.
-            let may_begin_epoch = epoch > expected && (!self.expected.was_closed || next_epoch == Some(epoch));
-            let is_header_wrong =
-                next_epoch == Some(expected) || (previous_epoch == Some(expected) && !may_begin_epoch);
-            if is_header_wrong {
-                self.report.corrected_epoch.get_or_insert(header.base_offset);
-                return;
-            }
-        }
-        if self.log.epochs.latest().is_none_or(|latest| latest < epoch) {
-            self.log.epochs.assign(epoch, header.base_offset);
-        }
-        let from = match self.log.epochs.entry_at(header.base_offset) {
-            Some((cached, start)) if (0..cached).contains(&epoch) => start,
-            _ if checkpointed.is_some_and(|expected| epoch > expected) => expected_offset,
-            _ => return,
-        };
-        self.report.untrusted_from = Some(self.report.untrusted_from.map_or(from, |known| known.min(from)));
-    }
-
     /// Ignores a checkpointed start offset that would hide records. A deletion updates the leader epochs before the
     /// checkpoint, so no epoch begins before a correct start offset.
     pub(super) fn check_start_offset(&mut self) {
@@ -148,7 +120,8 @@ impl Recovery {
     /// segments, so an epoch before the first segment means that another program has deleted segments.
     pub(super) fn expected_start(&mut self) -> i64 {
         let first = self.log.segments[0].base_offset;
-        let first_epoch = self.log.epochs.entries().first().filter(|_| self.is_start_checkpointed);
+        let checkpointed = self.checkpointed_epochs.as_ref().and_then(|epochs| epochs.entries().first());
+        let first_epoch = checkpointed.filter(|_| self.is_start_checkpointed);
         // Without the epochs, nothing says that retention has deleted the earlier records. A directory that was deleted
         // under a running broker also comes back like this, with only the segments written since.
         let may_have_epochs = self.log.topic_id.is_none() || self.log.active().end_offset > first;

@@ -8,6 +8,7 @@
 //!
 //! Damage that no crash explains stays in the log, with all records after it, and [`Log::damaged_from`] reports it.
 
+mod epoch_check;
 mod files;
 mod gaps;
 mod scan;
@@ -28,6 +29,7 @@ use crate::producers::ProducerStates;
 use crate::segment::{FileKind, Segment};
 use crate::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use crate::txn_index::TxnIndex;
+use epoch_check::EpochCheck;
 use files::SmallRead;
 pub use files::parse_topic_id;
 pub use gaps::Expected;
@@ -81,8 +83,7 @@ pub struct Recovery {
     has_invalid_tail: bool,
     /// Whether the last batch that the scan has added is damaged, so that its end offset is unknown.
     is_after_damaged_batch: bool,
-    /// The leader epoch in the header of the last intact batch that the scan has added.
-    previous_epoch: Option<i32>,
+    epoch_check: EpochCheck,
     report: RecoveryReport,
 }
 
@@ -97,8 +98,10 @@ pub struct RecoveryReport {
     pub damaged_batch: Option<i64>,
     /// From this offset on, the leader epochs of the batches contradict the checkpoint or each other.
     pub untrusted_from: Option<i64>,
-    /// The offset of the first batch whose leader epoch is wrong according to both the checkpoint and a neighbour.
+    /// The offset of the first batch whose leader epoch is known to be wrong. Reads correct it.
     pub corrected_epoch: Option<i64>,
+    /// Whether the batches have shown that `leader-epoch-checkpoint` was wrong or outdated.
+    pub has_rebuilt_epochs: bool,
     /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
     pub kept_damaged_bytes: bool,
     /// A checkpointed start offset that the leader epochs contradict.
@@ -176,7 +179,7 @@ impl Recovery {
             last_snapshot: 0,
             has_invalid_tail: false,
             is_after_damaged_batch: false,
-            previous_epoch: None,
+            epoch_check: EpochCheck::default(),
             report: RecoveryReport::default(),
         };
         recovery.finish_swaps();
@@ -287,6 +290,7 @@ impl Recovery {
             self.restart_empty();
             self.report.damaged_batch = None;
             self.report.untrusted_from = None;
+            self.epoch_check = EpochCheck::default();
         }
         self.log.end_offset = self.log.active().end_offset;
         self.log.start_offset = self.expected_start();
@@ -295,6 +299,7 @@ impl Recovery {
         if let Some(offset) = self.report.damaged_batch {
             self.log.mark_damaged(offset);
         }
+        self.check_rebuilt_epochs();
         self.report.untrusted_from.take_if(|offset| *offset >= self.log.end_offset);
         if let Some(offset) = self.report.untrusted_from {
             self.log.mark_untrusted(offset);
@@ -305,7 +310,8 @@ impl Recovery {
         log.high_watermark = log.start_offset;
         let end_changed = log.epochs.truncate_from_end(log.end_offset);
         let start_changed = log.epochs.truncate_from_start(log.start_offset);
-        if end_changed || start_changed || (self.checkpointed_epochs.is_none() && log.latest_epoch().is_some()) {
+        let is_missing = self.checkpointed_epochs.is_none() && log.latest_epoch().is_some();
+        if end_changed || start_changed || is_missing || self.report.has_rebuilt_epochs {
             log.write_epochs();
         }
         log.producers.expire(self.now.as_millis(), log.config.producer_id_expiration_ms);

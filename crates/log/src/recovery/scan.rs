@@ -17,7 +17,7 @@ const SCAN_BYTES: u64 = 1 << 20;
 
 impl Recovery {
     pub(super) fn begin_scan(&mut self) {
-        self.previous_epoch = None;
+        self.epoch_check.previous = None;
         let from = self.snapshot.min(self.rescan_from).min(self.replay_from);
         for index in 0..self.log.segments.len() {
             self.restore_aborted(index);
@@ -170,20 +170,18 @@ impl Recovery {
 
     /// Adds a batch to its segment. Returns false if the batch is damaged.
     fn add_batch(&mut self, index: usize, bytes: &[u8], after: &[u8]) -> bool {
-        let knows_offset = !self.is_at_index_entry(index) && !self.is_after_damaged_batch;
         let segment = Arc::make_mut(&mut self.log.segments[index]);
         let stored = validate::read_stored_batch(bytes, segment.end_offset);
         let Some((header, marker)) = stored.filter(|(header, _)| segment.relative(header.last_offset).is_some()) else {
             return false;
         };
         self.is_after_damaged_batch = false;
-        let expected_offset = if knows_offset { segment.end_offset } else { header.base_offset };
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         if header.producer_id >= 0 && header.base_offset >= self.snapshot {
             let (_, aborted) = self.log.producers.append(&header, marker);
             aborted.into_iter().for_each(|aborted| segment.aborted.push(aborted));
         }
-        self.add_epoch(&header, expected_offset, header_of(after).map(|next| next.leader_epoch));
+        self.add_epoch(&header, header_of(after).map(|next| next.leader_epoch));
         true
     }
 
@@ -334,7 +332,7 @@ impl Recovery {
         }
     }
 
-    /// Checks whether the scan used a valid snapshot. Otherwise scans again with an earlier one.
+    /// Checks whether the scan used a valid snapshot and valid leader epochs. Otherwise scans again.
     fn finish_scan(&mut self) {
         let (base, end) = (self.log.active().base_offset, self.log.active().end_offset);
         let last_aborted = self.aborted.get(&base).and_then(|(_, index)| index.last());
@@ -344,6 +342,10 @@ impl Recovery {
         } else if last_aborted.is_some_and(|last| last.last_offset >= end) && self.snapshot > base {
             // The transaction index contains a marker that is lost.
             self.replay_from = self.replay_from.min(base);
+        } else if self.begin_epoch_rebuild() {
+            self.rescan_from = i64::MIN;
+            self.scan_start = None;
+            self.snapshots.extend(self.log.snapshots.get(&self.snapshot));
         } else {
             return self.complete(end);
         }

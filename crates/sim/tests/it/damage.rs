@@ -215,7 +215,7 @@ fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_l
     cluster.advance(5);
     let size = records(&cluster, 1).len() as u64;
     cluster.act("kill-node node=1");
-    // Two headers in a row contradict the checkpoint, so either side may be wrong.
+    // Two headers in a row outweigh the checkpoint, and the later ones contradict them.
     for offset in [280, 281] {
         flip_bit_of_batch(&mut cluster, 1, offset, 14);
     }
@@ -612,6 +612,37 @@ fn a_new_replica_gets_past_a_damaged_header_at_the_end_of_a_segment() {
         start_and_consume_from_broker_2(&mut cluster);
         assert_eq!(cluster.consumed().len(), 299, "byte {byte}: {:#?}", cluster.log);
         assert!(!cluster.log.iter().any(|line| line.contains("the offsets 0 to")), "{:#?}", cluster.log);
+    }
+}
+
+/// Broker 1 has uncommitted records from offset 300 on, where broker 2 has begun the next epoch.
+#[test]
+fn a_wrong_epoch_checkpoint_does_not_let_a_diverged_replica_keep_its_records() {
+    // What is added to the last epoch of the checkpoint, and to its start offset.
+    for (end, epoch_change, offset_change) in [("stop", 8, 0), ("stop", 0, 1), ("kill", 8, 0), ("kill", 0, 1)] {
+        let mut cluster = cluster_with_records(&[1, 2]);
+        for action in [
+            "cut-link from=1 to=2",
+            "add-producer name=lost topic=t rate=20 limit=10 acks=1",
+            "stop-node node=1",
+            "heal-link from=1 to=2",
+            "add-producer name=late topic=t rate=20 limit=6",
+            &format!("{end}-node node=2"),
+        ] {
+            cluster.act(action);
+            cluster.advance(3);
+        }
+        let complete = records(&cluster, 2);
+        assert!(!complete.starts_with(&records(&cluster, 1)));
+        let epochs: Vec<i32> = batches(&complete).flatten().map(|batch| batch.leader_epoch()).collect();
+        let last_entry = format!("{} {}", epochs[epochs.len() - 1] + epoch_change, 300 + offset_change);
+        let bytes = format!("0\n2\n{} 0\n{last_entry}\n", epochs[0]).into();
+        let file = "n2/d0/t-0/leader-epoch-checkpoint".into();
+        cluster.world.change_files(NodeId(2), StoreOp::Replace { file, bytes }).unwrap();
+        cluster.act("start-node node=1");
+        cluster.act("start-node node=2");
+        cluster.advance(30);
+        assert!((1..=2).all(|node| records(&cluster, node) == complete), "{end}, {last_entry}: {:#?}", cluster.log);
     }
 }
 
