@@ -76,7 +76,6 @@ mod tests {
         let traces = std::fs::read_dir(&directory).unwrap().count();
         let first = std::fs::read_to_string(directory.join("shore-fault-1.txt")).unwrap();
         std::fs::remove_dir_all(&directory).unwrap();
-        let _ = panic::take_hook();
         assert!(error.starts_with("the node crashed 3 times in a minute"), "{error}");
         assert_eq!(traces, 5);
         assert!(first.contains("panic in run 1"));
