@@ -19,7 +19,7 @@ pub(crate) struct LogEnd {
     /// The leader epoch of the last record, or -1 if the log has no records.
     pub last_epoch: i32,
     pub offset: i64,
-    /// The log may once have had committed records from `offset` on.
+    /// The log may have lost committed records that its followers would then truncate.
     pub is_incomplete: bool,
     /// The log knows that it has lost the batches from `offset` on. As the leader, it does not use their offsets again.
     pub has_lost_end: bool,

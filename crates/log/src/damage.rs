@@ -18,6 +18,8 @@ pub(crate) struct Damage {
     gaps: Vec<Range<i64>>,
     /// From this offset on, the offsets or the leader epochs of the batches may be wrong. No checksum covers them.
     untrusted_from: Option<i64>,
+    /// The offsets of missing or damaged batches between two leader epochs, if the epochs were rebuilt from the batches.
+    pub unknown_epochs: Vec<Range<i64>>,
 }
 
 impl Log {
@@ -72,9 +74,20 @@ impl Log {
         self.damage.gaps.iter().any(|gap| gap.end >= self.durable_end)
     }
 
+    /// Whether a leader epoch that the log does not know may have been that of missing or damaged batches.
+    pub fn may_lack_epochs(&self) -> bool {
+        !self.damage.unknown_epochs.is_empty()
+    }
+
+    /// Whether the log has lost the leader epoch of the record before `end`.
+    pub fn has_lost_epoch_before(&self, end: i64) -> bool {
+        self.damage.unknown_epochs.iter().any(|offsets| offsets.start < end && end <= offsets.end)
+    }
+
     /// The end of the durable batches whose offsets and leader epochs can be compared with those of other replicas.
     pub fn trusted_end(&self) -> i64 {
-        self.end_of_batches().min(self.damage.untrusted_from.unwrap_or(i64::MAX))
+        let end = self.end_of_batches().min(self.damage.untrusted_from.unwrap_or(i64::MAX));
+        self.damage.unknown_epochs.iter().find(|offsets| offsets.end == end).map_or(end, |offsets| offsets.start)
     }
 
     /// The durable end, without a gap at the end of the log.

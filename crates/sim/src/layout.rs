@@ -101,17 +101,20 @@ pub fn first_metadata_range(node: NodeId) -> ReadRange {
 /// ones. An existing cluster keeps the voters that its nodes have stored, also those whose files are lost.
 pub fn choose_controllers(brokers: &[NodeId], stored: &[StoredNode]) -> Result<Vec<NodeId>, String> {
     let has_files = |id: &NodeId| stored.iter().any(|node| node.id == *id);
-    let Some(voters) = stored_voters(stored) else {
+    let listed = stored_voters(stored);
+    let voters = listed.clone().unwrap_or_else(|| match stored.first() {
+        None if brokers.len() == 1 => brokers.to_vec(),
+        Some(first) if !CONTROLLERS.iter().any(has_files) => vec![first.id],
+        _ => CONTROLLERS.to_vec(),
+    });
+    if listed.is_none() && !stored.iter().any(StoredNode::has_metadata) {
         // No quorum has formed yet, or all metadata logs are lost.
-        return Ok(match stored.first() {
-            None if brokers.len() == 1 => brokers.to_vec(),
-            Some(first) if !CONTROLLERS.iter().any(has_files) => vec![first.id],
-            _ => CONTROLLERS.to_vec(),
-        });
-    };
+        return Ok(voters);
+    }
     // A new cluster may have been killed before its first commit. A partition shows that there was one.
     let may_be_new = !stored.iter().any(StoredNode::has_partitions);
-    let is_intact = |node: &StoredNode| !node.quorum_state.is_empty() && (may_be_new || node.has_metadata());
+    let has_state = |node: &StoredNode| listed.is_none() || !node.quorum_state.is_empty();
+    let is_intact = |node: &StoredNode| has_state(node) && (may_be_new || node.has_metadata());
     let has_log = |id: &NodeId| stored.iter().any(|node| node.id == *id && is_intact(node));
     let missing: Vec<String> = voters.iter().filter(|id| !has_log(id)).map(|id| format!("n{id}")).collect();
     // Controllers with empty disks could elect one of themselves, and the others would lose the metadata too.

@@ -521,7 +521,9 @@ fn read_partition(
         if epoch < 0 {
             return refuse(ErrorCode::OffsetOutOfRange);
         }
-        if epoch < requested.last_fetched_epoch || end_offset < requested.fetch_offset {
+        // If this log has lost all batches of an epoch, the follower may have the last copy of them.
+        let lacks_epoch = epoch < requested.last_fetched_epoch && !log.has_lost_epoch_before(requested.fetch_offset);
+        if lacks_epoch || end_offset < requested.fetch_offset {
             result.diverging_epoch = Some(EpochEnd { epoch, end_offset });
             result.aborted_transactions = None;
             return Ok((result, 0));

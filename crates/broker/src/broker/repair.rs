@@ -9,7 +9,7 @@
 //! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
 //!
 //! A replica on a new disk only takes the third step. If no other replica is in sync, a damaged one stays as it is,
-//! unless it has lost the end of its log.
+//! unless it has lost the end of its log or some of its leader epochs.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -172,7 +172,8 @@ impl Broker {
         let candidates = if record.isr.is_empty() { eligible } else { &record.isr };
         // Replicas that have left the ISR may still have the lost records, and would delete them as followers. Without a
         // candidate, the controller compares the logs.
-        let needs_election = log.has_lost_end() && record.replicas.len() > 1 && !self.is_running();
+        let would_truncate_followers = log.has_lost_end() || log.may_lack_epochs();
+        let needs_election = would_truncate_followers && record.replicas.len() > 1 && !self.is_running();
         let may_lead = candidates.iter().all(|&replica| replica == self.id() && !needs_election);
         if may_lead {
             return assign(self.directory_id);

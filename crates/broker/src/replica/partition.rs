@@ -117,9 +117,12 @@ impl Partition {
         Self { lost_high_watermark, ..Self::new(topic, id, log) }
     }
 
-    /// Whether the log may once have had committed records after its trusted end.
+    /// Whether the log may have lost committed records that its followers would then truncate.
     pub fn is_incomplete(&self) -> bool {
-        self.lost_high_watermark.is_some() || self.log.has_lost_end() || self.log.trusted_end() < self.log.durable_end()
+        self.lost_high_watermark.is_some()
+            || self.log.has_lost_end()
+            || self.log.may_lack_epochs()
+            || self.log.trusted_end() < self.log.durable_end()
     }
 
     fn new(topic: Arc<str>, id: PartitionId, log: Log) -> Self {

@@ -4,6 +4,8 @@
 //! or the epochs are rebuilt from all headers. Between two epochs, the later one wins: a follower then truncates one batch
 //! too many and fetches it again, instead of keeping one that the leader does not have.
 
+use std::ops::Range;
+
 use super::Recovery;
 use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
@@ -12,10 +14,14 @@ use crate::header::BatchHeader;
 pub(super) struct EpochCheck {
     /// The leader epoch in the header of the last intact batch that the scan has added.
     pub previous: Option<i32>,
+    /// The end offset of that batch.
+    previous_end: i64,
+    /// The offsets without an intact batch directly before an epoch that only the headers have.
+    skipped: Vec<Range<i64>>,
     /// The first batch that contradicts the checkpoint without a neighbour that confirms the checkpoint.
     contradiction: Option<BatchHeader>,
     /// Whether the scan ignores the checkpoint.
-    pub is_rebuilding: bool,
+    is_rebuilding: bool,
 }
 
 impl Recovery {
@@ -23,6 +29,7 @@ impl Recovery {
     pub(super) fn add_epoch(&mut self, header: &BatchHeader, next: Option<i32>) {
         let epoch = header.leader_epoch;
         let previous = self.epoch_check.previous.replace(epoch);
+        let previous_end = std::mem::replace(&mut self.epoch_check.previous_end, header.last_offset + 1);
         if self.has_wrong_epoch(header, previous, next) {
             self.epoch_check.previous = self.log.epoch_at(header.base_offset);
             self.report.corrected_epoch.get_or_insert(header.base_offset);
@@ -34,6 +41,9 @@ impl Recovery {
         }
         if self.log.epochs.latest().is_none_or(|latest| latest < epoch) {
             self.log.epochs.assign(epoch, header.base_offset);
+            if expected.is_none() && previous.is_some() && previous_end < header.base_offset {
+                self.epoch_check.skipped.push(previous_end..header.base_offset);
+            }
         }
         if let Some((cached, start)) = self.log.epochs.entry_at(header.base_offset)
             && (0..cached).contains(&epoch)
@@ -93,6 +103,13 @@ impl Recovery {
         } else {
             self.report_untrusted(header.base_offset);
         }
+    }
+
+    /// Compaction skips offsets too, so only those of a damaged log count.
+    pub(super) fn report_unknown_epochs(&mut self) {
+        let Some(damaged_from) = self.log.damaged_from() else { return };
+        let skipped = self.epoch_check.skipped.drain(..);
+        self.log.damage.unknown_epochs = skipped.filter(|offsets| offsets.end > damaged_from).collect();
     }
 
     fn report_untrusted(&mut self, from: i64) {

@@ -299,6 +299,7 @@ impl Recovery {
         if let Some(offset) = self.report.damaged_batch {
             self.log.mark_damaged(offset);
         }
+        self.report_unknown_epochs();
         self.check_rebuilt_epochs();
         self.report.untrusted_from.take_if(|offset| *offset >= self.log.end_offset);
         if let Some(offset) = self.report.untrusted_from {

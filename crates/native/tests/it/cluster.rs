@@ -153,6 +153,10 @@ fn controllers_with_emptied_logs_do_not_erase_the_metadata_of_the_other_nodes() 
     let (code, log) = start_and_fail(&args);
     assert_eq!(code, Some(4));
     assert!(log.contains("damaged or empty: n101, n102"), "{log}");
+    for node in [1, 2, 3, 101, 102, 103] {
+        std::fs::remove_file(directory.path().join(format!("n{node}/d0/__cluster_metadata-0/quorum-state"))).unwrap();
+    }
+    assert_eq!(start_and_fail(&args), (code, log));
 }
 
 #[cfg(unix)]

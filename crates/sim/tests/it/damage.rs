@@ -615,6 +615,41 @@ fn a_new_replica_gets_past_a_damaged_header_at_the_end_of_a_segment() {
     }
 }
 
+/// Broker 1 stops last. The epoch of the offsets 300 to 304 is only in the batches and the checkpoint that it loses.
+#[test]
+fn followers_keep_the_records_of_an_epoch_that_their_damaged_leader_has_lost() {
+    for (has_last_batch, loses_checkpoint) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut cluster = cluster_with_records(&[1, 2]);
+        let mut actions = vec![
+            "reassign topic=t partition=0 replicas=2,1",
+            "add-producer name=late topic=t rate=10 limit=5",
+            "reassign topic=t partition=0 replicas=1,2",
+            "send topic=t value=last",
+            "stop-node node=1",
+        ];
+        actions.insert(if has_last_batch { 4 } else { 3 }, "stop-node node=2");
+        for action in actions {
+            cluster.act(action);
+            cluster.advance(10);
+        }
+        let committed = records(&cluster, 2);
+        if loses_checkpoint {
+            change_files(&mut cluster, |_, _| delete(&"n1/d0/t-0/leader-epoch-checkpoint".into()));
+        } else {
+            flip_bit_of_batch(&mut cluster, 1, 305, 14);
+        }
+        for offset in 300..305 {
+            flip_bit_of_batch(&mut cluster, 1, offset, 65);
+        }
+        for node in 1..=2 {
+            cluster.act(&format!("start-node node={node}"));
+            cluster.advance(20);
+        }
+        let context = format!("{has_last_batch}, {loses_checkpoint}: {:#?}", cluster.log);
+        assert!((1..=2).all(|node| records(&cluster, node).starts_with(&committed)), "{context}");
+    }
+}
+
 /// Broker 1 has uncommitted records from offset 300 on, where broker 2 has begun the next epoch.
 #[test]
 fn a_wrong_epoch_checkpoint_does_not_let_a_diverged_replica_keep_its_records() {
