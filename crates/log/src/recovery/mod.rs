@@ -24,7 +24,7 @@ use shore_base::WallTime;
 use crate::config::LogConfig;
 use crate::epochs::EpochCache;
 use crate::index::OffsetEntry;
-use crate::log::Log;
+use crate::log::{EPOCHS_FILE, Log};
 use crate::producers::ProducerStates;
 use crate::segment::{FileKind, Segment};
 use crate::storage::{FileEntry, FileName, ReadRange, StoreOp};
@@ -312,7 +312,11 @@ impl Recovery {
         let end_changed = log.epochs.truncate_from_end(log.end_offset);
         let start_changed = log.epochs.truncate_from_start(log.start_offset);
         let is_missing = self.checkpointed_epochs.is_none() && log.latest_epoch().is_some();
-        if end_changed || start_changed || is_missing || self.report.has_rebuilt_epochs {
+        let is_rebuilt = is_missing || self.report.has_rebuilt_epochs;
+        if is_rebuilt && log.damaged_from().is_some() {
+            // A checkpoint without the epochs of the lost records would hide their loss from the next recovery.
+            log.ops.push(StoreOp::Delete { file: log.dir.join(EPOCHS_FILE) });
+        } else if end_changed || start_changed || is_rebuilt {
             log.write_epochs();
         }
         log.producers.expire(self.now.as_millis(), log.config.producer_id_expiration_ms);

@@ -275,6 +275,25 @@ fn a_replica_without_its_first_segment_and_its_epochs_is_fetched_again() {
     assert_eq!((cluster.consumed().len(), cluster.state(2, "t")), (300, "1:1,2,3".to_owned()));
 }
 
+#[test]
+fn a_restart_before_the_repair_does_not_hide_a_missing_first_segment() {
+    for end in ["stop", "kill"] {
+        let mut cluster = cluster_with_records(&[1, 2]);
+        let complete = records(&cluster, 1);
+        for node in 1..=2 {
+            cluster.act(&format!("stop-node node={node}"));
+            cluster.advance(3);
+        }
+        change_files(&mut cluster, |_, segments| delete(&segments[0]));
+        change_files(&mut cluster, |_, _| delete(&"n1/d0/t-0/leader-epoch-checkpoint".into()));
+        for (verb, node) in [("start", 1), (end, 1), ("start", 1), ("start", 2)] {
+            cluster.act(&format!("{verb}-node node={node}"));
+            cluster.advance(15);
+        }
+        assert!((1..=2).all(|node| records(&cluster, node) == complete), "{end}: {:#?}", cluster.log);
+    }
+}
+
 /// No replica is known to be complete after this crash, and a missing end looks like a power loss.
 #[test]
 fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {
