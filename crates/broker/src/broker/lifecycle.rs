@@ -138,7 +138,7 @@ impl Broker {
     /// whose session will expire.
     fn has_waited_for_other_process(&mut self) -> bool {
         let timeout = self.settings.millis("initial.broker.registration.timeout.ms");
-        let timeout = timeout.max(self.settings.millis("broker.session.timeout.ms").saturating_mul(2));
+        let timeout = timeout.max(self.settings.interval("broker.session.timeout.ms").saturating_mul(2));
         self.now >= *self.duplicate_since.get_or_insert(self.now) + timeout
     }
 
@@ -168,7 +168,7 @@ impl Broker {
         request.want_shut_down = matches!(self.lifecycle, Lifecycle::ShuttingDown { .. });
         request.unknown_tagged_fields = log_ends::encode(&self.leaderless_log_ends());
         self.timers.retain(|(_, timer)| *timer != Timer::Heartbeat);
-        self.set_timer(self.now + self.settings.millis("broker.heartbeat.interval.ms"), Timer::Heartbeat);
+        self.set_timer(self.now + self.settings.interval("broker.heartbeat.interval.ms"), Timer::Heartbeat);
         let to = (Destination::Controller, Lane::Lifecycle);
         self.send(to, HEARTBEAT_VERSION, &request, Purpose::Heartbeat);
     }

@@ -247,7 +247,7 @@ impl Broker {
     pub fn handle_recovery_failure(&mut self, error: &str) {
         self.is_recovering = false;
         self.log_line(format!("cannot open partitions, retrying: {error}"));
-        self.set_timer(self.now + self.settings.millis("broker.heartbeat.interval.ms"), Timer::Recovery);
+        self.set_timer(self.now + self.settings.interval("broker.heartbeat.interval.ms"), Timer::Recovery);
     }
 
     fn finish_recovery(&mut self, id: PartitionId) {
@@ -422,7 +422,7 @@ impl Broker {
     /// Schedules the next high watermark checkpoint, unless one is scheduled.
     fn schedule_high_watermarks(&mut self) {
         if !std::mem::replace(&mut self.is_checkpoint_scheduled, true) {
-            let interval = self.settings.millis("replica.high.watermark.checkpoint.interval.ms");
+            let interval = self.settings.interval("replica.high.watermark.checkpoint.interval.ms");
             self.set_timer(self.now + interval, Timer::HighWatermarks);
         }
     }

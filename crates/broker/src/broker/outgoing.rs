@@ -130,7 +130,7 @@ impl Broker {
 
     /// Sends a request that times out after `request.timeout.ms`.
     pub fn send<M: KafkaRequest>(&mut self, to: (Destination, Lane), version: i16, request: &M, purpose: Purpose) {
-        let timeout = self.settings.millis("request.timeout.ms");
+        let timeout = self.settings.interval("request.timeout.ms");
         self.send_with_timeout(timeout, to, version, request, purpose);
     }
 

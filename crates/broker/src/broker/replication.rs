@@ -37,13 +37,14 @@ pub(super) struct ReplicationConfig {
 impl ReplicationConfig {
     pub fn new(settings: &Settings) -> Self {
         Self {
-            max_lag: settings.millis("replica.lag.time.max.ms"),
-            max_wait_ms: settings.int("replica.fetch.wait.max.ms"),
-            min_bytes: settings.int("replica.fetch.min.bytes"),
+            max_lag: settings.interval("replica.lag.time.max.ms"),
+            // If an empty fetch completed at once, the virtual clock might never advance.
+            max_wait_ms: settings.int("replica.fetch.wait.max.ms").max(1),
+            min_bytes: settings.int("replica.fetch.min.bytes").max(1),
             max_bytes: settings.int("replica.fetch.response.max.bytes"),
             partition_max_bytes: settings.int("replica.fetch.max.bytes"),
-            backoff: settings.millis("replica.fetch.backoff.ms"),
-            timeout: settings.millis("replica.socket.timeout.ms"),
+            backoff: settings.interval("replica.fetch.backoff.ms"),
+            timeout: settings.interval("replica.socket.timeout.ms"),
         }
     }
 }

@@ -240,6 +240,11 @@ impl Settings {
         std::time::Duration::from_millis(self.long(name).max(0) as u64)
     }
 
+    /// Like [`Settings::millis`], for a time after which work repeats. With 0, the virtual clock would never advance.
+    pub fn interval(&self, name: &str) -> std::time::Duration {
+        self.millis(name).max(std::time::Duration::from_millis(1))
+    }
+
     pub fn flag(&self, name: &str) -> bool {
         self.string(name).is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
     }

@@ -102,7 +102,7 @@ impl Controller {
     pub fn new(node: Arc<NodeConfig>, settings: Arc<Settings>, image: MetadataImage, quorum: &Quorum) -> Self {
         let mut controller = Self {
             topic_ids: Random::stream(node.seed, &format!("topic ids of epoch {}", quorum.epoch())),
-            session_timeout: settings.millis("broker.session.timeout.ms"),
+            session_timeout: settings.interval("broker.session.timeout.ms"),
             election_interval: Duration::from_secs(settings.long("leader.imbalance.check.interval.seconds") as u64),
             node,
             settings,

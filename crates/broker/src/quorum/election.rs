@@ -115,7 +115,7 @@ impl Quorum {
 
     /// The election timeout. It is randomized, so that two voters rarely start an election at the same time.
     fn election_timeout(&mut self) -> Duration {
-        let min_timeout = self.settings.millis("controller.quorum.election.timeout.ms").max(Duration::from_millis(1));
+        let min_timeout = self.settings.interval("controller.quorum.election.timeout.ms");
         min_timeout + Duration::from_micros(self.random.below(min_timeout.as_micros() as u64))
     }
 

@@ -238,7 +238,7 @@ impl Quorum {
     /// How long this voter waits before it starts an election after its leader has resigned. The voter with the longest
     /// log is the first of the `candidates`, and does not wait.
     fn successor_backoff(&self, candidates: &[i32]) -> Duration {
-        let max_backoff = self.settings.millis("controller.quorum.election.backoff.max.ms");
+        let max_backoff = self.settings.interval("controller.quorum.election.backoff.max.ms");
         match candidates.iter().position(|&candidate| candidate == self.id()) {
             Some(0) => Duration::ZERO,
             Some(position) => {

@@ -372,7 +372,7 @@ impl Quorum {
             Some(ApiKey::FetchSnapshot) => (Lane::Metadata, Duration::ZERO),
             _ => (Lane::Elections, Duration::ZERO),
         };
-        let deadline = self.now + wait + self.settings.millis("controller.quorum.request.timeout.ms");
+        let deadline = self.now + wait + self.settings.interval("controller.quorum.request.timeout.ms");
         let (to, purpose) = ((Destination::Voter(voter), lane), Purpose::Quorum(tag));
         self.outputs.push_back(QuorumOutput::Send(Outgoing::new(self.id(), to, version, request, deadline, purpose)));
         tag.number
@@ -406,7 +406,7 @@ impl Quorum {
     }
 
     fn retry_backoff(&self) -> Duration {
-        self.settings.millis("controller.quorum.retry.backoff.ms").max(Duration::from_millis(1))
+        self.settings.interval("controller.quorum.retry.backoff.ms")
     }
 
     /// Returns the next output. A voter holds back its outputs until its vote and epoch are stored.

@@ -189,6 +189,22 @@ fn a_broker_of_another_process_joins() {
     assert_eq!(controller.stop().0, Some(0));
 }
 
+/// Messages within the process take no time, so work that repeats without a pause would stop the clock.
+#[test]
+fn an_interval_of_zero_does_not_hang_the_process() {
+    for config in [
+        "broker.heartbeat.interval.ms=0",
+        "replica.fetch.min.bytes=0",
+        "replica.fetch.wait.max.ms=0",
+        "replica.high.watermark.checkpoint.interval.ms=0",
+    ] {
+        let cluster = Broker::start(&["--brokers", "3", "--topic", "orders", "--config", config]);
+        let (_, mut client) = connect_to_leader(&[&cluster.address], "orders", None);
+        assert_eq!(client.produce("orders", 0, b"first"), 0, "{config}");
+        assert_eq!(cluster.stop().0, Some(0), "{config}");
+    }
+}
+
 #[test]
 fn a_cluster_can_have_many_brokers() {
     let cluster = Broker::start(&["--brokers", "40"]);
