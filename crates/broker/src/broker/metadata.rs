@@ -255,6 +255,7 @@ impl Broker {
         let Some(topic) = self.image.topics.get(&id.topic) else { return };
         let name = topic.name.clone();
         let is_truncation = recovery.is_truncation();
+        let is_new_directory = recovery.has_vanished();
         let (mut log, report) = recovery.finish();
         if report.kept_damaged_bytes || (report.truncated_bytes > 0 && !is_truncation) {
             let (directory, bytes) = (log.directory(), report.truncated_bytes);
@@ -282,7 +283,7 @@ impl Broker {
                 log.directory()
             ));
         }
-        if self.is_foreign_log(id, &name, &log) {
+        if !is_new_directory && self.is_foreign_log(id, &name, &log) {
             self.remove_foreign_log(id, &name, &log);
             if !self.open(id, &name, log.config().clone()) {
                 return;

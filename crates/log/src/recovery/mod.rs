@@ -191,6 +191,11 @@ impl Recovery {
         Self { expected, ..self }
     }
 
+    /// Whether the log's directory is gone, so that the recovery creates a new one.
+    pub fn has_vanished(&self) -> bool {
+        self.expected.has_vanished
+    }
+
     /// Whether the recovery removes valid records.
     pub fn is_truncation(&self) -> bool {
         self.limit != i64::MAX

@@ -1,7 +1,7 @@
 //! Topics that are deleted and created again while a broker is down.
 
 use shore_base::NodeId;
-use shore_log::storage::StoreOp;
+use shore_log::storage::{FileName, ReadRange, StoreOp};
 
 use crate::damage::flip_bit_of_batch;
 use crate::replication::Cluster;
@@ -31,6 +31,35 @@ fn a_recreated_topic_inherits_no_offsets_of_the_deleted_log() {
         assert_eq!((cluster.state(1, "t"), cluster.consumed().len()), ("3:1,2,3".to_owned(), 30), "{end}: {log}");
         assert!(!log.contains("is damaged: the offsets"), "{end}: {log}");
     }
+}
+
+/// The new directory has no topic id yet, which must not make it count as one of the deleted topic, again and again.
+#[test]
+fn a_broker_whose_metadata_has_the_deleted_topic_replaces_a_lost_directory() {
+    let mut cluster = Cluster::with_configs(1, &[("auto.create.topics.enable", "false")]);
+    create_with_records(&mut cluster, "old", 20);
+    let metadata = FileName::new("n3/d0/__cluster_metadata-0");
+    let range = ReadRange { file: metadata.join(&format!("{:020}.log", 0)), position: 0, len: u64::MAX };
+    let backup = cluster.world.files_of(NodeId(3)).unwrap().read(&range).unwrap();
+    cluster.act("delete-topic name=t");
+    cluster.advance(3);
+    create_with_records(&mut cluster, "new", 30);
+    for node in 1..=3 {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    for op in [
+        StoreOp::DeleteDirectory { directory: "n3/d0/t-0".into() },
+        StoreOp::DeleteDirectory { directory: metadata },
+        StoreOp::Replace { file: range.file, bytes: backup },
+    ] {
+        cluster.world.change_files(NodeId(3), op).unwrap();
+    }
+    for node in [3, 2, 1] {
+        cluster.act(&format!("start-node node={node}"));
+        cluster.advance(10);
+    }
+    assert_eq!(values_read_from_broker_1(&mut cluster), (30, 0));
 }
 
 #[test]
