@@ -1,12 +1,16 @@
 // `explore` finds the bug of each service in examples/, and none in its fixed version.
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { execFile } from 'node:child_process';
+import { availableParallelism } from 'node:os';
+import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
 import { explore } from '../dist/node.js';
 
 /** The long run has more. */
-const FIXED_RUNS = Number(process.env.SHORE_FIXED_RUNS ?? 6);
+const FIXED_RUNS = process.env.SHORE_FIXED_RUNS ?? '6';
 const STORIES = {
   'retry-duplicates': /the retry of shop wrote offset \d+ of orders-\d again/,
   'early-commit': /billing crashed.*never got offset \d+ of orders-\d again: it was committed before/s,
@@ -46,9 +50,21 @@ for (const [name, story] of Object.entries(STORIES)) {
     await assert.rejects(explore({ replay: error.replay }, buggy), { recording: error.recording });
   });
 
-  test(`${name}: the fixed version passes`, async () => {
-    const { faults } = await explore({ runs: FIXED_RUNS }, (shore) => example(shore, { isFixed: true }));
-    assert.ok(faults > 0);
-    if (KINDS[name]) await explore({ runs: 3, faults: KINDS[name] }, (shore) => example(shore, { isFixed: true }));
-  });
+  if (KINDS[name]) {
+    test(`${name}: the fixed version passes with the faults that find the bug`, async () => {
+      await explore({ runs: 3, faults: KINDS[name] }, (shore) => example(shore, { isFixed: true }));
+    });
+  }
 }
+
+// Each search has its own process, so that the long run uses all cores.
+describe('the fixed version passes', { concurrency: availableParallelism() }, () => {
+  const script = fileURLToPath(new URL('../../examples/run.mjs', import.meta.url));
+  for (const name of Object.keys(STORIES)) {
+    test(name, async () => {
+      const search = promisify(execFile)(process.execPath, [script, name, '--fixed', '--runs', FIXED_RUNS]);
+      const { stdout } = await search.catch((error) => assert.fail(error.stdout + error.stderr));
+      assert.match(stdout, new RegExp(`^${FIXED_RUNS} runs with [1-9]\\d* faults have passed`, 'm'));
+    });
+  }
+});
