@@ -23,6 +23,11 @@ const CONTROL_SEEDS: &str = "20";
 
 struct Bug<'a> {
     description: &'a str,
+    /// A bug needs several edits if the code has several defences against it.
+    edits: Vec<Edit<'a>>,
+}
+
+struct Edit<'a> {
     file: &'a str,
     right: &'a str,
     wrong: &'a str,
@@ -30,18 +35,23 @@ struct Bug<'a> {
 
 impl<'a> Bug<'a> {
     fn parse(paragraph: &'a str) -> Outcome<Self> {
-        let lines: Vec<&str> = paragraph.lines().collect();
-        match lines[..] {
-            [description, file, right, wrong] if right.starts_with("- ") && wrong.starts_with("+ ") => {
-                Ok(Self { description, file, right: &right[2..], wrong: &wrong[2..] })
-            }
-            _ => Err(format!("{BUGS}: expected a description, a file, - and + in:\n{paragraph}")),
-        }
+        let malformed = || format!("{BUGS}: expected a description, a file, - and + in:\n{paragraph}");
+        let (description, rest) = paragraph.split_once('\n').ok_or_else(malformed)?;
+        let lines: Vec<&str> = rest.lines().collect();
+        let edits = lines.chunks(3).map(Edit::parse).collect::<Option<_>>().ok_or_else(malformed)?;
+        Ok(Self { description, edits })
+    }
+}
+
+impl<'a> Edit<'a> {
+    fn parse(lines: &[&'a str]) -> Option<Self> {
+        let [file, right, wrong] = lines else { return None };
+        Some(Self { file, right: right.strip_prefix("- ")?, wrong: wrong.strip_prefix("+ ")? })
     }
 
     /// Puts both expressions into the source, with a switch.
     fn plant(&self, number: usize, source: &str) -> Outcome<String> {
-        let Self { file, right, wrong, .. } = self;
+        let Self { file, right, wrong } = self;
         match source.matches(right).count() {
             1 => {
                 let both = format!("(if shore_base::is_planted({number}) {{ {wrong} }} else {{ {right} }})");
@@ -100,8 +110,10 @@ fn plant(bugs: &[Bug<'_>]) -> Outcome {
     for file in Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?.lines() {
         let (from, to) = (root().join(file), root().join(COPY).join(file));
         let Ok(mut content) = fs::read(&from) else { continue };
-        for (number, bug) in bugs.iter().enumerate().filter(|(_, bug)| bug.file == file) {
-            content = bug.plant(number, &String::from_utf8_lossy(&content))?.into();
+        for (number, bug) in bugs.iter().enumerate() {
+            for edit in bug.edits.iter().filter(|edit| edit.file == file) {
+                content = edit.plant(number, &String::from_utf8_lossy(&content))?.into();
+            }
         }
         if file == "crates/base/src/lib.rs" {
             content.extend(SWITCHES.bytes());
@@ -124,8 +136,8 @@ mod tests {
         let text = read(BUGS).unwrap();
         let bugs = parse(&text).unwrap();
         assert!(!bugs.is_empty());
-        for bug in bugs {
-            bug.plant(0, &read(bug.file).unwrap()).unwrap();
+        for edit in bugs.iter().flat_map(|bug| &bug.edits) {
+            edit.plant(0, &read(edit.file).unwrap()).unwrap();
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Flips bits in the segments of brokers that are down, and checks rule 56: a repair never removes the last intact copy
 //! of a batch.
 //!
-//! A batch is flipped once, and only while another broker has it. So a correct cluster loses no record by that, and
+//! A batch is flipped only while another broker has an intact copy. So a correct cluster loses no record by that, and
 //! the other rules expect all of them.
 
 use std::ops::Range;
@@ -40,6 +40,7 @@ struct FlippedBatch {
     /// The directory of the partition, such as `source-0`.
     partition: String,
     node: NodeId,
+    seed: u64,
     offset: i64,
     next_offset: i64,
     intact: Bytes,
@@ -61,11 +62,14 @@ impl BitFlips {
         let random = &mut Random::stream(seed, "bit flip");
         let mut segments = files(world, node, partition);
         segments.retain(|(file, bytes)| file.as_str().ends_with(".log") && !bytes.is_empty());
+        let earlier = self.flipped.iter().find(|old| old.partition == partition && old.seed == seed);
+        segments.retain(|(_, bytes)| earlier.is_none_or(|old| old.is_in(bytes)));
         let (file, bytes) = segments.get(random.below(segments.len().max(1) as u64) as usize)?;
         // Only intact neighbours show that the base offset of a batch is wrong.
         let conflicts = |old: &FlippedBatch, batch: &BatchView<'_>| {
             let is_neighbour = old.next_offset == batch.base_offset() || old.offset == batch.next_offset();
-            old.partition == partition && (old.offset == batch.base_offset() || (old.node == node && is_neighbour))
+            let is_flipped = old.offset == batch.base_offset() && earlier.is_none();
+            old.partition == partition && (is_flipped || (old.node == node && is_neighbour))
         };
         let mut candidates = Vec::new();
         let mut position = 0;
@@ -75,11 +79,19 @@ impl BitFlips {
             }
             position += batch.size();
         }
+        candidates.retain(|(offset, ..)| earlier.is_none_or(|old| old.offset == *offset));
         let (offset, next_offset, range) =
             candidates.get(random.below(candidates.len().max(1) as u64) as usize)?.clone();
         let intact = bytes.slice(range.clone());
-        let mut batch =
-            FlippedBatch { partition: partition.to_owned(), node, offset, next_offset, intact, holders: Vec::new() };
+        let mut batch = FlippedBatch {
+            partition: partition.to_owned(),
+            node,
+            seed,
+            offset,
+            next_offset,
+            intact,
+            holders: Vec::new(),
+        };
         batch.holders = batch.find_holders(world, brokers);
         let is_committed = batch.holders.iter().any(|holder| committed.replicas.contains(holder));
         batch.holders.retain(|holder| *holder != node);
@@ -142,9 +154,12 @@ impl BitFlips {
 impl FlippedBatch {
     /// Looks in all files of the partition, because a repair may have renamed the segment.
     fn find_holders(&self, world: &World, brokers: &[NodeId]) -> Vec<NodeId> {
-        let has_batch = |bytes: &Bytes| bytes.windows(self.intact.len()).any(|window| window == self.intact);
-        let is_holder = |node: &NodeId| files(world, *node, &self.partition).iter().any(|(_, bytes)| has_batch(bytes));
+        let is_holder = |node: &NodeId| files(world, *node, &self.partition).iter().any(|(_, bytes)| self.is_in(bytes));
         brokers.iter().copied().filter(is_holder).collect()
+    }
+
+    fn is_in(&self, bytes: &[u8]) -> bool {
+        bytes.windows(self.intact.len()).any(|window| window == self.intact)
     }
 }
 

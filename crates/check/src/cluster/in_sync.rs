@@ -229,6 +229,9 @@ impl InSyncChecker {
             committed = Prefix { end: committed.end, epoch: None, batch: None };
         }
         let PartitionRecord { leader, isr, eligible_leader_replicas: eligible, .. } = &state.record;
+        if let Some(removed) = eligible.iter().flatten().find(|id| !state.record.replicas.contains(id)) {
+            return Some((RULE, format!("broker {removed} is eligible to lead {}, but has no replica", state.name)));
+        }
         for node in isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)) {
             let is_flipped = state.flipped.contains(&node);
             let found = match world.node(node).and_then(|running| running.log(key.0, key.1)) {

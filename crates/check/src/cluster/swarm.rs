@@ -21,7 +21,7 @@ pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
 type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
-const KINDS: [Kind; 27] = [
+const KINDS: [Kind; 29] = [
     ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
@@ -49,13 +49,16 @@ const KINDS: [Kind; 27] = [
     ("racks", 10, 3, |swarm| swarm.set_rack()),
     ("admin actions", 25, 6, |swarm| swarm.administer()),
     ("isolated nodes, by action", 10, 2, |swarm| swarm.isolate_by_action()),
+    ("reassignments below the minimum ISR", 10, 1, |swarm| swarm.replace_last_in_sync_replica()),
+    ("overlapping flipped bits", 10, 1, |swarm| swarm.flip_overlapping_bits()),
 ];
 
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Act(Action),
     Send(NodeId, Request),
-    /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down.
+    /// Flips a bit in a segment of a partition, such as `source-0`, if the broker is down. Flips with the same seed
+    /// prefer the same batch.
     FlipBit {
         node: NodeId,
         partition: String,
@@ -255,10 +258,21 @@ impl Swarm<'_> {
         let (_, at) = self.aim(&self.setup.brokers);
         let topic = self.pick(&[SOURCE, SOURCE, COPY, "__consumer_offsets", "__transaction_state"]).to_owned();
         let partition = self.random.below(PARTITIONS as u64) as i32;
-        let mut replicas: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
-        shuffle(&mut self.random, &mut replicas);
+        let mut replicas = self.shuffled_brokers();
         replicas.truncate(self.pick(&[2, 3, 3]));
         self.act(at, Action::Admin(AdminAction::Reassign { topic, partition, replicas }));
+    }
+
+    /// Replaces one of two replicas while the other one is down, so that the reassignment ends with an ISR of one.
+    fn replace_last_in_sync_replica(&mut self) {
+        let [stopped, removed, added, ..] = self.shuffled_brokers()[..] else { return };
+        let reassign = format!("reassign topic={SOURCE} partition={}", self.random.below(PARTITIONS as u64));
+        let start = self.millis(1_000..15_000);
+        self.act_line(start, &format!("{reassign} replicas={stopped},{removed}"));
+        let time = start + Duration::from_secs(2)..start + self.millis(4_000..8_000);
+        let at = self.within(time.clone());
+        self.act_line(at, &format!("{reassign} replicas={stopped},{added}"));
+        self.act_on_node(NodeId(stopped), time, NodeAction::Stop, NodeAction::Start);
     }
 
     /// Creates a topic, and perhaps deletes it again.
@@ -275,8 +289,7 @@ impl Swarm<'_> {
     fn flip_bits(&mut self) {
         let topic = self.pick(&[SOURCE, SOURCE, SOURCE, COPY]);
         let partition = format!("{topic}-{}", self.random.below(PARTITIONS as u64));
-        let mut brokers: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
-        shuffle(&mut self.random, &mut brokers);
+        let mut brokers = self.shuffled_brokers();
         brokers.truncate(self.pick(&[1, 2, 5, 5]));
         let mut start = self.millis(5_000..19_000);
         let interval = self.pick(&[Duration::ZERO, Duration::ZERO, Duration::from_secs(2)]);
@@ -288,6 +301,24 @@ impl Swarm<'_> {
             self.faults.push((node, time.clone()));
             self.act_on_node(node, time, end, NodeAction::Start);
             start += interval;
+        }
+    }
+
+    /// Damages two batches on the broker that stops last, and one of them on each of two others. Each of these followers
+    /// then needs a batch that only the other one has.
+    fn flip_overlapping_bits(&mut self) {
+        let [first, second, last, ..] = self.shuffled_brokers()[..] else { return };
+        let partition = format!("{SOURCE}-{}", self.random.below(PARTITIONS as u64));
+        let seeds = [self.random.below(1_000), self.random.below(1_000)];
+        let mut stop = self.millis(5_000..19_000);
+        let start = stop + Duration::from_secs(3);
+        for (node, seeds) in [(first, &seeds[..1]), (second, &seeds[1..]), (last, &seeds[..])] {
+            let node = NodeId(node);
+            for &seed in seeds {
+                self.plan.push((start, Step::FlipBit { node, partition: partition.clone(), seed }));
+            }
+            self.act_on_node(node, stop..start, NodeAction::Stop, NodeAction::Start);
+            stop += self.millis(0..500);
         }
     }
 
@@ -443,6 +474,12 @@ impl Swarm<'_> {
 
     fn act_line(&mut self, at: Duration, line: &str) {
         self.act(at, line.parse().unwrap_or_else(|error| panic!("{line}: {error}")));
+    }
+
+    fn shuffled_brokers(&mut self) -> Vec<i32> {
+        let mut brokers: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
+        shuffle(&mut self.random, &mut brokers);
+        brokers
     }
 
     fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
