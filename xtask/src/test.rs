@@ -103,6 +103,14 @@ pub const LONG_RUN: &[Part] = &[
         run: || Run::line("cargo test --locked --quiet --test it random_learner").env("SHORE_LEARNERS", "100").go(),
     },
     Part {
+        name: "damage",
+        about: "1,000 random combinations of damaged files, stale replicas and restarts",
+        needs: &[],
+        run: || {
+            Run::line("cargo test --locked --quiet --test it random_damage").env("SHORE_DAMAGE_SEEDS", "0..1000").go()
+        },
+    },
+    Part {
         name: "kcat",
         about: "The real kcat has the same output as that of the terminal",
         needs: &[setup::node, setup::kcat],

@@ -18,8 +18,10 @@ pub(crate) struct Damage {
     gaps: Vec<Range<i64>>,
     /// From this offset on, the offsets or the leader epochs of the batches may be wrong. No checksum covers them.
     untrusted_from: Option<i64>,
-    /// The offsets of missing or damaged batches between two leader epochs, if the epochs were rebuilt from the batches.
+    /// The offsets of missing or damaged batches at the end of a leader epoch, if the epochs were rebuilt from the batches.
     pub unknown_epochs: Vec<Range<i64>>,
+    /// Whether reads must also correct the leader epochs of batches that have never left the memory.
+    pub has_appended_wrong_epochs: bool,
 }
 
 impl Log {
@@ -44,14 +46,19 @@ impl Log {
         }
     }
 
-    /// A batch without records that takes the place of lost offsets at the end of the log, like those that compaction
-    /// leaves. Without it, a consumer would never reach the end, and a follower would use the offsets again as a leader.
-    pub fn empty_batch(&self, offsets: Range<i64>, current_epoch: i32) -> Bytes {
+    /// A batch without records that takes the place of lost offsets, like those that compaction leaves. Without it, a
+    /// follower's next recovery would find a gap. At the end of the log, consumers would also wait for these offsets for
+    /// ever, and a follower would use them again as a leader.
+    ///
+    /// The log may have lost the epoch of these offsets too. It must not be below `previous_epoch`, that of the reader's
+    /// last batch, or above that of the next batch.
+    pub fn empty_batch(&self, offsets: Range<i64>, previous_epoch: i32) -> Bytes {
         let last_offset = offsets.end - 1;
+        let first_epoch = self.epochs().first().map_or(0, |(epoch, _)| *epoch);
         let last_offset_delta = i32::try_from(last_offset - offsets.start).unwrap_or(i32::MAX);
         let options = BatchOptions {
             base_offset: last_offset - i64::from(last_offset_delta),
-            leader_epoch: self.epoch_at(last_offset).unwrap_or(current_epoch),
+            leader_epoch: self.epoch_at(last_offset).unwrap_or(first_epoch).max(previous_epoch),
             ..BatchOptions::default()
         };
         BatchBuilder::new(options).finish_with_last_offset(last_offset_delta)

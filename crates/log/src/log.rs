@@ -347,7 +347,14 @@ impl Log {
     /// Records the epoch of a batch, and writes the epochs if the batch is the first one of its epoch.
     pub(crate) fn assign_epoch(&mut self, epoch: i32, base_offset: i64) {
         // A follower's log can start within its first batch.
-        let base_offset = base_offset.max(self.start_offset);
+        let mut base_offset = base_offset.max(self.start_offset);
+        // A salvaged batch can have an epoch that is too high. It then counts as a batch of this epoch.
+        if self.epochs.epoch_at(base_offset - 1).is_some_and(|previous| (0..previous).contains(&epoch)) {
+            let entries = self.epochs.entries();
+            base_offset = entries[entries.partition_point(|(known, _)| *known < epoch)].1;
+            self.epochs.truncate_from_end(base_offset);
+            self.damage.has_appended_wrong_epochs = true;
+        }
         if self.epochs.assign(epoch, base_offset) || self.epochs.entries().last() == Some(&(epoch, base_offset)) {
             self.write_epochs();
         }

@@ -20,6 +20,7 @@ pub(crate) struct SegmentReader<'a> {
     dir: &'a FileName,
     epochs: &'a EpochCache,
     is_compacted: bool,
+    checks_appended_batches: bool,
 }
 
 /// How many index entries a search tries before it begins at the start of the segment.
@@ -39,6 +40,7 @@ impl Log {
             dir: &self.dir,
             epochs: &self.epochs,
             is_compacted: self.config.cleanup_policy.compact,
+            checks_appended_batches: self.damage.has_appended_wrong_epochs,
         }
     }
 }
@@ -95,7 +97,7 @@ impl SegmentReader<'_> {
     /// must have found the first batch.
     pub fn checked_slices(&self, from: u64, to: u64, next_offset: i64) -> Result<(Vec<Bytes>, i64), Blocked> {
         let slices = self.segment.slices(from, to)?;
-        if !self.segment.cache.has_loaded(from, to) {
+        if !self.checks_appended_batches && !self.segment.cache.has_loaded(from, to) {
             return Ok((slices, next_offset));
         }
         let bytes: Bytes = if let [slice] = &slices[..] { slice.clone() } else { slices.concat().into() };

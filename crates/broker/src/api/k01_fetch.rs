@@ -14,7 +14,8 @@ use bytes::Bytes;
 
 use shore_base::{Duration, Instant, Uuid};
 use shore_log::storage::ReadRange;
-use shore_log::{Lookup, Read, ReadError};
+use shore_log::{Log, Lookup, Read, ReadError};
+use shore_wire::batch::BatchView;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::fetch::{
@@ -517,7 +518,7 @@ fn read_partition(
         ..FetchedPartition::default()
     };
     if requested.last_fetched_epoch >= 0 {
-        let (epoch, end_offset) = log.end_offset_for_epoch(requested.last_fetched_epoch);
+        let (epoch, end_offset) = log.end_offset_for_epoch(epoch_to_compare(log, requested));
         if epoch < 0 {
             return refuse(ErrorCode::OffsetOutOfRange);
         }
@@ -552,16 +553,24 @@ fn read_partition(
         };
         read = log.read(from, end, limit as usize, is_first);
     }
+    // A damaged batch can hide a gap from recovery.
+    let may_have_hidden_gap = log.damaged_from().is_some() && !log.config().cleanup_policy.compact;
     // The limits never keep the first batch out of a response.
-    let has_skipped_to_end =
-        is_first && requested.fetch_offset < end && (gap.is_some() || from > requested.fetch_offset);
-    match read {
-        Ok(Read::Ready { bytes: 0, .. }) if has_skipped_to_end => {
-            let batch = log.empty_batch(requested.fetch_offset..end, partition.leader_epoch);
+    let empty_to = if is_first { end } else { requested.fetch_offset };
+    if (gap.is_some() || may_skip_damage || may_have_hidden_gap)
+        && let Some(skipped) = skipped_offsets(&read, requested.fetch_offset, empty_to)
+    {
+        if partition.is_replicated && !may_skip_damage {
+            return refuse(ErrorCode::CorruptMessage);
+        }
+        if is_follower || skipped.end == end {
+            let batch = log.empty_batch(skipped, requested.last_fetched_epoch);
             let bytes = batch.len() as u32;
             result.records = vec![batch];
-            Ok((result, bytes))
+            return Ok((result, bytes));
         }
+    }
+    match read {
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
                 let aborted = log.aborted_transactions(requested.fetch_offset, next_offset);
@@ -574,6 +583,25 @@ fn read_partition(
         Ok(Read::Load(ranges)) => Err(ranges),
         Err(error) => refuse(error.code()),
     }
+}
+
+/// The followers of a damaged log salvage batches, and no checksum covers their leader epochs. An epoch that is too high
+/// would pass the usual comparison.
+fn epoch_to_compare(log: &Log, requested: &RequestedPartition) -> i32 {
+    let end = requested.fetch_offset;
+    let is_known = log.damaged_from().is_some() && end <= log.trusted_end() && !log.has_lost_epoch_before(end);
+    let own_epoch = is_known.then(|| log.epoch_at(end.saturating_sub(1))).flatten();
+    own_epoch.unwrap_or(i32::MAX).min(requested.last_fetched_epoch)
+}
+
+/// The offsets from `from` on that a read has passed over. `end` is where a read without records has ended.
+fn skipped_offsets(read: &Result<Read, ReadError>, from: i64, end: i64) -> Option<Range<i64>> {
+    let Ok(Read::Ready { slices, .. }) = read else { return None };
+    let to = match slices.first() {
+        Some(slice) => BatchView::parse(slice).ok()?.base_offset(),
+        None => end,
+    };
+    (from < to).then_some(from..to)
 }
 
 fn to_wire_aborted(aborted: &shore_log::AbortedTransaction) -> AbortedTransaction {

@@ -117,6 +117,8 @@ pub(super) struct Reopening {
     offsets: Range<i64>,
     /// The segments of a damaged log that must become kept files first.
     set_aside: Option<SetAside>,
+    /// The leader lacks committed records, so this replica may have their last copy.
+    removes_committed_records: bool,
 }
 
 pub(super) const FETCH_VERSION: i16 = 17;
@@ -451,12 +453,21 @@ impl Broker {
     pub(super) fn reopen(&mut self, id: PartitionId, offsets: Range<i64>, set_aside: Option<SetAside>) {
         let Some(partition) = self.replicas.remove(id) else { return };
         let directory = partition.log.directory().clone();
+        let log = &partition.log;
+        let is_repair = log.damaged_from().is_some();
+        let removes_committed_records = !is_repair && offsets.end.max(log.start_offset()) < log.high_watermark();
         self.log_line(match offsets.end {
             i64::MAX => format!("{directory}: starting again at offset {}, like the leader's log", offsets.start),
             end if set_aside.is_some() => format!(
                 "{directory}: truncating {} to {end}; the segments stay in files that end with .repair until their \
                  records are fetched again",
                 partition.log.end_offset()
+            ),
+            end if removes_committed_records => format!(
+                "{directory}: truncating {} to {end}, although the offsets before {} were committed; the removed records \
+                 stay in files that end with .damaged until you delete them",
+                log.end_offset(),
+                log.high_watermark()
             ),
             end => format!("{directory}: truncating {} to {}", partition.log.end_offset(), end.max(offsets.start)),
         });
@@ -470,7 +481,7 @@ impl Broker {
             epochs: partition.log.epochs().to_vec(),
         });
         self.reset_cleaning(id, &directory);
-        self.reopening.insert(id, Reopening { offsets, set_aside });
+        self.reopening.insert(id, Reopening { offsets, set_aside, removes_committed_records });
         self.outputs.push_back(BrokerOutput::List { id, directory });
     }
 
@@ -490,10 +501,12 @@ impl Broker {
             return;
         }
         let offsets = reopening.offsets.clone();
+        let truncate =
+            if reopening.removes_committed_records { Recovery::truncate_and_keep } else { Recovery::truncate };
         self.reopening.remove(&id);
         // If the scan finds damage before the high watermark, the replica must not pass as complete.
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
-        let recovery = Recovery::truncate(directory, self.log_config(&name), offsets, &files, self.wall);
+        let recovery = truncate(directory, self.log_config(&name), offsets, &files, self.wall);
         self.opening.insert(id, recovery.expecting(Expected { high_watermark, ..Expected::default() }));
         self.recover();
     }

@@ -27,6 +27,9 @@ pub(super) struct Salvage {
     /// The follower does not fetch the partition until the search has ended.
     pub is_running: bool,
     failed_loads: u32,
+    /// False if other replicas have skipped these offsets for good. The batches then stay in their kept files.
+    may_append: bool,
+    has_found_batches: bool,
 }
 
 const LOAD_BACKOFF: Duration = Duration::from_secs(1);
@@ -37,7 +40,7 @@ impl Broker {
     /// Handles a fetch that has failed because the leader cannot read its next batch.
     pub(super) fn salvage_next_batch(&mut self, id: PartitionId) {
         let Some(end) = self.replicas.get(id).map(|partition| partition.log.end_offset()) else { return };
-        if !self.start_salvage(id, end..end + 1) {
+        if !self.start_salvage(id, end..end + 1, true) {
             self.fetch_from_peers(id);
         }
     }
@@ -92,21 +95,28 @@ impl Broker {
         let has_failed_here = self.salvages.get(&id).is_some_and(|old| old.search.offsets.start == skipped.start);
         // Compaction skips offsets too.
         if !skipped.is_empty() && (!is_compacted || has_failed_here) {
-            if self.start_salvage(id, skipped.clone()) {
+            // A damaged leader fetches the batches from this replica later. Any other replica would never get them.
+            let is_only_follower = self.image.partition(id.topic, id.partition)?.replicas.len() == 2;
+            if self.start_salvage(id, skipped.clone(), has_failed_here && is_only_follower) {
                 return None;
             }
-            if self.salvages.get(&id).is_some_and(|salvage| salvage.search.has_passed_damage) {
-                let first = skipped.start;
-                let last = skipped.end - 1;
-                let reason = format!("no replica has supplied intact records at offsets {first} to {last}");
-                self.keep_repair_files(id, &reason);
-            }
+            self.keep_files_of_skipped_batches(id, skipped);
         }
         Some(if is_compacted { records } else { consecutive_batches(records) })
     }
 
+    fn keep_files_of_skipped_batches(&mut self, id: PartitionId, skipped: Range<i64>) {
+        let Some(salvage) = self.salvages.get(&id) else { return };
+        let offsets = format!("offsets {} to {}", skipped.start, skipped.end - 1);
+        if salvage.has_found_batches {
+            self.keep_repair_files(id, &format!("the leader skips the {offsets}, some of which this replica had"));
+        } else if salvage.search.has_passed_damage {
+            self.keep_repair_files(id, &format!("no replica has supplied intact records at {offsets}"));
+        }
+    }
+
     /// Returns false if there is nothing to search, or if these offsets have been searched already.
-    fn start_salvage(&mut self, id: PartitionId, offsets: Range<i64>) -> bool {
+    fn start_salvage(&mut self, id: PartitionId, offsets: Range<i64>, may_append: bool) -> bool {
         let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_kept_files()) else {
             return false;
         };
@@ -117,7 +127,7 @@ impl Broker {
         let previous = self.salvages.remove(&id).map(|salvage| salvage.search);
         let search = KeptSearch::new(&partition.log, offsets, partition.leader_epoch, previous);
         let is_running = search.next_read().is_some();
-        self.salvages.insert(id, Salvage { search, is_running, failed_loads: 0 });
+        self.salvages.insert(id, Salvage { search, is_running, failed_loads: 0, may_append, has_found_batches: false });
         self.continue_salvage(id);
         is_running
     }
@@ -145,7 +155,10 @@ impl Broker {
                 // A deferred load completes without bytes.
                 if let Some(batches) = loaded.first().and_then(|bytes| salvage.search.add_loaded(bytes)) {
                     let offset = salvage.search.offsets.start;
-                    self.append_salvaged(id, offset, &batches, range.file.as_str());
+                    salvage.has_found_batches = true;
+                    if salvage.may_append {
+                        self.append_salvaged(id, offset, &batches, range.file.as_str());
+                    }
                     return self.end_salvage(id);
                 }
             }

@@ -75,7 +75,7 @@ impl Recovery {
         }
     }
 
-    fn epoch_checkpoint(&self) -> Option<&EpochCache> {
+    pub(super) fn epoch_checkpoint(&self) -> Option<&EpochCache> {
         self.checkpointed_epochs.as_ref().filter(|_| !self.epoch_check.is_rebuilding)
     }
 

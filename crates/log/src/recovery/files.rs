@@ -78,6 +78,7 @@ impl Recovery {
         }
         // The newest segments go first, so that a crash leaves no gap.
         while self.sizes.len() > 1
+            && !self.keeps_removed_batches
             && let Some(last) = self.sizes.last_entry().filter(|last| *last.key() > self.limit)
         {
             let (base, files) = last.remove_entry();

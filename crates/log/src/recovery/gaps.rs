@@ -145,6 +145,9 @@ impl Recovery {
         };
         if self.log.end_offset < expected_end {
             self.log.add_gap(self.log.end_offset..expected_end);
+            if self.epoch_checkpoint().is_none() {
+                self.log.damage.unknown_epochs.push(self.log.end_offset..expected_end);
+            }
             self.log.end_offset = expected_end;
             self.log.roll_empty(self.now);
         } else if self.expected.has_vanished {

@@ -49,6 +49,8 @@ pub struct Recovery {
     is_start_checkpointed: bool,
     /// Recovery truncates the log at the first batch that contains this offset or a later one.
     limit: i64,
+    /// Whether the batches from `limit` on move to kept files.
+    keeps_removed_batches: bool,
     /// Files that the ops of this recovery will rename, as a map from final name to current name.
     current_names: BTreeMap<FileName, FileName>,
     /// The offsets of the snapshots that were not tried yet.
@@ -139,6 +141,12 @@ enum Stage {
         position: u64,
         len: u64,
     },
+    /// Loading the batches that a truncation removes from a segment, in order to keep them.
+    RemovedBatches {
+        segment: usize,
+        position: u64,
+        len: u64,
+    },
     Done,
 }
 
@@ -152,15 +160,35 @@ impl Recovery {
     /// Like [`Recovery::start`], but also removes all batches that reach the end of `offsets`. If the log begins after
     /// that offset, it becomes empty and begins at the start of `offsets`.
     pub fn truncate(dir: FileName, config: LogConfig, offsets: Range<i64>, files: &[FileEntry], now: WallTime) -> Self {
+        let mut recovery = Self::new(dir, config, offsets, files, now);
+        recovery.finish_swaps();
+        recovery
+    }
+
+    /// Like [`Recovery::truncate`], but the batches after `offsets` stay in files that end with `.damaged`.
+    pub fn truncate_and_keep(
+        dir: FileName,
+        config: LogConfig,
+        offsets: Range<i64>,
+        files: &[FileEntry],
+        now: WallTime,
+    ) -> Self {
+        let mut recovery = Self { keeps_removed_batches: true, ..Self::new(dir, config, offsets, files, now) };
+        recovery.finish_swaps();
+        recovery
+    }
+
+    fn new(dir: FileName, config: LogConfig, offsets: Range<i64>, files: &[FileEntry], now: WallTime) -> Self {
         let log_files: Vec<FileEntry> =
             files.iter().filter(|entry| entry.file == dir.join(entry.file.base_name())).cloned().collect();
-        let mut recovery = Self {
+        Self {
             log: Log::empty(dir, config, now),
             now,
             stage: Stage::Swaps(Box::new(Swaps::new(&log_files))),
             start_offset: offsets.start,
             is_start_checkpointed: false,
             limit: offsets.end,
+            keeps_removed_batches: false,
             current_names: BTreeMap::new(),
             snapshots: Vec::new(),
             snapshot: 0,
@@ -181,9 +209,7 @@ impl Recovery {
             is_after_damaged_batch: false,
             epoch_check: EpochCheck::default(),
             report: RecoveryReport::default(),
-        };
-        recovery.finish_swaps();
-        recovery
+        }
     }
 
     /// Lets the recovery notice records that are missing at the start or the end of the log.
@@ -236,7 +262,9 @@ impl Recovery {
             Stage::SmallReads(reads) => reads.iter().map(|(_, range)| range.clone()).collect(),
             Stage::Tails(tails) => tails.iter().map(|tail| self.tail_read(tail)).collect(),
             Stage::Snapshot(range) => vec![range.clone()],
-            Stage::Scan { segment, position, len } | Stage::Remainder { segment, position, len } => {
+            Stage::Scan { segment, position, len }
+            | Stage::Remainder { segment, position, len }
+            | Stage::RemovedBatches { segment, position, len } => {
                 let file = self.log.segments[*segment].log.clone();
                 vec![ReadRange { file, position: *position, len: *len }]
             }
@@ -282,6 +310,10 @@ impl Recovery {
             }
             Stage::Remainder { segment, position, .. } => {
                 self.scan_remainder(segment, position, bytes.into_iter().next().unwrap_or_default());
+            }
+            Stage::RemovedBatches { segment, position, .. } => {
+                self.keep_remainder(segment, bytes.into_iter().next());
+                self.truncate_at(segment, position);
             }
             Stage::Done => {}
         }

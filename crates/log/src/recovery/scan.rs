@@ -118,7 +118,7 @@ impl Recovery {
         let mut rest = &bytes[..];
         while !rest.is_empty() {
             if self.log.segments[index].end_offset >= self.limit {
-                return self.truncate_at(index, position);
+                return self.truncate_at_limit(index, position);
             }
             let size = match rest.first_chunk().map(BatchHeader::parse) {
                 Some(Some(header)) => header.size as usize,
@@ -139,7 +139,7 @@ impl Recovery {
             };
             let is_misnumbered = self.add_misnumbered_batch(index, batch, after);
             if !is_misnumbered && self.reaches_limit(batch) {
-                return self.truncate_at(index, position);
+                return self.truncate_at_limit(index, position);
             }
             let is_added =
                 is_misnumbered || (!self.jumps_too_far(index, batch, after) && self.add_batch(index, batch, after));
@@ -267,15 +267,28 @@ impl Recovery {
         // If an earlier batch has a wrong offset, those of the valid batches seem too low.
         let base_offset = self.log.segments[index].base_offset;
         let has_valid_batch = (0..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], base_offset));
-        self.remove_remainder(index, position, has_valid_batch.then_some(bytes));
+        if self.keep_remainder(index, has_valid_batch.then_some(bytes)) {
+            self.has_invalid_tail = true;
+            self.report.kept_damaged_bytes = true;
+        }
+        self.truncate_at(index, position);
     }
 
-    /// Ends the log at an unreadable batch. Valid batches after it may be the only copy of their records, so later
-    /// segments and `bytes_to_keep` move to other files.
-    fn remove_remainder(&mut self, index: usize, position: u64, bytes_to_keep: Option<Bytes>) {
+    fn truncate_at_limit(&mut self, index: usize, position: u64) {
+        if self.keeps_removed_batches {
+            self.stage = Stage::RemovedBatches { segment: index, position, len: self.log_len(index) - position };
+        } else {
+            self.truncate_at(index, position);
+        }
+    }
+
+    /// Moves the later segments and `bytes_to_keep` to kept files, because they may have the only copy of their records.
+    /// Returns whether there was anything to keep.
+    pub(super) fn keep_remainder(&mut self, index: usize, bytes_to_keep: Option<Bytes>) -> bool {
         let end_offset = self.log.segments[index].end_offset;
         let mut ops = Vec::new();
-        for later in &self.log.segments[index + 1..] {
+        // The newest segments go first, so that a crash leaves no gap.
+        for later in self.log.segments[index + 1..].iter().rev() {
             if let Some(len @ 1..) = self.sizes[&later.base_offset].log {
                 let to = self.log.kept.add_damaged(&self.log.dir, later.base_offset, len);
                 ops.push(StoreOp::Rename { from: later.log.clone(), to });
@@ -285,16 +298,13 @@ impl Recovery {
             let file = self.log.kept.add_damaged(&self.log.dir, end_offset, bytes.len() as u64);
             ops.push(StoreOp::Replace { file, bytes });
         }
-        if !ops.is_empty() {
-            self.has_invalid_tail = true;
-            self.report.kept_damaged_bytes = true;
-            self.log.ops.append(&mut ops);
-        }
-        self.truncate_at(index, position);
+        let keeps_files = !ops.is_empty();
+        self.log.ops.append(&mut ops);
+        keeps_files
     }
 
     /// Truncates the log at `position` of a segment, because the batch there is invalid or must be removed.
-    fn truncate_at(&mut self, index: usize, position: u64) {
+    pub(super) fn truncate_at(&mut self, index: usize, position: u64) {
         let file = self.log.segments[index].log.clone();
         self.report.truncated_bytes += self.log_len(index) - position;
         self.log.ops.push(StoreOp::Truncate { file, len: position });

@@ -207,6 +207,83 @@ fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap
     assert_eq!(cluster.consumed().len(), 299, "{:#?}", cluster.log);
 }
 
+/// Broker 3 has only the first segment, and broker 1 loses the second. Broker 2 has all of that but its first batch.
+#[test]
+fn followers_agree_on_a_skipped_gap_although_one_has_a_part_of_it() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    for node in [3, 2, 1] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    let files = cluster.world.files_of(NodeId(2)).unwrap();
+    let op = flip(files, &segments(files, 2)[1], |_| 16);
+    cluster.world.change_files(NodeId(2), op).unwrap();
+    for (node, segment) in [(1, 1), (2, 0), (3, 2), (3, 1)] {
+        let file = segments(cluster.world.files_of(NodeId(node)).unwrap(), node).remove(segment);
+        cluster.world.change_files(NodeId(node), delete(&file)).unwrap();
+    }
+    for node in 1..=3 {
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(60);
+    let log = cluster.log.join("\n");
+    assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{log}");
+    assert!((2..=3).all(|node| records(&cluster, node) == records(&cluster, 1)), "{log}");
+    assert!(log.contains("some of which this replica had; the old segments stay"), "{log}");
+}
+
+#[test]
+fn a_follower_keeps_the_committed_records_that_it_truncates() {
+    let mut cluster = cluster_with_records(&[1, 2]);
+    cluster.act("stop-node node=2");
+    cluster.advance(3);
+    cluster.act("add-producer name=late topic=t generator=noise:8000 rate=100 limit=200");
+    cluster.advance(5);
+    let complete = records(&cluster, 1);
+    for action in
+        ["stop-node node=1", "start-node node=2", "alter-configs topic=t config.unclean.leader.election.enable=true"]
+    {
+        cluster.act(action);
+        cluster.advance(5);
+    }
+    cluster.advance(300);
+    cluster.act("start-node node=1");
+    cluster.advance(10);
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    let read_kept = |name: &String| read(files, &FileName::new(format!("n1/d0/t-0/{name}")));
+    let kept: Vec<Vec<u8>> = kept_files(&cluster, 1).iter().map(read_kept).collect();
+    assert_eq!(kept.len(), 2, "{:#?}", cluster.log);
+    assert!([records(&cluster, 1), kept.concat()].concat() == complete);
+    assert!(records(&cluster, 1) == records(&cluster, 2));
+}
+
+/// The leader loses its second segment, and the damaged last batch of the first one hides that from recovery.
+#[test]
+fn followers_do_not_skip_a_gap_behind_a_damaged_batch() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    let complete = records(&cluster, 1);
+    for node in [3, 2, 1] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    change_files(&mut cluster, |files, segments| flip(files, &segments[0], |bytes| last_epoch(bytes) + 4));
+    change_files(&mut cluster, |_, segments| delete(&segments[1]));
+    // Without its indexes, recovery scans the segment.
+    change_files(&mut cluster, |_, _| delete(&FileName::new(format!("n1/d0/t-0/{:020}.index", 0))));
+    for node in [2, 3] {
+        let file = segments(cluster.world.files_of(NodeId(node)).unwrap(), node).remove(0);
+        let op = flip(cluster.world.files_of(NodeId(node)).unwrap(), &file, |_| 16);
+        cluster.world.change_files(NodeId(node), op).unwrap();
+        let index = FileName::new(format!("n{node}/d0/t-0/{:020}.index", 0));
+        cluster.world.change_files(NodeId(node), delete(&index)).unwrap();
+    }
+    for node in 1..=3 {
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(60);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
+}
+
 #[test]
 fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_lacks() {
     let mut cluster = cluster_with_records(&[1, 2]);
@@ -672,7 +749,7 @@ fn followers_keep_the_records_of_an_epoch_that_their_damaged_leader_has_lost() {
 /// Broker 1 has uncommitted records from offset 300 on, where broker 2 has begun the next epoch.
 #[test]
 fn a_wrong_epoch_checkpoint_does_not_let_a_diverged_replica_keep_its_records() {
-    // What is added to the last epoch of the checkpoint, and to its start offset.
+    // How the broker ends, and the errors in the epoch and the start offset of the checkpoint's last entry.
     for (end, epoch_change, offset_change) in [("stop", 8, 0), ("stop", 0, 1), ("kill", 8, 0), ("kill", 0, 1)] {
         let mut cluster = cluster_with_records(&[1, 2]);
         for action in [
@@ -949,18 +1026,18 @@ fn change_files(cluster: &mut Cluster, damage: Damage) {
     cluster.world.change_files(NodeId(1), damage(files, &segments(files, 1))).unwrap();
 }
 
-fn segments(files: &MemoryStore, node: i32) -> Vec<FileName> {
+pub fn segments(files: &MemoryStore, node: i32) -> Vec<FileName> {
     let names = files.list(&FileName::new(format!("n{node}/d0/t-0"))).into_iter().map(|entry| entry.file);
     names.filter(|name| name.as_str().ends_with(".log")).collect()
 }
 
 /// The bytes of all segments of a replica.
-fn records(cluster: &Cluster, node: i32) -> Vec<u8> {
+pub fn records(cluster: &Cluster, node: i32) -> Vec<u8> {
     let files = cluster.world.files_of(NodeId(node)).unwrap();
     segments(files, node).iter().map(|file| read(files, file)).collect::<Vec<_>>().concat()
 }
 
-fn read(files: &MemoryStore, file: &FileName) -> Vec<u8> {
+pub fn read(files: &MemoryStore, file: &FileName) -> Vec<u8> {
     files.read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).unwrap().to_vec()
 }
 

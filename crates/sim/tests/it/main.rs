@@ -3,6 +3,7 @@
 mod damage;
 mod groups;
 mod ledger;
+mod random_damage;
 mod recording;
 mod recreation;
 mod replication;
