@@ -51,14 +51,13 @@ impl Log {
     /// ever, and a follower would use them again as a leader.
     ///
     /// The log may have lost the epoch of these offsets too. It must not be below `previous_epoch`, that of the reader's
-    /// last batch, or above that of the next batch.
+    /// last batch.
     pub fn empty_batch(&self, offsets: Range<i64>, previous_epoch: i32) -> Bytes {
         let last_offset = offsets.end - 1;
-        let first_epoch = self.epochs().first().map_or(0, |(epoch, _)| *epoch);
         let last_offset_delta = i32::try_from(last_offset - offsets.start).unwrap_or(i32::MAX);
         let options = BatchOptions {
             base_offset: last_offset - i64::from(last_offset_delta),
-            leader_epoch: self.epoch_at(last_offset).unwrap_or(first_epoch).max(previous_epoch),
+            leader_epoch: self.epoch_at(last_offset).unwrap_or(0).max(previous_epoch),
             ..BatchOptions::default()
         };
         BatchBuilder::new(options).finish_with_last_offset(last_offset_delta)

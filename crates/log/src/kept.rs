@@ -3,8 +3,11 @@
 //! - `BASE.END.EPOCH.repair` is a segment of a log that is being fetched again. That log ended at offset `END`, with a
 //!   record of leader epoch `EPOCH`. The file is deleted once the log has these records again.
 //! - `BASE.damaged` has bytes for which no replacement is known. Only the deletion of its topic deletes it.
+//! - `BASE.truncated` has committed records that a leader lacked. Their offsets may belong to other records by now, so no
+//!   repair reads it.
 
-use std::ops::{Range, RangeInclusive};
+use std::cmp::Ordering;
+use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use shore_wire::batch::BATCH_HEADER;
@@ -17,6 +20,7 @@ use crate::validate::read_stored_batch;
 
 const DAMAGED: &str = "damaged";
 const REPAIR: &str = "repair";
+const TRUNCATED: &str = "truncated";
 const SEARCH_BYTES: u64 = 1 << 20;
 
 /// The kept files in the directory of a log.
@@ -27,13 +31,20 @@ pub(crate) struct KeptFiles(Vec<KeptFile>);
 struct KeptFile {
     entry: FileEntry,
     base_offset: i64,
-    /// Where the damaged log ended. `None` if the file is kept permanently.
-    old_end: Option<EpochEnd>,
+    kind: KeptKind,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum KeptKind {
+    /// With the end of the damaged log.
+    Repair(EpochEnd),
+    Damaged,
+    Truncated,
 }
 
 /// The end offset of a log, and the leader epoch of its last record. The epoch is -1 if it is unknown.
 #[derive(Clone, Copy, Debug)]
-struct EpochEnd {
+pub(crate) struct EpochEnd {
     offset: i64,
     epoch: i32,
 }
@@ -56,7 +67,7 @@ impl SetAside {
         for entry in files.iter().rev().filter(|entry| entry.len > 0) {
             let Some((base_offset, FileKind::Log)) = FileKind::parse(entry.file.base_name()) else { continue };
             if base_offset >= self.from {
-                let to = kept.add(directory, base_offset, entry.len, Some(self.old_end));
+                let to = kept.add(directory, base_offset, entry.len, KeptKind::Repair(self.old_end));
                 ops.push(StoreOp::Rename { from: entry.file.clone(), to });
             }
         }
@@ -85,14 +96,15 @@ impl Log {
 
     /// Whether segments that were set aside still wait for their replacement.
     pub fn has_repair_files(&self) -> bool {
-        self.kept.0.iter().any(|file| file.old_end.is_some())
+        self.kept.0.iter().any(KeptFile::awaits_replacement)
     }
 
     /// Returns the ops that delete the segments that were set aside, as far as the log has their records again.
     pub fn delete_replaced_files(&mut self) -> Vec<StoreOp> {
         let files = std::mem::take(&mut self.kept.0);
-        let (replaced, kept): (Vec<_>, Vec<_>) =
-            files.into_iter().partition(|file| file.old_end.is_some_and(|end| self.has_records_before(end)));
+        let (replaced, kept): (Vec<_>, Vec<_>) = files
+            .into_iter()
+            .partition(|file| matches!(file.kind, KeptKind::Repair(end) if self.has_records_before(end)));
         self.kept.0 = kept;
         let mut ops = vec![StoreOp::Sync { directory: self.dir.clone() }];
         ops.extend(replaced.into_iter().map(|file| StoreOp::Delete { file: file.entry.file }));
@@ -107,9 +119,9 @@ impl Log {
 
     /// Returns the ops that permanently keep all segments that were set aside.
     pub fn keep_repair_files(&mut self) -> Vec<StoreOp> {
-        let files: Vec<KeptFile> = self.kept.0.extract_if(.., |file| file.old_end.is_some()).collect();
+        let files: Vec<KeptFile> = self.kept.0.extract_if(.., |file| file.awaits_replacement()).collect();
         let rename = |file: KeptFile| {
-            let to = self.kept.add_damaged(&self.dir, file.base_offset, file.entry.len);
+            let to = self.kept.add(&self.dir, file.base_offset, file.entry.len, KeptKind::Damaged);
             StoreOp::Rename { from: file.entry.file, to }
         };
         files.into_iter().map(rename).collect()
@@ -121,16 +133,12 @@ impl KeptFiles {
         Self(files.iter().filter_map(KeptFile::parse).collect())
     }
 
-    /// Adds a file that is kept permanently, and returns its name.
-    pub fn add_damaged(&mut self, directory: &FileName, base_offset: i64, len: u64) -> FileName {
-        self.add(directory, base_offset, len, None)
-    }
-
-    /// Adds a file under a name that no other kept file has.
-    fn add(&mut self, directory: &FileName, base_offset: i64, len: u64, old_end: Option<EpochEnd>) -> FileName {
-        let suffix = match old_end {
-            Some(EpochEnd { offset, epoch }) => format!("{offset}.{epoch}.{REPAIR}"),
-            None => DAMAGED.to_owned(),
+    /// Adds a file under a name that no other kept file has, and returns that name.
+    pub fn add(&mut self, directory: &FileName, base_offset: i64, len: u64, kind: KeptKind) -> FileName {
+        let suffix = match kind {
+            KeptKind::Repair(EpochEnd { offset, epoch }) => format!("{offset}.{epoch}.{REPAIR}"),
+            KeptKind::Damaged => DAMAGED.to_owned(),
+            KeptKind::Truncated => TRUNCATED.to_owned(),
         };
         let mut file = directory.join(&format!("{base_offset:020}.{suffix}"));
         let mut number = 1;
@@ -138,21 +146,28 @@ impl KeptFiles {
             number += 1;
             file = directory.join(&format!("{base_offset:020}-{number}.{suffix}"));
         }
-        self.0.push(KeptFile { entry: FileEntry { file: file.clone(), len }, base_offset, old_end });
+        self.0.push(KeptFile { entry: FileEntry { file: file.clone(), len }, base_offset, kind });
         file
     }
 }
 
 impl KeptFile {
+    fn awaits_replacement(&self) -> bool {
+        matches!(self.kind, KeptKind::Repair(_))
+    }
+
     fn parse(entry: &FileEntry) -> Option<Self> {
         let parts: Vec<&str> = entry.file.base_name().split('.').collect();
-        let old_end = match parts[1..] {
-            [DAMAGED] => None,
-            [offset, epoch, REPAIR] => Some(EpochEnd { offset: offset.parse().ok()?, epoch: epoch.parse().ok()? }),
+        let kind = match parts[1..] {
+            [DAMAGED] => KeptKind::Damaged,
+            [TRUNCATED] => KeptKind::Truncated,
+            [offset, epoch, REPAIR] => {
+                KeptKind::Repair(EpochEnd { offset: offset.parse().ok()?, epoch: epoch.parse().ok()? })
+            }
             _ => return None,
         };
         let base_offset = parts[0].split('-').next()?.parse().ok()?;
-        Some(Self { entry: entry.clone(), base_offset, old_end })
+        Some(Self { entry: entry.clone(), base_offset, kind })
     }
 }
 
@@ -160,15 +175,14 @@ impl KeptFile {
 /// [`KeptSearch::next_read`] returns and passes it to [`KeptSearch::add_loaded`], until one of them ends the search.
 #[derive(Clone, Debug)]
 pub struct KeptSearch {
-    /// The first batch must overlap these offsets.
-    pub offsets: Range<i64>,
+    /// The first batch must contain this offset.
+    pub offset: i64,
+    /// If the search fails, the files have no usable batch before this offset. `None` if they have no later batch.
+    pub next_kept_offset: Option<i64>,
     /// The leader epochs that the next batch of the log may have. No checksum covers them.
     epochs: RangeInclusive<i32>,
-    is_compacted: bool,
     /// The files that are left. The last one is being searched.
     cursors: Vec<Cursor>,
-    /// Whether the search has passed bytes that are not an intact batch.
-    pub has_passed_damage: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -178,12 +192,14 @@ struct Cursor {
     read_len: u64,
     /// The end of the batch before `position`. `None` after damage.
     next_offset: Option<i64>,
+    /// Whether compaction may have removed batches. The topic's current policy does not rule that out.
+    is_compacted: bool,
 }
 
 /// The result of parsing a kept file at one position.
 enum Content {
     Intact(BatchHeader),
-    /// The start of a batch that may be intact, with its size.
+    /// The start of a batch that may be intact, with its size and that of the next header.
     Incomplete(usize),
     Damaged,
 }
@@ -191,19 +207,22 @@ enum Content {
 impl KeptSearch {
     /// `max_epoch` is the current leader epoch. The search first continues where the `previous` one has ended, so
     /// that a long run of batches is read only once.
-    pub fn new(log: &Log, offsets: Range<i64>, max_epoch: i32, previous: Option<Self>) -> Self {
-        let files = log.kept.0.iter().filter(|file| file.base_offset < offsets.end);
-        let mut cursors: Vec<Cursor> = files.map(Cursor::at_start).collect();
-        cursors.sort_by_key(|cursor| cursor.file.base_offset);
+    pub fn new(log: &Log, max_epoch: i32, previous: Option<Self>) -> Self {
+        let offset = log.end_offset();
+        let usable = log.kept.0.iter().filter(|file| !matches!(file.kind, KeptKind::Truncated));
+        let (mut earlier, later): (Vec<_>, Vec<_>) = usable.partition(|file| file.base_offset <= offset);
+        // The files of the current repair are searched first, because older ones may be from a diverged log.
+        earlier.sort_by_key(|file| (file.awaits_replacement(), file.base_offset));
+        let is_compacted = log.config.cleanup_policy.compact;
+        let mut cursors: Vec<Cursor> = earlier.into_iter().map(|file| Cursor::at_start(file, is_compacted)).collect();
         let is_kept = |cursor: &Cursor| log.kept.0.iter().any(|file| file.entry == cursor.file.entry);
         let previous = previous.and_then(|mut search| search.cursors.pop());
-        cursors.extend(previous.filter(|cursor| cursor.next_offset == Some(offsets.start) && is_kept(cursor)));
+        cursors.extend(previous.filter(|cursor| cursor.next_offset == Some(offset) && is_kept(cursor)));
         Self {
-            offsets,
+            offset,
+            next_kept_offset: later.iter().map(|file| file.base_offset).min(),
             epochs: log.latest_epoch().unwrap_or(-1)..=max_epoch,
-            is_compacted: log.config.cleanup_policy.compact,
             cursors,
-            has_passed_damage: false,
         }
     }
 
@@ -216,7 +235,6 @@ impl KeptSearch {
     /// Continues with the next file, because the current one cannot be loaded.
     pub fn skip_file(&mut self) {
         self.cursors.pop();
-        self.has_passed_damage = true;
     }
 
     /// Searches the loaded bytes. Returns the first matching batch, with the intact batches that directly follow it.
@@ -235,21 +253,20 @@ impl KeptSearch {
                     return None;
                 }
                 Content::Damaged => {
-                    self.has_passed_damage = true;
                     cursor.next_offset = None;
                     1
                 }
-                Content::Intact(header) if !self.may_be_wanted(&cursor, &header) => {
+                Content::Intact(header) if !cursor.has_plausible_offset(&header, &rest) => {
                     cursor.next_offset = None;
                     header.size as usize
                 }
                 Content::Intact(header) if self.is_wanted(&header) => {
                     return Some(self.take_run(cursor, header, &rest));
                 }
+                // A later offset may be wrong, so it does not end the search.
                 Content::Intact(header) => {
-                    // A batch with the wanted offsets gets here only if its leader epoch does not fit.
-                    self.has_passed_damage |= header.last_offset >= self.offsets.start;
-                    cursor.next_offset = Some(header.last_offset + 1);
+                    self.record_passed_batch(&header);
+                    cursor.record_batch(&header);
                     header.size as usize
                 }
             };
@@ -259,16 +276,15 @@ impl KeptSearch {
         None
     }
 
-    /// No checksum covers the base offset, so it must agree with the batch before it. For the same reason, an offset
-    /// beyond the wanted ones does not end the search.
-    fn may_be_wanted(&self, cursor: &Cursor, header: &BatchHeader) -> bool {
-        let offset = header.base_offset;
-        let follows = |next: i64| offset == next || (self.is_compacted && offset > next);
-        offset < self.offsets.end && cursor.next_offset.is_none_or(follows)
+    fn is_wanted(&self, header: &BatchHeader) -> bool {
+        (header.base_offset..=header.last_offset).contains(&self.offset) && self.epochs.contains(&header.leader_epoch)
     }
 
-    fn is_wanted(&self, header: &BatchHeader) -> bool {
-        header.last_offset >= self.offsets.start && self.epochs.contains(&header.leader_epoch)
+    fn record_passed_batch(&mut self, header: &BatchHeader) {
+        let is_usable_later = header.base_offset > self.offset && self.epochs.contains(&header.leader_epoch);
+        if is_usable_later && self.next_kept_offset.is_none_or(|known| header.base_offset < known) {
+            self.next_kept_offset = Some(header.base_offset);
+        }
     }
 
     /// Takes the consecutive intact batches at the start of `bytes`. `first` is the header of the first one.
@@ -278,10 +294,10 @@ impl KeptSearch {
         loop {
             len += last.size as usize;
             cursor.position += u64::from(last.size);
-            cursor.next_offset = Some(last.last_offset + 1);
+            cursor.record_batch(&last);
             let Content::Intact(next) = cursor.content(&bytes[len..]) else { break };
             let has_valid_epoch = (last.leader_epoch..=*self.epochs.end()).contains(&next.leader_epoch);
-            if Some(next.base_offset) != cursor.next_offset || !has_valid_epoch {
+            if !cursor.has_plausible_offset(&next, &bytes[len..]) || !has_valid_epoch {
                 break;
             }
             last = next;
@@ -292,8 +308,31 @@ impl KeptSearch {
 }
 
 impl Cursor {
-    fn at_start(file: &KeptFile) -> Self {
-        Self { file: file.clone(), position: 0, read_len: SEARCH_BYTES, next_offset: Some(file.base_offset) }
+    fn at_start(file: &KeptFile, is_compacted: bool) -> Self {
+        Self {
+            file: file.clone(),
+            position: 0,
+            read_len: SEARCH_BYTES,
+            next_offset: Some(file.base_offset),
+            is_compacted,
+        }
+    }
+
+    /// No checksum covers the base offset, so it must agree with the neighbours. `bytes` begin with the batch.
+    fn has_plausible_offset(&self, header: &BatchHeader, bytes: &[u8]) -> bool {
+        match self.next_offset.map(|next| header.base_offset.cmp(&next)) {
+            None | Some(Ordering::Equal) => true,
+            Some(Ordering::Less) => false,
+            Some(Ordering::Greater) => {
+                let next = bytes[header.size as usize..].first_chunk().and_then(BatchHeader::parse);
+                next.map_or(self.is_compacted, |next| next.base_offset > header.last_offset)
+            }
+        }
+    }
+
+    fn record_batch(&mut self, header: &BatchHeader) {
+        self.is_compacted |= self.next_offset.is_some_and(|next| next < header.base_offset);
+        self.next_offset = Some(header.last_offset + 1);
     }
 
     /// `bytes` are the loaded bytes from the cursor's position on.
@@ -305,10 +344,12 @@ impl Cursor {
         let is_plausible =
             |header: &BatchHeader| header.fits_segment(self.file.base_offset) && u64::from(header.size) <= remaining;
         let Some(header) = BatchHeader::parse(header).filter(is_plausible) else { return Content::Damaged };
-        match bytes.get(..header.size as usize) {
-            None => Content::Incomplete(header.size as usize),
-            Some(batch) if read_stored_batch(batch, self.file.base_offset).is_some() => Content::Intact(header),
-            Some(_) => Content::Damaged,
+        let size = header.size as usize;
+        let needed = remaining.min((size + BATCH_HEADER) as u64) as usize;
+        if bytes.len() < needed {
+            return Content::Incomplete(needed);
         }
+        let is_intact = read_stored_batch(&bytes[..size], self.file.base_offset).is_some();
+        if is_intact { Content::Intact(header) } else { Content::Damaged }
     }
 }

@@ -157,8 +157,8 @@ impl SegmentReader<'_> {
         let end = Boundary::after(position, header);
         let next = self.readable_header(end.position)?.map(|next| next.base_offset);
         let next = next.or((end.position == self.segment.size).then_some(self.segment.end_offset));
-        let fits = |next: i64| next == end.offset || (self.is_compacted && next > end.offset);
-        Ok(header.base_offset >= min_offset && next.is_none_or(fits))
+        // Offsets may be missing under any policy, because the topic may have been compacted earlier.
+        Ok(header.base_offset >= min_offset && next.is_none_or(|next| next >= end.offset))
     }
 
     /// `None` at the end of the segment, and where the bytes are not a header.

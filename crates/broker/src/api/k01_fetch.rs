@@ -183,7 +183,7 @@ impl Broker {
         for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
             let Some(id) = id.filter(|_| result.error == ErrorCode::CorruptMessage) else { continue };
             self.report_damage(id, requested.fetch_offset);
-            self.record_blocked_fetch(id, parked.replica.0, requested.fetch_offset);
+            self.record_blocked_fetch(id, parked.replica.0, requested);
             // Consumers retry after this error, and another replica may lead by then.
             if self.replicas.get(id).is_some_and(|partition| partition.is_replicated) {
                 result.error = ErrorCode::KafkaStorageError;
@@ -530,12 +530,13 @@ fn read_partition(
             return Ok((result, 0));
         }
     }
-    let is_lost = |offsets: &Range<i64>| {
-        is_follower && partition.leadership().is_some_and(|leadership| leadership.has_lost_any(offsets))
-    };
-    // A fetch must not skip a gap while another replica may have the missing records.
     let gap = log.gap_at(requested.fetch_offset);
-    if partition.is_replicated && gap.is_some_and(|gap| !is_lost(gap)) {
+    let damaged_from = gap.map_or(requested.fetch_offset, |gap| gap.start);
+    let leadership = partition.leadership().filter(|_| is_follower);
+    let skip_limit = leadership.and_then(|leadership| leadership.skip_limit(damaged_from, requested.fetch_offset));
+    let may_skip_damage = skip_limit.is_some();
+    // A fetch must not skip a gap while another replica may have the missing records.
+    if partition.is_replicated && gap.is_some() && !may_skip_damage {
         return refuse(ErrorCode::CorruptMessage);
     }
     let limit = remaining_bytes.min(requested.max_bytes);
@@ -544,7 +545,6 @@ fn read_partition(
     }
     let limit = limit.max(0) as u32;
     let mut from = requested.fetch_offset;
-    let may_skip_damage = gap.is_some_and(is_lost) || is_lost(&(from..from.saturating_add(1)));
     let mut read = log.read(from, end, limit as usize, is_first);
     while may_skip_damage && matches!(read, Err(ReadError::Corrupt { .. })) {
         from = match log.offset_after_damage(from) {
@@ -564,7 +564,8 @@ fn read_partition(
             return refuse(ErrorCode::CorruptMessage);
         }
         if is_follower || skipped.end == end {
-            let batch = log.empty_batch(skipped, requested.last_fetched_epoch);
+            let offsets = skipped.start..skipped.end.min(skip_limit.unwrap_or(i64::MAX));
+            let batch = log.empty_batch(offsets, requested.last_fetched_epoch);
             let bytes = batch.len() as u32;
             result.records = vec![batch];
             return Ok((result, bytes));

@@ -25,6 +25,7 @@ use crate::api::to_wire;
 use crate::channels::{Destination, Lane};
 use crate::image::{LOST_DIRECTORY, assigned_directory};
 use crate::replica::PartitionId;
+use crate::replica::session::RequestedPartition;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Repairs {
@@ -60,13 +61,17 @@ impl Broker {
 
     /// Once all followers need a damaged batch, no replica has it. They then get the records after it, because they
     /// could otherwise never join the ISR.
-    pub(crate) fn record_blocked_fetch(&mut self, id: PartitionId, replica: i32, offset: i64) {
+    pub(crate) fn record_blocked_fetch(&mut self, id: PartitionId, replica: i32, requested: &RequestedPartition) {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
-        if partition.leadership_mut().is_some_and(|leadership| leadership.record_blocked_fetch(replica, offset)) {
+        let Some(leadership) = partition.leadership_mut() else { return };
+        let offset = requested.fetch_offset;
+        if leadership.record_blocked_fetch(replica, offset, requested.next_kept_offset) {
             let directory = partition.log.directory().clone();
+            let is_compacted = partition.log.config().cleanup_policy.compact;
+            let hint = if is_compacted { " (compaction may have removed it)" } else { "" };
             self.log_line(format!(
-                "{directory}: no replica has an intact batch at offset {offset}, so it is skipped; if it was a transaction \
-                 marker, the next marker of its producer decides that transaction too"
+                "{directory}: no replica has an intact batch at offset {offset}{hint}, so it is skipped; if it was a \
+                 transaction marker, the next marker of its producer decides that transaction too"
             ));
         }
     }

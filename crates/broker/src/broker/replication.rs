@@ -19,7 +19,7 @@ use super::{Broker, BrokerOutput, Purpose, Timer};
 use crate::api::{from_wire, text, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::config::Settings;
-use crate::replica::{Partition, PartitionId};
+use crate::replica::{Partition, PartitionId, next_kept_offset};
 
 /// The replication configs, which cannot change while the broker runs.
 #[derive(Clone, Copy, Debug)]
@@ -87,6 +87,7 @@ pub(crate) struct Position {
     /// The epoch of the last record before `offset`, or -1.
     last_epoch: i32,
     log_start: i64,
+    next_kept_offset: Option<i64>,
 }
 
 impl Position {
@@ -96,6 +97,7 @@ impl Position {
             offset: partition.log.end_offset(),
             last_epoch: partition.log.latest_epoch().unwrap_or(-1),
             log_start: partition.log.start_offset(),
+            next_kept_offset: None,
         }
     }
 
@@ -107,6 +109,9 @@ impl Position {
         partition.last_fetched_epoch = self.last_epoch;
         partition.log_start_offset = self.log_start;
         partition.partition_max_bytes = config.partition_max_bytes;
+        if let Some(offset) = self.next_kept_offset {
+            partition.unknown_tagged_fields = next_kept_offset::encode(offset);
+        }
         partition
     }
 }
@@ -218,7 +223,7 @@ impl Broker {
         request.session_epoch = fetcher.session.epoch;
         for id in std::mem::replace(&mut fetcher.changed, paused) {
             let is_fetched = fetcher.partitions.contains_key(&id) && !fetcher.changed.contains(&id);
-            let Some(position) = self.replicas.get(id).filter(|_| is_fetched).map(Position::of) else {
+            let Some(mut position) = self.replicas.get(id).filter(|_| is_fetched).map(Position::of) else {
                 if fetcher.session.partitions.remove(&id).is_some() {
                     let topic = request.forgotten_topics_data.push_mut(ForgottenTopic::default());
                     topic.topic_id = to_wire(id.topic);
@@ -226,6 +231,7 @@ impl Broker {
                 }
                 continue;
             };
+            position.next_kept_offset = self.salvages.get(&id).and_then(|it| it.next_kept_offset(position.offset));
             if fetcher.session.partitions.insert(id, position) == Some(position) {
                 continue;
             }
@@ -340,9 +346,7 @@ impl Broker {
 
     fn append_fetched(&mut self, leader: i32, id: PartitionId, fetched: &PartitionData) {
         let (wall, records) = (self.wall, fetched.records.as_deref().unwrap_or_default());
-        let Some(records) = self.check_for_skipped_batches(id, records) else {
-            return self.delay_fetch(leader, id, self.replication.backoff);
-        };
+        self.check_for_skipped_batches(id, records);
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let from = partition.log.high_watermark();
         let appended = if records.is_empty() {
@@ -465,7 +469,7 @@ impl Broker {
             ),
             end if removes_committed_records => format!(
                 "{directory}: truncating {} to {end}, although the offsets before {} were committed; the removed records \
-                 stay in files that end with .damaged until you delete them",
+                 stay in files that end with .truncated until you delete them",
                 log.end_offset(),
                 log.high_watermark()
             ),

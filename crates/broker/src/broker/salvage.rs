@@ -3,6 +3,9 @@
 //!
 //! So a partition heals even if every replica is damaged, as long as each batch is intact somewhere. The next fetch has
 //! the leader epoch of the last salvaged batch, so the leader checks these batches like any other end of a log.
+//!
+//! If no follower finds a batch, the leader sends an empty one in its place. Each follower reports where its kept files
+//! continue, so that the empty batch ends there, and all replicas skip the same offsets.
 
 use std::ops::Range;
 
@@ -10,7 +13,7 @@ use bytes::Bytes;
 use shore_base::Duration;
 use shore_log::storage::ReadRange;
 use shore_log::{Appended, KeptSearch};
-use shore_wire::batch::{BatchView, batches};
+use shore_wire::batch::batches;
 use shore_wire::messages::fetch_request::FetchTopic;
 use shore_wire::messages::{FetchRequest, FetchResponse};
 
@@ -27,9 +30,13 @@ pub(super) struct Salvage {
     /// The follower does not fetch the partition until the search has ended.
     pub is_running: bool,
     failed_loads: u32,
-    /// False if other replicas have skipped these offsets for good. The batches then stay in their kept files.
-    may_append: bool,
-    has_found_batches: bool,
+}
+
+impl Salvage {
+    /// Where the kept files continue, if the search for the batch at `offset` has failed.
+    pub fn next_kept_offset(&self, offset: i64) -> Option<i64> {
+        self.search.next_kept_offset.filter(|_| self.search.offset == offset)
+    }
 }
 
 const LOAD_BACKOFF: Duration = Duration::from_secs(1);
@@ -39,8 +46,7 @@ const MAX_FAILED_LOADS: u32 = 30;
 impl Broker {
     /// Handles a fetch that has failed because the leader cannot read its next batch.
     pub(super) fn salvage_next_batch(&mut self, id: PartitionId) {
-        let Some(end) = self.replicas.get(id).map(|partition| partition.log.end_offset()) else { return };
-        if !self.start_salvage(id, end..end + 1, true) {
+        if !self.start_salvage(id) {
             self.fetch_from_peers(id);
         }
     }
@@ -76,58 +82,46 @@ impl Broker {
         };
         let is_waiting =
             |partition: &Partition| Position::of(partition) == position && partition.log.damaged_from().is_none();
-        if self.replicas.get(id).is_some_and(is_waiting)
-            && let Some(records) = self.check_for_skipped_batches(id, &records)
-            && self.append_salvaged(id, position.offset, records, &format!("broker {peer}"))
-        {
+        if !self.replicas.get(id).is_some_and(is_waiting) {
+            return;
+        }
+        self.check_for_skipped_batches(id, &records);
+        if self.append_salvaged(id, position.offset, &records, &format!("broker {peer}")) {
             self.resume_following(id);
         }
     }
 
-    /// Returns the fetched records that may be appended. If the leader has skipped offsets, the kept files may have
-    /// them, so the result ends there. `None` if a search has begun, after which the records are fetched again.
-    pub(super) fn check_for_skipped_batches<'a>(&mut self, id: PartitionId, records: &'a [u8]) -> Option<&'a [u8]> {
-        let log = &self.replicas.get(id)?.log;
-        let Some(first) = BatchView::parse(records).ok().filter(|_| log.has_kept_files()) else { return Some(records) };
-        // An empty batch can take the place of offsets that the leader has lost.
-        let skipped = log.end_offset()..if first.count() == 0 { first.next_offset() } else { first.base_offset() };
-        let is_compacted = log.config().cleanup_policy.compact;
-        let has_failed_here = self.salvages.get(&id).is_some_and(|old| old.search.offsets.start == skipped.start);
+    /// Keeps the files of a repair for good if fetched records skip offsets, because these files may have their remains.
+    pub(super) fn check_for_skipped_batches(&mut self, id: PartitionId, records: &[u8]) {
+        let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
+        if !log.has_repair_files() {
+            return;
+        }
+        let Some(skipped) = first_skipped_offsets(log.end_offset(), records) else { return };
         // Compaction skips offsets too.
-        if !skipped.is_empty() && (!is_compacted || has_failed_here) {
-            // A damaged leader fetches the batches from this replica later. Any other replica would never get them.
-            let is_only_follower = self.image.partition(id.topic, id.partition)?.replicas.len() == 2;
-            if self.start_salvage(id, skipped.clone(), has_failed_here && is_only_follower) {
-                return None;
-            }
-            self.keep_files_of_skipped_batches(id, skipped);
-        }
-        Some(if is_compacted { records } else { consecutive_batches(records) })
-    }
-
-    fn keep_files_of_skipped_batches(&mut self, id: PartitionId, skipped: Range<i64>) {
-        let Some(salvage) = self.salvages.get(&id) else { return };
-        let offsets = format!("offsets {} to {}", skipped.start, skipped.end - 1);
-        if salvage.has_found_batches {
-            self.keep_repair_files(id, &format!("the leader skips the {offsets}, some of which this replica had"));
-        } else if salvage.search.has_passed_damage {
-            self.keep_repair_files(id, &format!("no replica has supplied intact records at {offsets}"));
+        if !log.config().cleanup_policy.compact || self.salvage_at(id, skipped.start).is_some() {
+            let last = skipped.end - 1;
+            let reason = format!("no replica has supplied intact records at offsets {} to {last}", skipped.start);
+            self.keep_repair_files(id, &reason);
         }
     }
 
-    /// Returns false if there is nothing to search, or if these offsets have been searched already.
-    fn start_salvage(&mut self, id: PartitionId, offsets: Range<i64>, may_append: bool) -> bool {
+    fn salvage_at(&self, id: PartitionId, offset: i64) -> Option<&Salvage> {
+        self.salvages.get(&id).filter(|salvage| salvage.search.offset == offset)
+    }
+
+    /// Returns false if there is nothing to search, or if the next batch has been searched for already.
+    fn start_salvage(&mut self, id: PartitionId) -> bool {
         let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_kept_files()) else {
             return false;
         };
-        let covers = |searched: &Range<i64>| searched.start == offsets.start && searched.end >= offsets.end;
-        if let Some(salvage) = self.salvages.get(&id).filter(|salvage| covers(&salvage.search.offsets)) {
+        if let Some(salvage) = self.salvage_at(id, partition.log.end_offset()) {
             return salvage.is_running;
         }
         let previous = self.salvages.remove(&id).map(|salvage| salvage.search);
-        let search = KeptSearch::new(&partition.log, offsets, partition.leader_epoch, previous);
+        let search = KeptSearch::new(&partition.log, partition.leader_epoch, previous);
         let is_running = search.next_read().is_some();
-        self.salvages.insert(id, Salvage { search, is_running, failed_loads: 0, may_append, has_found_batches: false });
+        self.salvages.insert(id, Salvage { search, is_running, failed_loads: 0 });
         self.continue_salvage(id);
         is_running
     }
@@ -154,11 +148,8 @@ impl Broker {
             Ok(loaded) => {
                 // A deferred load completes without bytes.
                 if let Some(batches) = loaded.first().and_then(|bytes| salvage.search.add_loaded(bytes)) {
-                    let offset = salvage.search.offsets.start;
-                    salvage.has_found_batches = true;
-                    if salvage.may_append {
-                        self.append_salvaged(id, offset, &batches, range.file.as_str());
-                    }
+                    let offset = salvage.search.offset;
+                    self.append_salvaged(id, offset, &batches, range.file.as_str());
                     return self.end_salvage(id);
                 }
             }
@@ -203,16 +194,14 @@ impl Broker {
     }
 }
 
-/// The batches before the next gap in their offsets, or before the next empty batch.
-fn consecutive_batches(records: &[u8]) -> &[u8] {
-    let mut len = 0;
-    let mut next_offset = None;
+/// The first offsets from `next_offset` on that have no batch, or an empty one.
+fn first_skipped_offsets(mut next_offset: i64, records: &[u8]) -> Option<Range<i64>> {
     for batch in batches(records).map_while(Result::ok) {
-        if next_offset.is_some_and(|next| next != batch.base_offset() || batch.count() == 0) {
-            break;
+        let first_record = if batch.count() == 0 { batch.next_offset() } else { batch.base_offset() };
+        if first_record > next_offset {
+            return Some(next_offset..first_record);
         }
-        len += batch.size();
-        next_offset = Some(batch.next_offset());
+        next_offset = batch.next_offset();
     }
-    &records[..len]
+    None
 }

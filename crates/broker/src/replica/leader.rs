@@ -5,7 +5,6 @@
 //! records that the leader had.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use shore_base::{Duration, Instant};
 use shore_wire::records::metadata::PartitionRecord;
@@ -27,8 +26,9 @@ pub(crate) struct Leadership {
     awaits_metadata: bool,
     /// All replicas but the leader.
     followers: BTreeMap<i32, Follower>,
-    /// The offsets of damaged or missing batches that no follower has either.
-    lost_batches: Vec<i64>,
+    /// The offsets of damaged or missing batches that no follower has either, each with the offset at which the kept
+    /// files of a follower continue, or `i64::MAX`.
+    lost_batches: BTreeMap<i64, i64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -47,6 +47,8 @@ struct Follower {
     blocked_at: Option<i64>,
     /// How many fetches in a row have failed there.
     blocked_fetches: u32,
+    /// Where the follower's kept files continue after that batch.
+    next_kept_offset: Option<i64>,
 }
 
 /// After its first failed fetch, a follower searches its kept files for the batch. Only if it keeps asking, it has none.
@@ -80,7 +82,7 @@ impl Leadership {
             pending: None,
             awaits_metadata: false,
             followers: before.map(|before| before.followers).unwrap_or_default(),
-            lost_batches: Vec::new(),
+            lost_batches: BTreeMap::new(),
         };
         leadership.set_followers(record);
         for (id, follower) in &mut leadership.followers {
@@ -191,23 +193,27 @@ impl Leadership {
     }
 
     /// Records that a follower needs the damaged batch at `offset`. Returns whether all do now, so that it is lost.
-    pub fn record_blocked_fetch(&mut self, replica: i32, offset: i64) -> bool {
+    pub fn record_blocked_fetch(&mut self, replica: i32, offset: i64, next_kept_offset: Option<i64>) -> bool {
         let Some(follower) = self.followers.get_mut(&replica) else { return false };
         if follower.blocked_at.replace(offset) != Some(offset) {
             follower.blocked_fetches = 0;
         }
         follower.blocked_fetches = follower.blocked_fetches.saturating_add(1);
+        follower.next_kept_offset = next_kept_offset.filter(|next| *next > offset);
         let lacks_batch = |follower: &Follower| {
             follower.blocked_at == Some(offset) && follower.blocked_fetches >= MAX_BLOCKED_FETCHES
         };
-        let is_lost = self.followers.values().all(lacks_batch);
-        let is_new = is_lost && !self.lost_batches.contains(&offset);
-        self.lost_batches.extend(is_new.then_some(offset));
-        is_new
+        if !self.followers.values().all(lacks_batch) {
+            return false;
+        }
+        let end = self.followers.values().filter_map(|follower| follower.next_kept_offset).min();
+        self.lost_batches.insert(offset, end.unwrap_or(i64::MAX)).is_none()
     }
 
-    pub fn has_lost_any(&self, offsets: &Range<i64>) -> bool {
-        self.lost_batches.iter().any(|offset| offsets.contains(offset))
+    /// How far a follower at `offset` may skip the damage that begins at `damaged_from`. `None` if it must not.
+    pub fn skip_limit(&self, damaged_from: i64, offset: i64) -> Option<i64> {
+        let (_, &end) = self.lost_batches.range(damaged_from..=offset).next_back()?;
+        (offset < end).then_some(end)
     }
 
     /// Records that a follower has fetched at `offset`, the end of the log, until `at` while the partition was idle.

@@ -1,6 +1,7 @@
 //! The partitions of this broker, and the changes of their logs that are not stored yet.
 
 pub(crate) mod leader;
+pub(crate) mod next_kept_offset;
 pub(crate) mod partition;
 pub(crate) mod session;
 

@@ -12,6 +12,7 @@ use shore_wire::messages::FetchRequest;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PartitionId;
+use super::next_kept_offset;
 
 /// From this version on, requests identify topics by id.
 const FIRST_VERSION_WITH_TOPIC_IDS: i16 = 13;
@@ -46,6 +47,8 @@ pub(crate) struct RequestedPartition {
     pub last_fetched_epoch: i32,
     pub log_start_offset: i64,
     pub max_bytes: i32,
+    /// See [`next_kept_offset`].
+    pub next_kept_offset: Option<i64>,
 }
 
 impl RequestedPartition {
@@ -495,6 +498,7 @@ fn requested(
             last_fetched_epoch: partition.last_fetched_epoch,
             log_start_offset: partition.log_start_offset,
             max_bytes: partition.partition_max_bytes,
+            next_kept_offset: next_kept_offset::decode(&partition.unknown_tagged_fields),
         }));
     }
     requested

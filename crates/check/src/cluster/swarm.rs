@@ -304,8 +304,8 @@ impl Swarm<'_> {
         }
     }
 
-    /// Damages two batches on the broker that stops last, and one of them on each of two others. Each of these followers
-    /// then needs a batch that only the other one has.
+    /// Damages two batches on one broker, and one of them on each of two others. If the first one leads, each
+    /// follower needs a batch that only the other one has.
     fn flip_overlapping_bits(&mut self) {
         let [first, second, last, ..] = self.shuffled_brokers()[..] else { return };
         let partition = format!("{SOURCE}-{}", self.random.below(PARTITIONS as u64));
@@ -317,7 +317,8 @@ impl Swarm<'_> {
             for &seed in seeds {
                 self.plan.push((start, Step::FlipBit { node, partition: partition.clone(), seed }));
             }
-            self.act_on_node(node, stop..start, NodeAction::Stop, NodeAction::Start);
+            // After a crash, recovery scans the batches and so notices the damage.
+            self.act_on_node(node, stop..start, NodeAction::Kill, NodeAction::Start);
             stop += self.millis(0..500);
         }
     }

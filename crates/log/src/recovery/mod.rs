@@ -24,6 +24,7 @@ use shore_base::WallTime;
 use crate::config::LogConfig;
 use crate::epochs::EpochCache;
 use crate::index::OffsetEntry;
+use crate::kept::KeptKind;
 use crate::log::{EPOCHS_FILE, Log};
 use crate::producers::ProducerStates;
 use crate::segment::{FileKind, Segment};
@@ -165,7 +166,7 @@ impl Recovery {
         recovery
     }
 
-    /// Like [`Recovery::truncate`], but the batches after `offsets` stay in files that end with `.damaged`.
+    /// Like [`Recovery::truncate`], but the batches after `offsets` stay in files that end with `.truncated`.
     pub fn truncate_and_keep(
         dir: FileName,
         config: LogConfig,
@@ -312,7 +313,7 @@ impl Recovery {
                 self.scan_remainder(segment, position, bytes.into_iter().next().unwrap_or_default());
             }
             Stage::RemovedBatches { segment, position, .. } => {
-                self.keep_remainder(segment, bytes.into_iter().next());
+                self.keep_remainder(segment, bytes.into_iter().next(), KeptKind::Truncated);
                 self.truncate_at(segment, position);
             }
             Stage::Done => {}

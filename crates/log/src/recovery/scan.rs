@@ -8,6 +8,7 @@ use shore_wire::batch::{BATCH_HEADER, has_checksum_despite_length};
 use super::{Recovery, Stage};
 use crate::header::BatchHeader;
 use crate::index::{Entry, Index, OffsetEntry, TimeEntry};
+use crate::kept::KeptKind;
 use crate::log::replace_txn_index_op;
 use crate::segment::{FileKind, Indexes, Segment};
 use crate::storage::StoreOp;
@@ -267,7 +268,7 @@ impl Recovery {
         // If an earlier batch has a wrong offset, those of the valid batches seem too low.
         let base_offset = self.log.segments[index].base_offset;
         let has_valid_batch = (0..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], base_offset));
-        if self.keep_remainder(index, has_valid_batch.then_some(bytes)) {
+        if self.keep_remainder(index, has_valid_batch.then_some(bytes), KeptKind::Damaged) {
             self.has_invalid_tail = true;
             self.report.kept_damaged_bytes = true;
         }
@@ -284,18 +285,18 @@ impl Recovery {
 
     /// Moves the later segments and `bytes_to_keep` to kept files, because they may have the only copy of their records.
     /// Returns whether there was anything to keep.
-    pub(super) fn keep_remainder(&mut self, index: usize, bytes_to_keep: Option<Bytes>) -> bool {
+    pub(super) fn keep_remainder(&mut self, index: usize, bytes_to_keep: Option<Bytes>, kind: KeptKind) -> bool {
         let end_offset = self.log.segments[index].end_offset;
         let mut ops = Vec::new();
         // The newest segments go first, so that a crash leaves no gap.
         for later in self.log.segments[index + 1..].iter().rev() {
             if let Some(len @ 1..) = self.sizes[&later.base_offset].log {
-                let to = self.log.kept.add_damaged(&self.log.dir, later.base_offset, len);
+                let to = self.log.kept.add(&self.log.dir, later.base_offset, len, kind);
                 ops.push(StoreOp::Rename { from: later.log.clone(), to });
             }
         }
         if let Some(bytes) = bytes_to_keep {
-            let file = self.log.kept.add_damaged(&self.log.dir, end_offset, bytes.len() as u64);
+            let file = self.log.kept.add(&self.log.dir, end_offset, bytes.len() as u64, kind);
             ops.push(StoreOp::Replace { file, bytes });
         }
         let keeps_files = !ops.is_empty();

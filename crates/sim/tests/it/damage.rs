@@ -229,7 +229,8 @@ fn followers_agree_on_a_skipped_gap_although_one_has_a_part_of_it() {
     let log = cluster.log.join("\n");
     assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{log}");
     assert!((2..=3).all(|node| records(&cluster, node) == records(&cluster, 1)), "{log}");
-    assert!(log.contains("some of which this replica had; the old segments stay"), "{log}");
+    let count: i32 = batches(&records(&cluster, 1)).map(|batch| batch.unwrap().count()).sum();
+    assert_eq!(count, 299, "{log}");
 }
 
 #[test]
@@ -254,6 +255,22 @@ fn a_follower_keeps_the_committed_records_that_it_truncates() {
     let kept: Vec<Vec<u8>> = kept_files(&cluster, 1).iter().map(read_kept).collect();
     assert_eq!(kept.len(), 2, "{:#?}", cluster.log);
     assert!([records(&cluster, 1), kept.concat()].concat() == complete);
+    assert!(records(&cluster, 1) == records(&cluster, 2));
+
+    // Offset 300 belongs to another record now, so a repair must not bring the old one back.
+    for action in ["add-producer name=new topic=t rate=10 limit=5", "stop-node node=1", "stop-node node=2"] {
+        cluster.act(action);
+        cluster.advance(5);
+    }
+    for node in [2, 1] {
+        flip_bit_of_batch(&mut cluster, node, 300, 65);
+        let epochs = FileName::new(format!("n{node}/d0/t-0/leader-epoch-checkpoint"));
+        cluster.world.change_files(NodeId(node), delete(&epochs)).unwrap();
+        cluster.act(&format!("start-node node={node}"));
+    }
+    cluster.advance(60);
+    let is_salvaged = |line: &String| line.contains("are taken from") && line.ends_with(".truncated");
+    assert!(!cluster.log.iter().any(is_salvaged), "{:#?}", cluster.log);
     assert!(records(&cluster, 1) == records(&cluster, 2));
 }
 
@@ -282,6 +299,22 @@ fn followers_do_not_skip_a_gap_behind_a_damaged_batch() {
     }
     cluster.advance(60);
     assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
+}
+
+#[test]
+fn the_gaps_of_compaction_cost_no_intact_batch() {
+    // The damaged offset on each broker, and how many records are intact nowhere.
+    let cases = [([6, 9, 12], 0), ([12, 9, 6], 0), ([6, 6, 9], 0), ([9, 6, 6], 0), ([9, 9, 9], 1)];
+    for policy in ["compact", "delete"] {
+        for (offsets, lost) in cases {
+            let mut cluster = cluster_with_compacted_records();
+            let count = batches(&records(&cluster, 1)).count();
+            cluster.act(&format!("alter-configs topic=t config.cleanup.policy={policy}"));
+            cluster.advance(1);
+            restart_with_flipped_bits(&mut cluster, "stop", offsets.map(|offset| (offset, 65)));
+            assert_eq!(cluster.consumed().len(), count - lost, "{policy}, {offsets:?}: {:#?}", cluster.log);
+        }
+    }
 }
 
 #[test]
@@ -922,6 +955,20 @@ fn cluster_with_records(replicas: &[i32]) -> Cluster {
     cluster
 }
 
+/// A cluster whose topic `t` has the offsets 0, 3, 6, 9, 12, 15 and 17 in its first segment, and 18 in the second.
+fn cluster_with_compacted_records() -> Cluster {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    cluster.act("create-topic name=t partitions=1 replication=3 config.cleanup.policy=compact config.segment.ms=30000");
+    for offset in 0..=18 {
+        cluster.advance(if offset == 18 { 30 } else { 1 });
+        let key = if offset % 3 == 0 { offset } else { 99 };
+        cluster.act(&format!("send topic=t key={key} value={offset}"));
+    }
+    cluster.advance(40);
+    assert_eq!(batches(&records(&cluster, 1)).count(), 8);
+    cluster
+}
+
 /// Stops brokers in this order, damages the files of broker 1, and starts it first.
 fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
     for node in stopped {
@@ -1018,7 +1065,7 @@ fn stray_files(cluster: &Cluster) -> Vec<FileEntry> {
 fn kept_files(cluster: &Cluster, node: i32) -> Vec<String> {
     let files = cluster.world.files_of(NodeId(node)).unwrap().list(&FileName::new(format!("n{node}/d0/t-0")));
     let names = files.iter().map(|entry| entry.file.base_name().to_owned());
-    names.filter(|name| name.ends_with(".repair") || name.ends_with(".damaged")).collect()
+    names.filter(|name| [".repair", ".damaged", ".truncated"].iter().any(|ending| name.ends_with(ending))).collect()
 }
 
 fn change_files(cluster: &mut Cluster, damage: Damage) {

@@ -106,10 +106,10 @@ impl Run {
             let differences = [&logs[0] ^ &logs[1], &logs[0] ^ &logs[2]];
             return Err(format!("the replicas have not converged: {state} {differences:?}"));
         }
-        let missing = &checksums(&self.written.concat()) - &logs[0];
-        let can_heal = intact.len() == self.written.len() && !self.has_unchecked_damage;
-        if can_heal && !missing.is_empty() {
-            return Err(format!("each batch was intact somewhere, but the logs lack {missing:?}"));
+        let intact_batches: Vec<u8> = intact.iter().flat_map(|index| self.written[*index].clone()).collect();
+        let missing = &checksums(&intact_batches) - &logs[0];
+        if !self.has_unchecked_damage && !missing.is_empty() {
+            return Err(format!("the logs lack {missing:?}, which were intact somewhere"));
         }
         if self.has_unchecked_damage { Ok(()) } else { self.check_restart() }
     }
