@@ -121,7 +121,8 @@ pub struct Host<'a> {
     last_request: Instant,
     replies: Vec<(NodeId, StoreReply)>,
     /// The topics of `--topic`, until the host begins to create them.
-    topics: Option<Vec<NewTopic>>,
+    topics: std::vec::IntoIter<NewTopic>,
+    is_creating_topic: bool,
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping_since: Option<Instant>,
     has_stopped: bool,
@@ -156,7 +157,8 @@ impl<'a> Host<'a> {
             next_timeout_check: now,
             last_request: now,
             replies: Vec::new(),
-            topics: Some(topics),
+            topics: topics.into_iter(),
+            is_creating_topic: false,
             on_ready: Some(Box::new(on_ready)),
             stopping_since: None,
             has_stopped: false,
@@ -378,16 +380,17 @@ impl<'a> Host<'a> {
             WorldOutput::Store { node, call } => self.resources.store.start(node, call, &mut self.replies),
             WorldOutput::Log { line, .. } if self.has_one_node => log_line(format_args!("{line}")),
             WorldOutput::Log { node, line } => log_line(format_args!("node {node}: {line}")),
-            WorldOutput::Ready { .. } => match self.topics.take_if(|_| self.world.is_ready()) {
-                Some(topics) if topics.is_empty() => self.report_ready(),
-                Some(topics) => self.create_topics(topics),
-                None => {}
-            },
+            WorldOutput::Ready { .. } => {
+                if self.world.is_ready() && !self.is_creating_topic {
+                    self.create_next_topic();
+                }
+            }
             WorldOutput::Program { client, event: ProgramEvent::Admin(event) } => {
                 check_created_topics(event.result)
                     .map_err(|reason| format!("cannot create the topics of --topic: {reason}"))?;
                 self.world.close_client(client);
-                self.report_ready();
+                self.is_creating_topic = false;
+                self.create_next_topic();
             }
             WorldOutput::BootFailed { reason, .. } => return Err(format!("cannot start: {reason}")),
             WorldOutput::Http { number, response } => {
@@ -482,11 +485,14 @@ impl<'a> Host<'a> {
         }
     }
 
-    fn create_topics(&mut self, topics: Vec<NewTopic>) {
+    /// Each topic gets its own request, because a request may create at most 10,000 partitions.
+    fn create_next_topic(&mut self) {
+        let Some(topic) = self.topics.next() else { return self.report_ready() };
+        self.is_creating_topic = true;
         let admin = self.world.open_direct_admin();
         self.world.use_client(admin, |client, clock| {
             if let AnyClient::Admin(admin) = client {
-                admin.call(clock.now, calls::create_topics(topics).into(), CallOptions::default());
+                admin.call(clock.now, calls::create_topics(vec![topic]).into(), CallOptions::default());
             }
         });
     }

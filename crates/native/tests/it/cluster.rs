@@ -73,6 +73,12 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
 }
 
 #[test]
+fn the_topics_of_the_command_line_may_have_more_partitions_than_one_request() {
+    let broker = Broker::start(&["--topic", "orders:9999", "--topic", "clicks:2"]);
+    assert_eq!(broker.connect().produce("clicks", 1, b"first"), 0);
+}
+
+#[test]
 fn a_single_broker_can_grow_into_a_cluster() {
     let directory = TempDir::new();
     let single = Broker::start(&["--data", directory.as_str(), "--topic", "orders"]);
