@@ -22,6 +22,8 @@ pub(crate) struct Damage {
     pub unknown_epochs: Vec<Range<i64>>,
     /// Whether reads must also correct the leader epochs of batches that have never left the memory.
     pub has_appended_wrong_epochs: bool,
+    /// Whether recovery has passed damaged or missing batches while a transaction was open.
+    pub may_lack_marker: bool,
 }
 
 impl Log {
@@ -83,6 +85,11 @@ impl Log {
     /// Whether a leader epoch that the log does not know may have been that of missing or damaged batches.
     pub fn may_lack_epochs(&self) -> bool {
         !self.damage.unknown_epochs.is_empty()
+    }
+
+    /// Whether the list of aborted transactions may be wrong, because a damaged batch may be a transaction marker.
+    pub fn may_lack_marker(&self) -> bool {
+        self.damage.may_lack_marker && self.damaged_from().is_some()
     }
 
     /// Whether the log has lost the leader epoch of the record before `end`.

@@ -228,13 +228,14 @@ impl FileStore {
         let len = usize::try_from(len).map_err(|_| StoreError::Failed("the range is too large".to_owned()))?;
         if len < buffers::MIN_BUFFER_SIZE {
             let mut bytes = vec![0; len];
-            read_at(&mut handle.file, &mut bytes, range.position).map_err(store_error)?;
+            let read = read_available(&mut handle.file, &mut bytes, range.position).map_err(store_error)?;
+            bytes.truncate(read);
             return Ok(bytes.into());
         }
         let mut buffer = buffers.acquire(len);
-        let read = read_at(&mut handle.file, &mut buffer[..len], range.position);
-        let bytes = buffers.share(buffer).slice(..len);
-        read.map(|()| bytes).map_err(store_error)
+        let read = read_available(&mut handle.file, &mut buffer[..len], range.position);
+        let bytes = buffers.share(buffer);
+        read.map(|len| bytes.slice(..len)).map_err(store_error)
     }
 
     pub fn list(&mut self, directory: &FileName) -> Result<Vec<FileEntry>, StoreError> {
@@ -351,6 +352,17 @@ fn count_adjacent_appends(ops: &[StoreOp]) -> usize {
         }
     }
     count
+}
+
+/// Returns the number of bytes read. It is lower than expected if another program has shortened the file.
+fn read_available(file: &mut File, bytes: &mut [u8], position: u64) -> io::Result<usize> {
+    match read_at(file, bytes, position) {
+        Err(error) if error.kind() == ErrorKind::UnexpectedEof => {
+            let len = file.metadata()?.len().saturating_sub(position).min(bytes.len() as u64) as usize;
+            read_at(file, &mut bytes[..len], position).map(|()| len)
+        }
+        result => result.map(|()| bytes.len()),
+    }
 }
 
 #[cfg(unix)]

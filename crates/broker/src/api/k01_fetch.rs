@@ -501,6 +501,10 @@ fn read_partition(
         let has_epoch = requested.current_leader_epoch >= 0;
         return refuse(if has_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
     }
+    // Another replica may have the marker, and leads as soon as it is in sync.
+    if parked.read_committed && partition.is_replicated && log.may_lack_marker() {
+        return refuse(ErrorCode::KafkaStorageError);
+    }
     let last_stable_offset = log.last_stable_offset();
     let end = match parked.read_committed {
         // A record that is not stored may still be replaced by another one.

@@ -3,6 +3,7 @@
 //! coordinator's records.
 
 use bytes::Bytes;
+use shore_base::Duration;
 use shore_base::Uuid;
 use shore_log::storage::ReadRange;
 use shore_log::{AppendError, Appended, Lookup, Read, ReadError, VerificationGuard};
@@ -10,7 +11,7 @@ use shore_wire::batch::{BatchBuilder, BatchOptions, BatchView, ControlKind, batc
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
 
-use super::{Broker, LoadFor};
+use super::{Broker, LoadFor, Timer};
 use crate::api::{Coordinators, text};
 use crate::event::Event;
 use crate::group::Records;
@@ -18,6 +19,7 @@ use crate::replica::{Awaits, Partition, PartitionId, Waiter};
 use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 const LOAD_BYTES: usize = 1 << 20;
+const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_RECORDS_BYTES: usize = 64 << 20;
 
 /// The two coordinators, each with an internal topic for its state.
@@ -89,7 +91,7 @@ impl Broker {
 
     /// Unloads a partition, because this broker is no longer its leader.
     pub(super) fn stop_leading(&mut self, id: PartitionId) {
-        self.uncommitted_loads.remove(&id);
+        self.paused_loads.remove(&id);
         if let Some(topic) = self.replicas.get(id).map(|partition| partition.topic.clone()) {
             self.emit(|| Event::StoppedLeading { topic, partition: id.partition });
         }
@@ -120,7 +122,7 @@ impl Broker {
         // The transaction coordinator acts on loaded state without another write: it admits records to a transaction,
         // and sends markers. So the next leader must be certain to have that state too.
         if coordinator == Coordinator::Transactions && log.high_watermark() < load.end.min(log.end_offset()) {
-            self.uncommitted_loads.insert(load.id, load);
+            self.paused_loads.insert(load.id, load);
             return;
         }
         while let Some(log) = self.replicas.get(load.id).map(|partition| &partition.log) {
@@ -196,6 +198,22 @@ impl Broker {
             self.loads.keep(None, ranges.into_iter().map(|range| (load.id, range)).collect());
         }
         self.load_coordinator(load);
+    }
+
+    pub(super) fn handle_coordinator_load_failure(&mut self, load: CoordinatorLoad, error: &str) {
+        let id = load.id;
+        // A load of an earlier epoch must not replace the current one.
+        if self.replicas.get(id).is_some_and(|partition| partition.leader_epoch == load.epoch) {
+            self.log_line(format!("cannot load {}-{}, retrying: {error}", load.coordinator.topic(), id.partition));
+            self.paused_loads.insert(id, load);
+            self.set_timer(self.now + LOAD_BACKOFF, Timer::CoordinatorLoad(id));
+        }
+    }
+
+    pub(super) fn resume_coordinator_load(&mut self, id: PartitionId) {
+        if let Some(load) = self.paused_loads.remove(&id) {
+            self.load_coordinator(load);
+        }
     }
 
     fn replay(&mut self, coordinator: Coordinator, partition: i32, bytes: &[u8]) {

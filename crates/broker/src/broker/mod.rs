@@ -112,8 +112,8 @@ pub(crate) struct Broker {
     cleaner: Cleaner,
     pub groups: GroupCoordinator,
     pub transactions: TxnCoordinator,
-    /// Loads of the transaction coordinator that wait until their records are committed.
-    uncommitted_loads: BTreeMap<PartitionId, coordinators::CoordinatorLoad>,
+    /// Loads of coordinators that wait until their records are committed, or for a retry.
+    paused_loads: BTreeMap<PartitionId, coordinators::CoordinatorLoad>,
     /// Partition verifications, batched by transaction coordinator.
     verifications: outgoing::Batcher<Verification>,
     /// Transaction markers, by the leader of their partitions.
@@ -200,6 +200,8 @@ pub(crate) enum Timer {
     Repair,
     /// Continue a search in kept files after a failed load.
     Salvage(PartitionId),
+    /// Continue the load of a coordinator's partition after a failure.
+    CoordinatorLoad(PartitionId),
     /// Continue fetches from leaders.
     Replication,
     /// Look for followers that have fallen behind.
@@ -344,7 +346,7 @@ impl Broker {
                 Random::stream(node.seed, &format!("members of epoch {epoch}")),
             ),
             transactions: TxnCoordinator::new(transactions::txn_config(&settings)),
-            uncommitted_loads: BTreeMap::new(),
+            paused_loads: BTreeMap::new(),
             verifications: outgoing::Batcher::default(),
             markers: outgoing::Batcher::default(),
             sessions: FetchSessions::new(slots, Random::stream(node.seed, &format!("fetch sessions of epoch {epoch}"))),
@@ -484,6 +486,7 @@ impl Broker {
             Timer::Deletion(_) => "deletion of old segments",
             Timer::Cleaner => "log cleaner",
             Timer::Recovery => "retry of opening partitions",
+            Timer::CoordinatorLoad(_) => "retry of a coordinator's load",
             Timer::Repair | Timer::Salvage(_) => "repair of damaged replicas",
             Timer::Replication => "fetch from a leader",
             Timer::InSyncReplicas => "check of followers",
@@ -508,6 +511,7 @@ impl Broker {
                     self.recover();
                 }
                 Timer::Repair => self.repair_replicas(),
+                Timer::CoordinatorLoad(id) => self.resume_coordinator_load(id),
                 Timer::Salvage(id) => self.continue_salvage(id),
                 Timer::Replication => self.continue_fetches(),
                 Timer::InSyncReplicas => self.shrink_isrs(),

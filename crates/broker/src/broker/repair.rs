@@ -255,9 +255,7 @@ impl Broker {
             self.keep_repair_files(id, "the leader may lack records that this replica had before its repair");
         } else {
             let directory = partition.log.directory().clone();
-            self.log_line(format!(
-                "{directory} has the same records as its leader again; any that no replica had are lost"
-            ));
+            self.log_line(format!("{directory} has the same records as its leader again"));
         }
     }
 

@@ -1,6 +1,7 @@
 //! Handles store replies, and continues the parked requests that waited for them.
 
 use bytes::Bytes;
+use shore_log::storage::StoreError;
 use shore_wire::error::ErrorCode;
 
 use super::{Broker, LoadFor, Parked, Timer};
@@ -81,9 +82,7 @@ impl Broker {
                 self.advance_fetch(request, readable_bytes, has_lso_advanced);
             }
         }
-        if let Some(load) = self.uncommitted_loads.remove(&id) {
-            self.load_coordinator(load);
-        }
+        self.resume_coordinator_load(id);
     }
 
     /// Removes everything that is not durable from the logs, because a write failed.
@@ -119,8 +118,9 @@ impl Broker {
     }
 
     /// Handles a completed load.
-    pub fn handle_load(&mut self, purpose: LoadFor, result: Result<Vec<Bytes>, String>) {
-        match (purpose, result) {
+    pub fn handle_load(&mut self, mut purpose: LoadFor, result: Result<Vec<Bytes>, StoreError>) {
+        let result = result.or_else(|error| read_missing_file_as_empty(&mut purpose, &error).ok_or(error));
+        match (purpose, result.map_err(|error| error.to_string())) {
             (LoadFor::Cleaner { call }, result) => self.handle_cleaner_load(call, result),
             // The store lists files for this purpose, and loads nothing.
             (LoadFor::Reopening(_), _) => {}
@@ -129,10 +129,7 @@ impl Broker {
             (LoadFor::Recovery(counts), Ok(bytes)) => self.handle_recovery_load(counts, bytes),
             (LoadFor::Recovery(_), Err(error)) => self.handle_recovery_failure(&error),
             (LoadFor::Coordinator { load, ranges }, Ok(bytes)) => self.handle_coordinator_load(load, ranges, &bytes),
-            (LoadFor::Coordinator { load, .. }, Err(error)) => {
-                self.log_line(format!("cannot load a coordinator's records, retrying: {error}"));
-                self.load_coordinator(load);
-            }
+            (LoadFor::Coordinator { load, .. }, Err(error)) => self.handle_coordinator_load_failure(load, &error),
             (LoadFor::Request { request, ranges }, Ok(bytes)) => {
                 for ((id, range), bytes) in ranges.iter().zip(bytes) {
                     if let Some(partition) = self.replicas.get_mut_in_memory(*id) {
@@ -203,4 +200,22 @@ impl Broker {
             _ => {}
         }
     }
+}
+
+/// Lets a read find the damage if another program has deleted one of its files. Removes the ranges of the other files
+/// from `purpose`, so that the read loads them again.
+fn read_missing_file_as_empty(purpose: &mut LoadFor, error: &StoreError) -> Option<Vec<Bytes>> {
+    let StoreError::NotFound(file) = error else { return None };
+    let count = match purpose {
+        LoadFor::Request { ranges, .. } => {
+            ranges.retain(|(_, range)| range.file == *file);
+            ranges.len()
+        }
+        LoadFor::Coordinator { ranges, .. } => {
+            ranges.retain(|range| range.file == *file);
+            ranges.len()
+        }
+        _ => 0,
+    };
+    (count > 0).then(|| vec![Bytes::new(); count])
 }

@@ -152,7 +152,7 @@ impl Node {
             StoreReply::Loaded { token, result } => {
                 let Some(purpose) = self.store.loads.remove(&token) else { return };
                 if let Some(broker) = self.phase.broker_mut() {
-                    broker.handle_load(purpose, result.map_err(|error| error.to_string()));
+                    broker.handle_load(purpose, result);
                 }
                 self.limit_memory();
             }

@@ -97,7 +97,11 @@ impl Recovery {
                 self.finish_scan();
                 return;
             }
+            let end_offset = self.log.segments[index].end_offset;
             index += 1;
+            if end_offset < self.log.segments[index].base_offset {
+                self.check_for_lost_marker(end_offset);
+            }
             position = 0;
             self.reset_segment(index);
         }
@@ -246,6 +250,13 @@ impl Recovery {
         segment.add_unreadable_bytes(len as u64);
         self.report_damaged_batch(offset);
         self.is_after_damaged_batch = true;
+        self.check_for_lost_marker(offset);
+    }
+
+    /// Called where the scan finds no intact batch at `offset`.
+    fn check_for_lost_marker(&mut self, offset: i64) {
+        let is_in_transaction = self.log.producers.first_unstable_offset(i64::MAX).is_some();
+        self.log.damage.may_lack_marker |= is_in_transaction && offset >= self.snapshot;
     }
 
     /// Loads the rest of a segment, from an unreadable batch on.

@@ -318,6 +318,48 @@ fn the_gaps_of_compaction_cost_no_intact_batch() {
 }
 
 #[test]
+fn a_file_that_is_deleted_under_a_running_leader_does_not_block_its_consumers() {
+    let cases: [Damage; 3] = [
+        |_, segments| delete(&segments[1]),
+        |_, segments| delete(&FileName::new(segments[1].as_str().replace(".log", ".index"))),
+        |_, segments| StoreOp::Truncate { file: segments[1].clone(), len: 5_000 },
+    ];
+    for damage in cases {
+        let mut cluster = cluster_with_records(&[1, 2, 3]);
+        // After a restart, the broker has no records in memory.
+        for action in ["stop-node node=1", "start-node node=1"] {
+            cluster.act(action);
+            cluster.advance(10);
+        }
+        change_files(&mut cluster, damage);
+        cluster.act("add-consumer name=books group=readers topics=t");
+        cluster.advance(20);
+        assert_eq!(cluster.consumed().len(), 300, "{:#?}", cluster.log);
+        assert!(records(&cluster, 1) == records(&cluster, 2));
+    }
+}
+
+#[test]
+fn a_coordinator_backs_off_while_its_disk_fails() {
+    let mut cluster = cluster_with_coordinator("3");
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(10);
+    cluster.act("stop actor=books");
+    let leader = cluster.world.leaders("__consumer_offsets")[0];
+    // After a restart, the followers have no records in memory.
+    for verb in ["stop-node", "start-node", "fail-disk"] {
+        for node in (1..=3).filter(|node| *node != leader) {
+            cluster.act(&format!("{verb} node={node}"));
+        }
+        cluster.advance(3);
+    }
+    cluster.act(&format!("stop-node node={leader}"));
+    cluster.advance(5);
+    let retries = cluster.log.iter().filter(|line| line.contains("cannot load __consumer_offsets-0")).count();
+    assert!((1..10).contains(&retries), "{retries} retries");
+}
+
+#[test]
 fn a_damaged_replica_that_loses_the_election_keeps_the_records_that_the_winner_lacks() {
     let mut cluster = cluster_with_records(&[1, 2]);
     cluster.act("stop-node node=2");
