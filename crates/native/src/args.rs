@@ -24,7 +24,7 @@ Ctrl-C and SIGTERM stop the cluster cleanly; a second signal ends the process at
 
 Exit codes:
   0    stopped cleanly
-  1    a node cannot start or has crashed
+  1    a node cannot start, has crashed or has not stopped cleanly
   2    invalid command line
   3    cannot listen
   4    cannot use the directory
@@ -203,6 +203,10 @@ impl ServeArgs {
         let mut ids = BTreeSet::new();
         if let Some((id, _)) = brokers.iter().find(|(id, _)| !ids.insert(*id)) {
             return Err(format!("--broker {id} is given twice; give each broker its own id"));
+        }
+        let mut names = BTreeSet::new();
+        if let Some((name, _)) = self.topics.iter().find(|(name, _)| !names.insert(name)) {
+            return Err(format!("--topic {name} is given twice; name each topic once"));
         }
         if self.join.is_some() && brokers.is_empty() {
             return Err("--join needs --broker ID:PORT with an id that the cluster does not have".to_owned());
@@ -394,6 +398,7 @@ mod tests {
             ("--broker 101:9092", "'101:9092' for '--broker <ID:PORT>': expected a broker id from 0 to 100"),
             ("--broker 1:9092 --broker 1:9093", "--broker 1 is given twice; give each broker its own id"),
             ("--actions faults", "'faults' for '--actions <->'\n  [possible values: -]"),
+            ("--topic orders --topic orders:3", "--topic orders is given twice"),
             ("--topic orders:0", "'orders:0' for '--topic <NAME:PARTITIONS>': expected a name and at least 1"),
             ("--config retention", "'retention' for '--config <KEY=VALUE>': expected a key and a value"),
         ];

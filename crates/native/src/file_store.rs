@@ -91,11 +91,14 @@ impl FileStore {
             self.add_handle(name, file).map_err(store_error)?;
         }
         self.dirty.insert(name.clone());
-        let Some(handle) = self.handle(name)? else {
-            return Err(StoreError::Failed(format!("append at {position} to {name}, which does not exist")));
+        let changed_file = |state: &str| {
+            StoreError::Failed(format!(
+                "append at {position} to {name}, which {state}; if another program has changed it, restart the node"
+            ))
         };
+        let Some(handle) = self.handle(name)? else { return Err(changed_file("does not exist")) };
         if handle.len != position {
-            return Err(StoreError::Failed(format!("append at {position} to {name}, which ends at {}", handle.len)));
+            return Err(changed_file(&format!("ends at {}", handle.len)));
         }
         let slices: Vec<&Bytes> = ops
             .iter()
@@ -498,6 +501,16 @@ mod tests {
     fn the_file_store_passes_the_suite() {
         suite::run(|| open_store(TempDir::new()), |(_, store), call| store.execute(call), |(dir, _)| open_store(dir))
             .expect("the suite");
+    }
+
+    #[test]
+    fn a_load_returns_what_is_left_of_a_file_that_was_shortened() {
+        let (dir, mut files) = open_store(TempDir::new());
+        let file = FileName::new("d/segment");
+        let append = StoreOp::Append { file: file.clone(), position: 0, bytes: Bytes::from_static(b"abcdef") };
+        store(&mut files, vec![append]).expect("an append");
+        fs::write(dir.0.join("d/segment"), "abc").expect("the file exists");
+        assert_eq!(files.load(&ReadRange { file, position: 1, len: 5 }), Ok(Bytes::from_static(b"bc")));
     }
 
     #[test]

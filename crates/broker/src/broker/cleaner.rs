@@ -6,7 +6,7 @@ use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_log::{CLEANER_OFFSET_CHECKPOINT, CleanStep, CleanableRange, Cleaned, Cleaning, MapLimits, OffsetCheckpoint};
 use std::collections::BTreeSet;
 
-use super::{Broker, BrokerOutput, LoadFor, Timer};
+use super::{Broker, BrokerOutput, LOAD_BACKOFF, LoadFor, Timer};
 use crate::config::billionths;
 use crate::event::Event;
 use crate::replica::{Partition, PartitionId};
@@ -152,6 +152,7 @@ impl Broker {
                 }
                 let reason = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
                 self.abandon_cleaning(round, &reason);
+                self.schedule_cleaner_tick(0);
             }
         }
     }
@@ -174,7 +175,6 @@ impl Broker {
             self.outputs.extend(ops.into_iter().map(BrokerOutput::Store));
             self.log_line(format!("{directory} cannot be cleaned: {error}"));
         }
-        self.schedule_cleaner_tick(0);
     }
 
     /// Schedules the next tick after `bytes` were read, so that the cleaner obeys
@@ -194,7 +194,10 @@ impl Broker {
                 self.cleaner.round = Some(round);
                 self.continue_cleaning();
             }
-            Err(error) => self.abandon_cleaning(round, &error),
+            Err(error) => {
+                self.abandon_cleaning(round, &error);
+                self.set_timer(self.now + LOAD_BACKOFF, Timer::Cleaner);
+            }
         }
     }
 

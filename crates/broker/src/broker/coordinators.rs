@@ -3,7 +3,6 @@
 //! coordinator's records.
 
 use bytes::Bytes;
-use shore_base::Duration;
 use shore_base::Uuid;
 use shore_log::storage::ReadRange;
 use shore_log::{AppendError, Appended, Lookup, Read, ReadError, VerificationGuard};
@@ -11,7 +10,7 @@ use shore_wire::batch::{BatchBuilder, BatchOptions, BatchView, ControlKind, batc
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::StrBytes;
 
-use super::{Broker, LoadFor, Timer};
+use super::{Broker, LOAD_BACKOFF, LoadFor, Timer};
 use crate::api::{Coordinators, text};
 use crate::event::Event;
 use crate::group::Records;
@@ -19,7 +18,6 @@ use crate::replica::{Awaits, Partition, PartitionId, Waiter};
 use crate::topic_name::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 
 const LOAD_BYTES: usize = 1 << 20;
-const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_RECORDS_BYTES: usize = 64 << 20;
 
 /// The two coordinators, each with an internal topic for its state.

@@ -35,7 +35,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Instant, Random, Uuid, WallTime};
+use shore_base::{ConnId, Duration, Instant, Random, Uuid, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
 use shore_log::{OffsetCheckpoint, Recovery};
 use shore_wire::error::ErrorCode;
@@ -289,6 +289,9 @@ pub(crate) enum BrokerOutput {
         clean_epoch: Option<i64>,
     },
 }
+
+/// The pause after the store has failed to load something that no request waits for.
+const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 
 impl Broker {
     pub fn new(

@@ -54,7 +54,7 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         // Gaps are reported when the log is opened.
         if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
-            self.log_damage(id, &format!("a batch near offset {offset} has a wrong checksum or header"));
+            self.log_damage(id, &format!("a batch near offset {offset} is missing or has a wrong checksum or header"));
             self.check_replica(id);
         }
     }
@@ -138,7 +138,7 @@ impl Broker {
         let way_out = if self.image.partition(id.topic, id.partition).is_some_and(|record| record.replicas.len() > 1) {
             "the records will be fetched again as soon as another replica is in sync"
         } else {
-            "there is no other replica, so restore the directory from a backup or do without these records"
+            "there is no other replica, so stop the broker and restore the directory, or do without these records"
         };
         self.log_line(format!("{} is damaged: {problem}; {way_out}", partition.log.directory()));
     }

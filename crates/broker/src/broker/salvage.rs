@@ -10,7 +10,6 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use shore_base::Duration;
 use shore_log::storage::ReadRange;
 use shore_log::{Appended, KeptSearch};
 use shore_wire::batch::batches;
@@ -18,7 +17,7 @@ use shore_wire::messages::fetch_request::FetchTopic;
 use shore_wire::messages::{FetchRequest, FetchResponse};
 
 use super::replication::{FETCH_VERSION, Position};
-use super::{Broker, LoadFor, Purpose, Timer};
+use super::{Broker, LOAD_BACKOFF, LoadFor, Purpose, Timer};
 use crate::api::{FUTURE_REPLICA, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::replica::{Partition, PartitionId};
@@ -39,7 +38,6 @@ impl Salvage {
     }
 }
 
-const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 /// After this many failed loads, the search assumes that the file is gone.
 const MAX_FAILED_LOADS: u32 = 30;
 

@@ -215,6 +215,7 @@ fn read_missing_file_as_empty(purpose: &mut LoadFor, error: &StoreError) -> Opti
             ranges.retain(|range| range.file == *file);
             ranges.len()
         }
+        LoadFor::Cleaner { .. } => 1,
         _ => 0,
     };
     (count > 0).then(|| vec![Bytes::new(); count])

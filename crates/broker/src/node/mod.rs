@@ -421,6 +421,10 @@ impl Node {
         let is_failing = self.store.failing.is_some();
         let is_stored = self.store.in_flight.is_none() && (self.store.retry_at.is_none() || is_failing);
         if matches!(self.phase, Phase::Stopping { is_fenced: true, .. }) && is_stored {
+            if is_failing {
+                self.outputs
+                    .push_back(Output::Log("stopping without the writes that the store has refused".to_owned()));
+            }
             self.phase = Phase::Stopped;
             self.outputs.push_back(Output::Stopped);
         }

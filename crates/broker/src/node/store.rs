@@ -76,6 +76,11 @@ impl Node {
             || self.store.loads.len() >= MAX_LOADS
     }
 
+    /// Whether the last write has failed.
+    pub fn has_failing_store(&self) -> bool {
+        self.store.failing.is_some()
+    }
+
     /// Lists the directories that no pending op of `other_ops` can change any more. A partition has one listing in
     /// flight, because the broker would act on the second one although it has changed the files after the first.
     pub(super) fn start_listings(&mut self) {

@@ -126,6 +126,8 @@ pub struct Host<'a> {
     on_ready: Option<Box<dyn FnOnce()>>,
     stopping_since: Option<Instant>,
     has_stopped: bool,
+    /// Why the stop of the process is not clean.
+    stop_failure: Option<String>,
 }
 
 impl<'a> Host<'a> {
@@ -162,6 +164,7 @@ impl<'a> Host<'a> {
             on_ready: Some(Box::new(on_ready)),
             stopping_since: None,
             has_stopped: false,
+            stop_failure: None,
         }
     }
 
@@ -175,7 +178,7 @@ impl<'a> Host<'a> {
         for (_, connection) in self.connections.drain() {
             connection.close(&self.resources.buffers);
         }
-        Ok(())
+        self.stop_failure.map_or(Ok(()), Err)
     }
 
     /// Waits for a socket event or a timer, then does all pending work.
@@ -398,6 +401,9 @@ impl<'a> Host<'a> {
                     http.respond(number, response);
                 }
             }
+            WorldOutput::Stopped { node, has_lost_writes: true } if self.stopping_since.is_some() => {
+                self.stop_failure = Some(format!("node {node} could not store its last writes"));
+            }
             WorldOutput::Stopped { .. } => {}
             WorldOutput::Program { .. } | WorldOutput::Timer(_) => {}
             WorldOutput::ShutDown => self.has_stopped = true,
@@ -485,7 +491,7 @@ impl<'a> Host<'a> {
         }
     }
 
-    /// Each topic gets its own request, because a request may create at most 10,000 partitions.
+    /// Each topic gets its own request, because the controller limits the partitions of one request.
     fn create_next_topic(&mut self) {
         let Some(topic) = self.topics.next() else { return self.report_ready() };
         self.is_creating_topic = true;
@@ -585,7 +591,7 @@ impl<'a> Host<'a> {
                 self.world.shut_down();
             }
             Some(since) if now.duration_since(since) > STOP_TIMEOUT => {
-                log_line(format_args!("a node did not stop in time; the next start will recover its logs"));
+                self.stop_failure = Some("a node did not stop in time; the next start will recover its logs".into());
                 self.has_stopped = true;
             }
             _ => {}

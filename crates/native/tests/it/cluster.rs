@@ -79,6 +79,18 @@ fn the_topics_of_the_command_line_may_have_more_partitions_than_one_request() {
 }
 
 #[test]
+fn a_stop_that_loses_writes_is_a_failure() {
+    let directory = TempDir::new();
+    let args = ["--data", directory.as_str(), "--durability", "memory", "--topic", "orders", "--actions", "-"];
+    let mut broker = Broker::start(&args);
+    assert_eq!(broker.act("fail-disk node=1"), "ok");
+    assert_eq!(broker.connect().produce("orders", 0, b"unwritten"), 0);
+    let (code, log) = broker.stop();
+    assert_eq!(code, Some(1), "{log}");
+    assert!(log.contains("node 1 could not store its last writes"), "{log}");
+}
+
+#[test]
 fn a_single_broker_can_grow_into_a_cluster() {
     let directory = TempDir::new();
     let single = Broker::start(&["--data", directory.as_str(), "--topic", "orders"]);

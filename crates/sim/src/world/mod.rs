@@ -66,8 +66,8 @@ pub enum WorldOutput {
     /// The node's config is invalid, or the node must not use its files. The node is down. If
     /// [`World::act_and_track`] has started the node, this is the action's result instead.
     BootFailed { node: NodeId, reason: String },
-    /// The node has stopped cleanly.
-    Stopped { node: NodeId },
+    /// The node has stopped. If its store was failing, it has lost its last writes.
+    Stopped { node: NodeId, has_lost_writes: bool },
     /// All nodes have stopped after [`World::shut_down`].
     ShutDown,
 }

@@ -133,12 +133,13 @@ impl World {
                 }
                 Output::BootFailed { reason } => self.fail_boot(node, reason),
                 Output::Stopped => {
+                    let has_lost_writes = self.node(node).is_some_and(Node::has_failing_store);
                     if let Some(slot) = self.nodes.get_mut(&node) {
                         // The node may still wait for loads. Their replies must not reach its next incarnation.
                         slot.kill(&mut self.crashes, false);
                     }
                     self.recorder.add(self.now, || EventKind::NodeStopped { node });
-                    self.outputs.push_back(WorldOutput::Stopped { node });
+                    self.outputs.push_back(WorldOutput::Stopped { node, has_lost_writes });
                     self.disconnect_node(node, "stopped");
                     if self.nodes.get(&node).is_some_and(|slot| slot.is_restarting) && !self.is_shutting_down {
                         self.act_at(self.now, Action::Node(node, NodeAction::Start));

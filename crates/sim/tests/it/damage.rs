@@ -340,6 +340,26 @@ fn a_file_that_is_deleted_under_a_running_leader_does_not_block_its_consumers() 
 }
 
 #[test]
+fn the_cleaner_does_not_spin_on_a_segment_that_it_cannot_load() {
+    for is_deleted in [true, false] {
+        let mut cluster = cluster_with_records(&[1]);
+        for action in ["stop-node node=1", "start-node node=1", "alter-configs topic=t config.cleanup.policy=compact"] {
+            cluster.act(action);
+            cluster.advance(3);
+        }
+        if is_deleted {
+            change_files(&mut cluster, |_, segments| delete(&segments[0]));
+        } else {
+            cluster.act("fail-disk node=1");
+        }
+        cluster.advance(20);
+        let attempts = cluster.log.iter().filter(|line| line.contains("t-0 cannot be cleaned")).count();
+        assert!((1..=20).contains(&attempts), "{attempts} attempts");
+        assert_eq!(cluster.log.iter().any(|line| line.contains("t-0 is damaged")), is_deleted);
+    }
+}
+
+#[test]
 fn a_coordinator_backs_off_while_its_disk_fails() {
     let mut cluster = cluster_with_coordinator("3");
     cluster.act("add-consumer name=books group=readers topics=t");
