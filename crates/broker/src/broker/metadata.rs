@@ -187,7 +187,8 @@ impl Broker {
         let has_followers = self.image.partition(id.topic, id.partition).is_some_and(|it| it.replicas.len() > 1);
         let has_existed = high_watermark > 0 || (has_followers && self.is_relied_on(id));
         let has_vanished = was_closed && has_existed && files.is_none();
-        let expected = Expected { was_closed, has_vanished, high_watermark, cleaned_to: self.cleaned_to(&name) };
+        let cleaned_to = self.cleaned_to(&name);
+        let expected = Expected { was_closed, has_vanished, high_watermark, cleaned_to, first_segment: None };
         match files.or(has_vanished.then(Vec::new)) {
             None => {
                 self.reset_cleaning(id, &dir);

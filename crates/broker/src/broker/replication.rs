@@ -124,6 +124,8 @@ pub(super) struct Reopening {
     set_aside: Option<SetAside>,
     /// The leader lacks committed records, so this replica may have their last copy.
     removes_committed_records: bool,
+    /// The base offset of the first segment. If that one is gone, another program has deleted it.
+    first_segment: Option<i64>,
 }
 
 pub(super) const FETCH_VERSION: i16 = 17;
@@ -485,7 +487,8 @@ impl Broker {
             epochs: partition.log.epochs().to_vec(),
         });
         self.reset_cleaning(id, &directory);
-        self.reopening.insert(id, Reopening { offsets, set_aside, removes_committed_records });
+        let first_segment = log.segments().next().map(|segment| segment.base_offset);
+        self.reopening.insert(id, Reopening { offsets, set_aside, removes_committed_records, first_segment });
         self.outputs.push_back(BrokerOutput::List { id, directory });
     }
 
@@ -504,14 +507,13 @@ impl Broker {
             self.outputs.push_back(BrokerOutput::List { id, directory });
             return;
         }
-        let offsets = reopening.offsets.clone();
-        let truncate =
-            if reopening.removes_committed_records { Recovery::truncate_and_keep } else { Recovery::truncate };
+        let Reopening { offsets, removes_committed_records, first_segment, .. } = reopening.clone();
+        let truncate = if removes_committed_records { Recovery::truncate_and_keep } else { Recovery::truncate };
         self.reopening.remove(&id);
         // If the scan finds damage before the high watermark, the replica must not pass as complete.
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
         let recovery = truncate(directory, self.log_config(&name), offsets, &files, self.wall);
-        self.opening.insert(id, recovery.expecting(Expected { high_watermark, ..Expected::default() }));
+        self.opening.insert(id, recovery.expecting(Expected { high_watermark, first_segment, ..Expected::default() }));
         self.recover();
     }
 

@@ -21,6 +21,8 @@ pub struct Expected {
     pub high_watermark: i64,
     /// Compaction may have removed records before this offset.
     pub cleaned_to: i64,
+    /// The base offset of the first segment, if the log has been open until now.
+    pub first_segment: Option<i64>,
 }
 
 /// A search for the last batch of a closed segment. It follows the headers from the last index entry on.
@@ -127,6 +129,7 @@ impl Recovery {
         let may_have_epochs = self.log.topic_id.is_none() || self.log.active().end_offset > first;
         let was_deleted = self.is_start_checkpointed && may_have_epochs && self.checkpointed_epochs.is_none();
         let first_written = if was_deleted { 0 } else { first_epoch.map_or(first, |&(_, start)| start.min(first)) };
+        let first_written = first_written.min(self.expected.first_segment.unwrap_or(first));
         let start = first_written.max(self.start_offset);
         if start < first {
             self.log.add_gap(start..first);

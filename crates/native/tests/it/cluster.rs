@@ -83,8 +83,8 @@ fn a_stop_that_loses_writes_is_a_failure() {
     let directory = TempDir::new();
     let args = ["--data", directory.as_str(), "--durability", "memory", "--topic", "orders", "--actions", "-"];
     let mut broker = Broker::start(&args);
+    assert_eq!(broker.connect().produce("orders", 0, b"first"), 0);
     assert_eq!(broker.act("fail-disk node=1"), "ok");
-    assert_eq!(broker.connect().produce("orders", 0, b"unwritten"), 0);
     let (code, log) = broker.stop();
     assert_eq!(code, Some(1), "{log}");
     assert!(log.contains("node 1 could not store its last writes"), "{log}");

@@ -13,7 +13,7 @@ use crate::damage::{read, records, segments};
 use crate::replication::Cluster;
 
 /// Seeds that have found bugs.
-const REGRESSIONS: [u64; 2] = [363, 1503];
+const REGRESSIONS: [u64; 3] = [40, 363, 1503];
 const BROKERS: [i32; 3] = [1, 2, 3];
 const SEGMENTS: usize = 4;
 const BATCHES_PER_SEGMENT: usize = 4;
@@ -48,6 +48,7 @@ const DAMAGES: [Damage; 10] = [
 ];
 
 #[test]
+#[expect(clippy::disallowed_methods, clippy::disallowed_macros, reason = "the long run selects and reports seeds")]
 fn replicas_converge_and_no_intact_batch_is_destroyed() {
     let seeds = std::env::var("SHORE_DAMAGE_SEEDS").unwrap_or("0..20".into());
     let (from, to) = seeds.split_once("..").expect("SHORE_DAMAGE_SEEDS is a range");
@@ -69,24 +70,40 @@ struct Run {
     written: Vec<Vec<u8>>,
     /// A wrong base offset or leader epoch can go unnoticed until a later start, and intact batches may end in kept files.
     has_unchecked_damage: bool,
+    damages_running_brokers: bool,
 }
 
 impl Run {
     fn new(seed: u64) -> Self {
         let configs = [("leader.imbalance.check.interval.seconds", "2"), ("offsets.topic.num.partitions", "1")];
         let cluster = Cluster::with_configs(1, &configs);
-        Self { cluster, random: Random::stream(seed, "damage"), written: Vec::new(), has_unchecked_damage: false }
+        Self {
+            cluster,
+            random: Random::stream(seed, "damage"),
+            written: Vec::new(),
+            has_unchecked_damage: false,
+            damages_running_brokers: seed.is_multiple_of(2),
+        }
     }
 
     fn check(&mut self) -> Result<(), String> {
         self.write_segments();
         self.end_brokers();
+        if self.damages_running_brokers {
+            // After a restart, the brokers have no records in memory.
+            self.start_brokers();
+            self.cluster.advance(20);
+        }
         for node in BROKERS {
             if self.random.percent(70) {
                 self.damage_replica(node);
             }
         }
         let intact = self.offsets_in_any_file();
+        if self.damages_running_brokers {
+            self.use_damaged_brokers();
+            self.end_brokers();
+        }
         self.start_brokers();
         if self.random.percent(30) {
             self.end_brokers();
@@ -94,7 +111,7 @@ impl Run {
         }
         self.cluster.advance(30);
         self.act("send topic=t value=last", 5);
-        self.read_from_each_broker();
+        self.read_from_each_broker("late");
 
         let kept = self.offsets_in_any_file();
         if !intact.is_subset(&kept) {
@@ -151,14 +168,38 @@ impl Run {
         self.written = batches(&log).map(|batch| batch.unwrap().bytes().to_vec()).collect();
     }
 
-    /// The leader dies with records that no follower has.
     fn kill_diverged_leader(&mut self, segment: usize) {
         let leader = self.cluster.world.leaders("t")[0];
-        let followers = BROKERS.into_iter().filter(|node| *node != leader);
-        followers.clone().for_each(|node| self.cluster.act(&format!("cut-link from={leader} to={node}")));
-        self.act(&format!("add-producer name=lost-{segment} topic=t rate=10 limit=3 acks=1"), 2);
+        self.cut_off_followers(leader, &format!("lost-{segment}"));
         self.act(&format!("kill-node node={leader}"), 12);
-        followers.for_each(|node| self.cluster.act(&format!("heal-link from={leader} to={node}")));
+        self.heal_links(leader);
+    }
+
+    /// Causes truncations and repairs before a restart can notice the damage.
+    fn use_damaged_brokers(&mut self) {
+        if self.random.percent(50) {
+            let leader = self.cluster.world.leaders("t")[0];
+            self.cut_off_followers(leader, "isolated");
+            self.act(&format!("isolate of={leader}"), 12);
+            self.act(&format!("reconnect of={leader}"), 0);
+            self.heal_links(leader);
+            self.cluster.advance(10);
+        }
+        self.read_from_each_broker("early");
+    }
+
+    /// The leader gets records that no follower has.
+    fn cut_off_followers(&mut self, leader: i32, producer: &str) {
+        for node in BROKERS.into_iter().filter(|node| *node != leader) {
+            self.cluster.act(&format!("cut-link from={leader} to={node}"));
+        }
+        self.act(&format!("add-producer name={producer} topic=t rate=10 limit=3 acks=1"), 2);
+    }
+
+    fn heal_links(&mut self, leader: i32) {
+        for node in BROKERS.into_iter().filter(|node| *node != leader) {
+            self.cluster.act(&format!("heal-link from={leader} to={node}"));
+        }
     }
 
     fn damage_replica(&mut self, node: i32) {
@@ -220,8 +261,9 @@ impl Run {
     }
 
     /// Some damage is only noticed when it is read.
-    fn read_from_each_broker(&mut self) {
-        for (reader, replicas) in ["1,2,3", "2,3,1", "3,1,2"].into_iter().enumerate() {
+    fn read_from_each_broker(&mut self, round: &str) {
+        for (index, replicas) in ["1,2,3", "2,3,1", "3,1,2"].into_iter().enumerate() {
+            let reader = format!("{round}-{index}");
             self.act(&format!("reassign topic=t partition=0 replicas={replicas}"), 5);
             self.act(&format!("add-consumer name=reader-{reader} group=readers-{reader} topics=t"), 20);
             self.cluster.act(&format!("stop actor=reader-{reader}"));
