@@ -77,6 +77,13 @@ impl Log {
         self.damage.gaps.iter().find(|gap| gap.contains(&offset))
     }
 
+    /// Whether records after the start offset are missing at the end of a closed segment.
+    pub(crate) fn lacks_records_of_segment(&self, index: usize) -> bool {
+        let Some(end) = self.segments.get(index + 1).map(|next| next.base_offset) else { return false };
+        let ends_early = self.damaged_from().is_some() && self.segments[index].end_offset < end;
+        end > self.start_offset && (ends_early || self.gap_at(end - 1).is_some())
+    }
+
     /// Whether the last records are missing. The log does not know how many, so its end offset may be too low.
     pub fn has_lost_end(&self) -> bool {
         self.damage.gaps.iter().any(|gap| gap.end >= self.durable_end)

@@ -142,6 +142,10 @@ impl Log {
             }
             count += 1;
         }
+        // The age and the size of missing records are unknown, and other replicas would adopt a start offset after them.
+        while count > 0 && self.lacks_records_of_segment(count - 1) {
+            count -= 1;
+        }
         if count == 0 {
             return 0;
         }

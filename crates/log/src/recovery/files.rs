@@ -8,6 +8,7 @@ use bytes::Bytes;
 use shore_base::Uuid;
 use shore_wire::batch::BATCH_HEADER;
 
+use super::gaps::parse_gap_file;
 use super::{Recovery, SegmentFiles};
 use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
@@ -60,7 +61,7 @@ impl Recovery {
                 Some((offset, FileKind::TimeIndex)) => self.sizes.entry(offset).or_default().times = Some(entry.len),
                 Some((offset, FileKind::TxnIndex)) => self.sizes.entry(offset).or_default().aborted = Some(entry.len),
                 None if name.ends_with(".deleted") => self.log.ops.push(StoreOp::Delete { file: entry.file.clone() }),
-                None => {}
+                None => self.stored_gaps.extend(parse_gap_file(name)),
             }
         }
         self.log.kept = KeptFiles::among(files);

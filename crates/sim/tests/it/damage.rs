@@ -360,6 +360,35 @@ fn the_cleaner_does_not_spin_on_a_segment_that_it_cannot_load() {
 }
 
 #[test]
+fn neither_retention_nor_a_restart_hides_a_lost_end() {
+    let cases: [Damage; 2] = [|_, segments| delete_ancestor(&segments[0], 3), |_, segments| delete(&segments[2])];
+    let mut failures = Vec::new();
+    for config in ["retention.bytes=-1", "retention.bytes=99999999", "cleanup.policy=compact"] {
+        for (case, damage) in cases.into_iter().enumerate() {
+            let mut cluster = cluster_with_records(&[1, 2, 3]);
+            let complete = records(&cluster, 1);
+            cluster.act(&format!("alter-configs topic=t config.min.compaction.lag.ms=9999999 config.{config}"));
+            for node in 1..=3 {
+                cluster.advance(3);
+                cluster.act(&format!("stop-node node={node}"));
+            }
+            change_files(&mut cluster, damage);
+            for (verb, node) in [("start", 1), ("stop", 1), ("start", 1), ("start", 2), ("start", 3), ("stop", 1)] {
+                cluster.act(&format!("{verb}-node node={node}"));
+                // The first retention check is 30 seconds after a start.
+                cluster.advance(35);
+            }
+            let files = cluster.world.files_of(NodeId(1)).unwrap().list(&"n1/d0/t-0".into());
+            let has_gap_file = files.iter().any(|entry| entry.file.as_str().ends_with(".gap"));
+            if has_gap_file || (1..=3).any(|node| records(&cluster, node) != complete) {
+                failures.push((config, case));
+            }
+        }
+    }
+    assert_eq!(failures, []);
+}
+
+#[test]
 fn a_coordinator_backs_off_while_its_disk_fails() {
     let mut cluster = cluster_with_coordinator("3");
     cluster.act("add-consumer name=books group=readers topics=t");
