@@ -14,7 +14,7 @@ use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_sim::World;
 use shore_wire::batch::{BATCH_HEADER, BatchView, batches};
 
-use super::in_sync::Committed;
+use super::in_sync::{Committed, InSyncChecker};
 use crate::checker::BrokenRule;
 
 /// The positions in a batch at which bits flip. Each range is equally likely.
@@ -132,7 +132,13 @@ impl BitFlips {
     }
 
     /// Call this periodically, and with `lost_files` right after a broker has lost files by a fault.
-    pub fn check(&mut self, world: &World, brokers: &[NodeId], lost_files: Option<NodeId>) -> Option<BrokenRule> {
+    pub fn check(
+        &mut self,
+        world: &World,
+        in_sync: &InSyncChecker,
+        brokers: &[NodeId],
+        lost_files: Option<NodeId>,
+    ) -> Option<BrokenRule> {
         for batch in &mut self.flipped {
             let holders = batch.find_holders(world, brokers);
             let before = std::mem::replace(&mut batch.holders, holders);
@@ -140,7 +146,9 @@ impl BitFlips {
                 continue;
             }
             // A reassignment deletes the whole directory.
-            let is_excused = |node: NodeId| Some(node) == lost_files || files(world, node, &batch.partition).is_empty();
+            let is_moved =
+                |node| in_sync.was_removed(&batch.partition, node) || files(world, node, &batch.partition).is_empty();
+            let is_excused = |node: NodeId| Some(node) == lost_files || is_moved(node);
             if let Some(node) = before.into_iter().find(|node| !is_excused(*node)) {
                 let details = format!("broker {node} has removed the batch at {} of {}", batch.offset, batch.partition);
                 return Some(("56: a repair never removes the last intact copy of a batch", details));

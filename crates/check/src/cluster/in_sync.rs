@@ -47,6 +47,8 @@ struct State {
     damaged: BTreeSet<NodeId>,
     /// Brokers in whose replica a bit has flipped. Its batch headers may be wrong.
     flipped: BTreeSet<NodeId>,
+    /// Brokers that a reassignment has removed, and that have not been in sync since.
+    removed: BTreeSet<i32>,
     /// Compaction has begun to rewrite batches.
     is_cleaned: bool,
     /// A replica has deleted the records before this offset. If it leads, its followers cannot compare theirs, and
@@ -114,6 +116,11 @@ impl InSyncChecker {
         let PartitionRecord { isr, eligible_leader_replicas: eligible, .. } = &state.record;
         let replicas = isr.iter().chain(eligible.iter().flatten()).map(|id| NodeId(*id)).collect();
         Some(Committed { end: state.committed?.end, replicas })
+    }
+
+    /// Whether a reassignment may have deleted this broker's replica, even if another one has added it again.
+    pub fn was_removed(&self, partition: &str, node: NodeId) -> bool {
+        self.partitions.values().any(|state| state.name == partition && state.removed.contains(&node.0))
     }
 
     fn observe_node(&mut self, world: &World, node: NodeId, event: &NodeEvent) -> Option<BrokenRule> {
@@ -222,6 +229,8 @@ impl InSyncChecker {
             if state.record.leader >= 0 && state.record.leader != record.leader {
                 state.last_leader = Some(NodeId(state.record.leader));
             }
+            state.removed.extend(state.record.replicas.iter().filter(|id| !record.replicas.contains(id)));
+            state.removed.retain(|id| !record.isr.contains(id));
             state.record.clone_from(record);
         }
         let mut committed = state.committed?;

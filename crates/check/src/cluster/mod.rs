@@ -311,7 +311,7 @@ impl Run {
         let mut broken = self.rules.check(&views);
         broken.extend(self.in_sync.check_all(&self.world));
         broken.extend(self.in_sync.check_starts(&self.world));
-        broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, None));
+        broken.extend(self.bit_flips.check(&self.world, &self.in_sync, &self.setup.brokers, None));
         self.report(broken)
     }
 
@@ -325,7 +325,7 @@ impl Run {
             broken.extend(self.rules.observe(&event));
             broken.extend(self.in_sync.observe(&self.world, &event));
             if let Some(node) = self.in_sync.node_that_loses_files(&event) {
-                broken.extend(self.bit_flips.check(&self.world, &self.setup.brokers, Some(node)));
+                broken.extend(self.bit_flips.check(&self.world, &self.in_sync, &self.setup.brokers, Some(node)));
             }
             for (leader, partition, end) in self.checker.take_acknowledged() {
                 broken.extend(self.in_sync.check_commit(&self.world, leader, partition, end));
