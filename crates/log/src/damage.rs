@@ -8,7 +8,9 @@ use shore_wire::batch::{BatchBuilder, BatchOptions};
 use crate::log::Log;
 use crate::read::Lookup;
 use crate::segment::Blocked;
-use crate::storage::FileName;
+use crate::storage::{FileName, StoreOp};
+
+const MARKER_SUFFIX: &str = ".needs-repair";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Damage {
@@ -30,6 +32,13 @@ impl Log {
     /// If the log is damaged, the offset to which it must be truncated to remove the damage.
     pub fn damaged_from(&self) -> Option<i64> {
         self.damage.from
+    }
+
+    /// Returns the op that stores [`Log::damaged_from`] in the name of an empty file. The next recovery might not find the
+    /// damage, or might attribute it to compaction.
+    pub fn damage_marker(&self) -> Option<StoreOp> {
+        let file = self.dir.join(&format!("{:020}{MARKER_SUFFIX}", self.damage.from?));
+        Some(StoreOp::Replace { file, bytes: Bytes::new() })
     }
 
     /// The offsets whose records are missing, although nothing has deleted them. Reads skip them.
@@ -77,11 +86,13 @@ impl Log {
         self.damage.gaps.iter().find(|gap| gap.contains(&offset))
     }
 
-    /// Whether records after the start offset are missing at the end of a closed segment.
+    /// Whether records after the start offset may be damaged or missing in a closed segment.
     pub(crate) fn lacks_records_of_segment(&self, index: usize) -> bool {
         let Some(end) = self.segments.get(index + 1).map(|next| next.base_offset) else { return false };
         let ends_early = self.damaged_from().is_some() && self.segments[index].end_offset < end;
-        end > self.start_offset && (ends_early || self.gap_at(end - 1).is_some())
+        let offsets = self.segments[index].base_offset..end;
+        let has_damage = self.damaged_from().is_some_and(|offset| offsets.contains(&offset));
+        end > self.start_offset && (has_damage || ends_early || self.gap_at(end - 1).is_some())
     }
 
     /// Whether the last records are missing. The log does not know how many, so its end offset may be too low.
@@ -137,11 +148,16 @@ impl Log {
         self.damage.gaps.push(gap);
     }
 
-    fn extend_damage(&mut self, offset: i64) -> bool {
+    pub(crate) fn extend_damage(&mut self, offset: i64) -> bool {
         let is_new = self.damage.from.is_none_or(|from| offset < from);
         if is_new {
             self.damage.from = Some(offset);
         }
         is_new
     }
+}
+
+pub(crate) fn parse_damage_marker(name: &str) -> Option<i64> {
+    let offset = name.strip_suffix(MARKER_SUFFIX)?.parse().ok()?;
+    (offset >= 0).then_some(offset)
 }

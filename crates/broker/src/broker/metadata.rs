@@ -304,7 +304,7 @@ impl Broker {
                 log.set_topic_id(id.topic);
             }
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
-            problems.iter().for_each(|problem| self.log_damage(id, problem));
+            problems.iter().for_each(|problem| self.record_damage(id, problem));
             self.check_epochs(id);
         }
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {

@@ -54,7 +54,10 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         // Gaps are reported when the log is opened.
         if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
-            self.log_damage(id, &format!("a batch near offset {offset} is missing or has a wrong checksum or header"));
+            self.record_damage(
+                id,
+                &format!("a batch near offset {offset} is missing or has a wrong checksum or header"),
+            );
             self.check_replica(id);
         }
     }
@@ -128,14 +131,16 @@ impl Broker {
         if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch)
             && self.replicas.get_mut_in_memory(id).is_some_and(|partition| partition.log.mark_untrusted(offset))
         {
-            self.log_damage(id, &untrusted_batches(offset));
+            self.record_damage(id, &untrusted_batches(offset));
             self.check_replica(id);
         }
     }
 
-    pub(super) fn log_damage(&mut self, id: PartitionId, problem: &str) {
+    /// Logs new damage, and stores it if a repair is possible.
+    pub(super) fn record_damage(&mut self, id: PartitionId, problem: &str) {
         let Some(partition) = self.replicas.get(id) else { return };
         let way_out = if self.image.partition(id.topic, id.partition).is_some_and(|record| record.replicas.len() > 1) {
+            self.outputs.extend(partition.log.damage_marker().map(BrokerOutput::Store));
             "the records will be fetched again as soon as another replica is in sync"
         } else {
             "there is no other replica, so stop the broker and restore the directory, or do without these records"

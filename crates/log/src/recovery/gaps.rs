@@ -1,6 +1,5 @@
 //! Finds records that are missing from a log: between its segments, before the first one, and after the last one.
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,7 +8,7 @@ use shore_wire::batch::BATCH_HEADER;
 use super::{Recovery, Stage};
 use crate::header::BatchHeader;
 use crate::index::OffsetEntry;
-use crate::storage::{FileName, ReadRange, StoreOp};
+use crate::storage::{ReadRange, StoreOp};
 
 /// The state that a log should have, according to the node's checkpoints and its clean shutdown file.
 #[derive(Clone, Copy, Debug, Default)]
@@ -160,21 +159,13 @@ impl Recovery {
         }
     }
 
-    /// Stores each gap of a compacted log as an empty file, because the next recovery would attribute it to compaction.
-    pub(super) fn update_gap_files(&mut self) {
-        let log = &mut self.log;
-        if log.config.cleanup_policy.compact {
-            let new_gaps = log.gaps().iter().filter(|gap| !gap.is_empty() && !self.stored_gaps.contains(gap));
-            let create = |gap| StoreOp::Replace { file: gap_file(&log.dir, gap), bytes: Bytes::new() };
-            let ops: Vec<StoreOp> = new_gaps.map(create).collect();
-            // These ops go first, because the others may hide the gap.
-            log.ops.splice(0..0, ops);
-        }
-        for gap in self.stored_gaps.drain(..) {
-            if gap.end <= log.start_offset || gap.end > log.end_offset {
-                log.ops.push(StoreOp::Delete { file: gap_file(&log.dir, &gap) });
-            } else if !log.gaps().contains(&gap) {
-                log.add_gap(gap);
+    /// Applies the damage markers, and deletes those whose records a repair has removed.
+    pub(super) fn restore_damage(&mut self) {
+        for (offset, file) in self.damage_markers.drain(..) {
+            if offset < self.log.end_offset {
+                self.log.extend_damage(offset.max(self.log.start_offset));
+            } else {
+                self.log.ops.push(StoreOp::Delete { file });
             }
         }
     }
@@ -197,14 +188,4 @@ impl Recovery {
             self.log.add_gap(gap);
         }
     }
-}
-
-fn gap_file(directory: &FileName, gap: &Range<i64>) -> FileName {
-    directory.join(&format!("{:020}.{}.gap", gap.start, gap.end))
-}
-
-pub(super) fn parse_gap_file(name: &str) -> Option<Range<i64>> {
-    let (start, end) = name.strip_suffix(".gap")?.split_once('.')?;
-    let gap = start.parse().ok()?..end.parse().ok()?;
-    (gap.start >= 0 && !gap.is_empty()).then_some(gap)
 }

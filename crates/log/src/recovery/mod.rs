@@ -79,8 +79,8 @@ pub struct Recovery {
     last_index_entries: BTreeMap<usize, OffsetEntry>,
     /// Offsets for which no records were found.
     gaps: Vec<Range<i64>>,
-    /// The gaps that an earlier recovery has stored.
-    stored_gaps: Vec<Range<i64>>,
+    /// The files that say from which offset on the log was known to be damaged.
+    damage_markers: Vec<(i64, FileName)>,
     expected: Expected,
     /// The offset of the latest snapshot file, or 0.
     last_snapshot: i64,
@@ -206,7 +206,7 @@ impl Recovery {
             sizes: BTreeMap::new(),
             last_index_entries: BTreeMap::new(),
             gaps: Vec::new(),
-            stored_gaps: Vec::new(),
+            damage_markers: Vec::new(),
             expected: Expected::default(),
             last_snapshot: 0,
             has_invalid_tail: false,
@@ -347,7 +347,7 @@ impl Recovery {
             self.log.mark_untrusted(offset);
         }
         self.restore_end();
-        self.update_gap_files();
+        self.restore_damage();
         let log = &mut self.log;
         log.durable_end = log.end_offset;
         log.high_watermark = log.start_offset;

@@ -379,13 +379,51 @@ fn neither_retention_nor_a_restart_hides_a_lost_end() {
                 cluster.advance(35);
             }
             let files = cluster.world.files_of(NodeId(1)).unwrap().list(&"n1/d0/t-0".into());
-            let has_gap_file = files.iter().any(|entry| entry.file.as_str().ends_with(".gap"));
-            if has_gap_file || (1..=3).any(|node| records(&cluster, node) != complete) {
+            let has_marker = files.iter().any(|entry| entry.file.as_str().ends_with(".needs-repair"));
+            if has_marker || (1..=3).any(|node| records(&cluster, node) != complete) {
                 failures.push((config, case));
             }
         }
     }
     assert_eq!(failures, []);
+}
+
+#[test]
+fn a_change_to_compaction_does_not_hide_a_known_gap() {
+    let mut cluster = cluster_with_records(&[1, 2, 3]);
+    let complete = records(&cluster, 1);
+    for node in [3, 2] {
+        cluster.act(&format!("stop-node node={node}"));
+        cluster.advance(3);
+    }
+    restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[1]));
+    let compact = "alter-configs topic=t config.min.compaction.lag.ms=9999999 config.cleanup.policy=compact";
+    for action in [compact, "stop-node node=1", "start-node node=1", "start-node node=2", "start-node node=3"] {
+        cluster.act(action);
+        cluster.advance(10);
+    }
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
+}
+
+#[test]
+fn retention_does_not_judge_the_age_of_a_damaged_segment() {
+    let mut cluster = cluster_with_records(&[1]);
+    cluster.advance(100);
+    cluster.act("add-producer name=late topic=t generator=noise:8000 rate=100 limit=200");
+    cluster.advance(5);
+    // Of the third segment, only the old records stay readable.
+    cluster.act("stop-node node=1");
+    cluster.advance(3);
+    let files = cluster.world.files_of(NodeId(1)).unwrap();
+    let segment = segments(files, 1).remove(2);
+    let end = batches(&read(files, &segment)).last().unwrap().unwrap().next_offset();
+    (300..end).for_each(|offset| flip_bit_of_batch(&mut cluster, 1, offset, 70));
+    let time_index = FileName::new(segment.as_str().replace(".log", ".timeindex"));
+    cluster.world.change_files(NodeId(1), delete(&time_index)).unwrap();
+    cluster.act("alter-configs topic=t config.retention.ms=100000");
+    cluster.act("start-node node=1");
+    cluster.advance(35);
+    assert_eq!(segments(cluster.world.files_of(NodeId(1)).unwrap(), 1)[0], segment);
 }
 
 #[test]
