@@ -22,7 +22,7 @@ pub(crate) struct Damage {
     untrusted_from: Option<i64>,
     /// The offsets of missing or damaged batches at the end of a leader epoch, if the epochs were rebuilt from the batches.
     pub unknown_epochs: Vec<Range<i64>>,
-    /// Whether reads must also correct the leader epochs of batches that have never left the memory.
+    /// Whether reads must also correct the leader epochs of appended batches that are still cached.
     pub has_appended_wrong_epochs: bool,
     /// Whether recovery has passed damaged or missing batches while a transaction was open.
     pub may_lack_marker: bool,
@@ -61,8 +61,8 @@ impl Log {
     /// follower's next recovery would find a gap. At the end of the log, consumers would also wait for these offsets for
     /// ever, and a follower would use them again as a leader.
     ///
-    /// The log may have lost the epoch of these offsets too. It must not be below `previous_epoch`, that of the reader's
-    /// last batch.
+    /// The log may have lost the epoch of these offsets too. So the batch gets at least `previous_epoch`, the epoch of
+    /// the reader's last batch.
     pub fn empty_batch(&self, offsets: Range<i64>, previous_epoch: i32) -> Bytes {
         let last_offset = offsets.end - 1;
         let last_offset_delta = i32::try_from(last_offset - offsets.start).unwrap_or(i32::MAX);

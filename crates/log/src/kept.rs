@@ -36,7 +36,7 @@ struct KeptFile {
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum KeptKind {
-    /// With the end of the damaged log.
+    /// The value is the end of the log before its repair.
     Repair(EpochEnd),
     Damaged,
     Truncated,

@@ -501,7 +501,7 @@ fn read_partition(
         let has_epoch = requested.current_leader_epoch >= 0;
         return refuse(if has_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
     }
-    // Another replica may have the marker, and leads as soon as it is in sync.
+    // The list of aborted transactions may be wrong, so the consumer must retry until another replica leads.
     if parked.read_committed && partition.is_replicated && log.may_lack_marker() {
         return refuse(ErrorCode::KafkaStorageError);
     }

@@ -89,7 +89,7 @@ impl Broker {
         }
     }
 
-    /// Keeps the files of a repair for good if fetched records skip offsets, because these files may have their remains.
+    /// Permanently keeps the `.repair` files if the fetched records skip offsets, which only these files may have.
     pub(super) fn check_for_skipped_batches(&mut self, id: PartitionId, records: &[u8]) {
         let Some(log) = self.replicas.get(id).map(|partition| &partition.log) else { return };
         if !log.has_repair_files() {

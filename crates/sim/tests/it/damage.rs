@@ -411,7 +411,7 @@ fn retention_does_not_judge_the_age_of_a_damaged_segment() {
     cluster.advance(100);
     cluster.act("add-producer name=late topic=t generator=noise:8000 rate=100 limit=200");
     cluster.advance(5);
-    // Of the third segment, only the old records stay readable.
+    // The third segment has old and new records. Damage the new ones, so that it looks expired.
     cluster.act("stop-node node=1");
     cluster.advance(3);
     let files = cluster.world.files_of(NodeId(1)).unwrap();
