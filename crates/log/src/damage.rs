@@ -1,5 +1,6 @@
 //! Tracks the missing and damaged records of a log.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -10,12 +11,13 @@ use crate::read::Lookup;
 use crate::segment::Blocked;
 use crate::storage::{FileName, StoreOp};
 
-const MARKER_SUFFIX: &str = ".needs-repair";
+const SUFFIX: &str = "needs-repair";
+const SUFFIX_IN_TRANSACTION: &str = "transactions.needs-repair";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Damage {
-    /// No damage is known before this offset.
-    from: Option<i64>,
+    /// The base offsets of the damaged segments, and the starts of the gaps.
+    offsets: BTreeSet<i64>,
     /// Offsets whose records were missing when the log was opened.
     gaps: Vec<Range<i64>>,
     /// From this offset on, the offsets or the leader epochs of the batches may be wrong. No checksum covers them.
@@ -28,17 +30,26 @@ pub(crate) struct Damage {
     pub may_lack_marker: bool,
 }
 
+/// An empty file whose name says where a log is damaged. The next recovery might not find the damage, or might attribute
+/// it to compaction.
+#[derive(Clone, Debug)]
+pub(crate) struct DamageFile {
+    pub name: FileName,
+    pub offset: i64,
+    pub may_lack_marker: bool,
+}
+
 impl Log {
     /// If the log is damaged, the offset to which it must be truncated to remove the damage.
     pub fn damaged_from(&self) -> Option<i64> {
-        self.damage.from
+        self.damage.offsets.first().copied()
     }
 
-    /// Returns the op that stores [`Log::damaged_from`] in the name of an empty file. The next recovery might not find the
-    /// damage, or might attribute it to compaction.
-    pub fn damage_marker(&self) -> Option<StoreOp> {
-        let file = self.dir.join(&format!("{:020}{MARKER_SUFFIX}", self.damage.from?));
-        Some(StoreOp::Replace { file, bytes: Bytes::new() })
+    /// Returns the ops that store the known damage in `.needs-repair` files.
+    pub fn store_damage(&self) -> impl Iterator<Item = StoreOp> {
+        let suffix = if self.damage.may_lack_marker { SUFFIX_IN_TRANSACTION } else { SUFFIX };
+        let files = self.damage.offsets.iter().map(move |offset| self.dir.join(&format!("{offset:020}.{suffix}")));
+        files.map(|file| StoreOp::Replace { file, bytes: Bytes::new() })
     }
 
     /// The offsets whose records are missing, although nothing has deleted them. Reads skip them.
@@ -91,7 +102,7 @@ impl Log {
         let Some(end) = self.segments.get(index + 1).map(|next| next.base_offset) else { return false };
         let ends_early = self.damaged_from().is_some() && self.segments[index].end_offset < end;
         let offsets = self.segments[index].base_offset..end;
-        let has_damage = self.damaged_from().is_some_and(|offset| offsets.contains(&offset));
+        let has_damage = self.damage.offsets.range(offsets).next().is_some();
         end > self.start_offset && (has_damage || ends_early || self.gap_at(end - 1).is_some())
     }
 
@@ -149,15 +160,15 @@ impl Log {
     }
 
     pub(crate) fn extend_damage(&mut self, offset: i64) -> bool {
-        let is_new = self.damage.from.is_none_or(|from| offset < from);
-        if is_new {
-            self.damage.from = Some(offset);
-        }
-        is_new
+        self.damage.offsets.insert(offset)
     }
 }
 
-pub(crate) fn parse_damage_marker(name: &str) -> Option<i64> {
-    let offset = name.strip_suffix(MARKER_SUFFIX)?.parse().ok()?;
-    (offset >= 0).then_some(offset)
+impl DamageFile {
+    pub fn parse(name: &FileName) -> Option<Self> {
+        let (offset, suffix) = name.base_name().split_once('.')?;
+        let offset = offset.parse().ok().filter(|offset| *offset >= 0)?;
+        let may_lack_marker = suffix == SUFFIX_IN_TRANSACTION;
+        (may_lack_marker || suffix == SUFFIX).then(|| Self { name: name.clone(), offset, may_lack_marker })
+    }
 }

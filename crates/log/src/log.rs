@@ -349,7 +349,9 @@ impl Log {
         // A follower's log can start within its first batch.
         let mut base_offset = base_offset.max(self.start_offset);
         // A salvaged batch can have an epoch that is too high. It then counts as a batch of this epoch.
-        if self.epochs.epoch_at(base_offset - 1).is_some_and(|previous| (0..previous).contains(&epoch)) {
+        let is_later_epoch = |other: i32| (0..other).contains(&epoch);
+        let has_later_epoch = self.latest_epoch().is_some_and(is_later_epoch);
+        if has_later_epoch && self.epochs.epoch_at(base_offset - 1).is_some_and(is_later_epoch) {
             let entries = self.epochs.entries();
             base_offset = entries[entries.partition_point(|(known, _)| *known < epoch)].1;
             self.epochs.truncate_from_end(base_offset);

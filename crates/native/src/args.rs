@@ -307,6 +307,8 @@ fn parse_bytes(text: &str) -> Result<u64, &'static str> {
 fn parse_topic(text: &str) -> Result<(String, u32), &'static str> {
     let (name, partitions) = text.rsplit_once(':').unwrap_or((text, "1"));
     match partitions.parse() {
+        // As in Apache Kafka, the topic and its partitions must fit into one batch of 10,000 metadata records.
+        Ok(10_000..) => Err("a new topic has at most 9999 partitions; add more later with `shore topics --alter`"),
         Ok(partitions) if partitions > 0 && !name.is_empty() => Ok((name.to_owned(), partitions)),
         _ => Err("expected a name and at least 1 partition, such as orders:3"),
     }
@@ -399,6 +401,7 @@ mod tests {
             ("--broker 1:9092 --broker 1:9093", "--broker 1 is given twice; give each broker its own id"),
             ("--actions faults", "'faults' for '--actions <->'\n  [possible values: -]"),
             ("--topic orders --topic orders:3", "--topic orders is given twice"),
+            ("--topic orders:10000", "at most 9999 partitions"),
             ("--topic orders:0", "'orders:0' for '--topic <NAME:PARTITIONS>': expected a name and at least 1"),
             ("--config retention", "'retention' for '--config <KEY=VALUE>': expected a key and a value"),
         ];

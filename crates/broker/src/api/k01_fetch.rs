@@ -8,14 +8,12 @@
 //! written, one partition after the other.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
 use bytes::Bytes;
 
 use shore_base::{Duration, Instant, Uuid};
+use shore_log::Read;
 use shore_log::storage::ReadRange;
-use shore_log::{Log, Lookup, Read, ReadError};
-use shore_wire::batch::BatchView;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::fetch::{
@@ -27,6 +25,7 @@ use shore_wire::messages::FetchRequest;
 
 use super::{RequestContext, RequestId, Served, text, to_wire};
 use crate::broker::{Broker, LoadFor, Parked, Timer};
+use crate::replica::damaged_read::{DamagedRead, epoch_to_compare};
 use crate::replica::session::{FetchContext, PartitionState, RequestedPartition};
 use crate::replica::{Partition, PartitionId};
 
@@ -182,7 +181,7 @@ impl Broker {
     ) {
         for ((requested, id), result) in parked.session.requested().iter().zip(ids).zip(results) {
             let Some(id) = id.filter(|_| result.error == ErrorCode::CorruptMessage) else { continue };
-            self.report_damage(id, requested.fetch_offset);
+            self.handle_unreadable_batch(id, requested.fetch_offset);
             self.record_blocked_fetch(id, parked.replica.0, requested);
             // Consumers retry after this error, and another replica may lead by then.
             if self.replicas.get(id).is_some_and(|partition| partition.is_replicated) {
@@ -534,47 +533,16 @@ fn read_partition(
             return Ok((result, 0));
         }
     }
-    let gap = log.gap_at(requested.fetch_offset);
-    let damaged_from = gap.map_or(requested.fetch_offset, |gap| gap.start);
-    let leadership = partition.leadership().filter(|_| is_follower);
-    let skip_limit = leadership.and_then(|leadership| leadership.skip_limit(damaged_from, requested.fetch_offset));
-    let may_skip_damage = skip_limit.is_some();
-    // A fetch must not skip a gap while another replica may have the missing records.
-    if partition.is_replicated && gap.is_some() && !may_skip_damage {
-        return refuse(ErrorCode::CorruptMessage);
-    }
     let limit = remaining_bytes.min(requested.max_bytes);
     if limit < 0 && (log.start_offset()..end).contains(&requested.fetch_offset) {
         return refuse(ErrorCode::UnknownServerError);
     }
     let limit = limit.max(0) as u32;
-    let mut from = requested.fetch_offset;
-    let mut read = log.read(from, end, limit as usize, is_first);
-    while may_skip_damage && matches!(read, Err(ReadError::Corrupt { .. })) {
-        from = match log.offset_after_damage(from) {
-            Lookup::Ready(next) => next,
-            Lookup::Load(ranges) => return Err(ranges),
-        };
-        read = log.read(from, end, limit as usize, is_first);
-    }
-    // A damaged batch can hide a gap from recovery.
-    let may_have_hidden_gap = log.damaged_from().is_some() && !log.config().cleanup_policy.compact;
-    // The limits never keep the first batch out of a response.
-    let empty_to = if is_first { end } else { requested.fetch_offset };
-    if (gap.is_some() || may_skip_damage || may_have_hidden_gap)
-        && let Some(skipped) = skipped_offsets(&read, requested.fetch_offset, empty_to)
-    {
-        if partition.is_replicated && !may_skip_damage {
-            return refuse(ErrorCode::CorruptMessage);
-        }
-        if is_follower || skipped.end == end {
-            let offsets = skipped.start..skipped.end.min(skip_limit.unwrap_or(i64::MAX));
-            let batch = log.empty_batch(offsets, requested.last_fetched_epoch);
-            let bytes = batch.len() as u32;
-            result.records = vec![batch];
-            return Ok((result, bytes));
-        }
-    }
+    let read = if log.damaged_from().is_some() {
+        DamagedRead { partition, requested, end, limit: limit as usize, is_first, is_follower }.read()
+    } else {
+        log.read(requested.fetch_offset, end, limit as usize, is_first).map_err(|error| error.code())
+    };
     match read {
         Ok(Read::Ready { slices, bytes, next_offset }) => {
             if parked.read_committed && !slices.is_empty() {
@@ -586,27 +554,8 @@ fn read_partition(
             Ok((result, if next_offset < end { bytes.max(limit) } else { bytes }))
         }
         Ok(Read::Load(ranges)) => Err(ranges),
-        Err(error) => refuse(error.code()),
+        Err(error) => refuse(error),
     }
-}
-
-/// The followers of a damaged log salvage batches, and no checksum covers their leader epochs. An epoch that is too high
-/// would pass the usual comparison.
-fn epoch_to_compare(log: &Log, requested: &RequestedPartition) -> i32 {
-    let end = requested.fetch_offset;
-    let is_known = log.damaged_from().is_some() && end <= log.trusted_end() && !log.has_lost_epoch_before(end);
-    let own_epoch = is_known.then(|| log.epoch_at(end.saturating_sub(1))).flatten();
-    own_epoch.unwrap_or(i32::MAX).min(requested.last_fetched_epoch)
-}
-
-/// The offsets from `from` on that a read has passed over. `end` is where a read without records has ended.
-fn skipped_offsets(read: &Result<Read, ReadError>, from: i64, end: i64) -> Option<Range<i64>> {
-    let Ok(Read::Ready { slices, .. }) = read else { return None };
-    let to = match slices.first() {
-        Some(slice) => BatchView::parse(slice).ok()?.base_offset(),
-        None => end,
-    };
-    (from < to).then_some(from..to)
 }
 
 fn to_wire_aborted(aborted: &shore_log::AbortedTransaction) -> AbortedTransaction {

@@ -103,7 +103,12 @@ impl Broker {
     /// The log with the highest dirty ratio, if the ratio exceeds the log's limit.
     fn dirtiest_log(&self) -> Option<(PartitionId, CleanableRange)> {
         let mut dirtiest_log: Option<(PartitionId, CleanableRange)> = None;
-        for partition in self.replicas.iter().filter(|partition| !self.cleaner.uncleanable.contains(&partition.id)) {
+        for partition in self.replicas.iter() {
+            // Merged segments would hide a gap, and without a transaction marker the wrong records would be removed.
+            let awaits_repair = partition.is_replicated && partition.log.damaged_from().is_some();
+            if awaits_repair || self.cleaner.uncleanable.contains(&partition.id) {
+                continue;
+            }
             let cleaned_to = self.cleaner.checkpoint.get(partition.log.directory().base_name());
             let Some(range) = partition.log.cleanable_range(cleaned_to, self.wall) else { continue };
             let is_dirtier = dirtiest_log.is_none_or(|(_, other)| range.is_dirtier_than(&other));
@@ -148,7 +153,7 @@ impl Broker {
             Err(error) => {
                 self.cleaner.uncleanable.insert(round.id);
                 if error.is_file_damaged {
-                    self.report_damage(round.id, error.segment);
+                    self.handle_unreadable_batch(round.id, error.segment);
                 }
                 let reason = format!("{} at byte {} of segment {}", error.problem, error.position, error.segment);
                 self.abandon_cleaning(round, &reason);

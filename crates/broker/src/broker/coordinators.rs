@@ -168,7 +168,7 @@ impl Broker {
     /// Gives up the damaged batches before `next_offset`. Returns false if another replica may have them.
     fn skip_damaged_state(&mut self, load: &CoordinatorLoad, next_offset: i64) -> bool {
         let first = load.next_offset;
-        self.report_damage(load.id, first);
+        self.handle_unreadable_batch(load.id, first);
         let Some(partition) = self.replicas.get(load.id).filter(|partition| !partition.is_replicated) else {
             return false;
         };

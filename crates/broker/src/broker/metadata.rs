@@ -304,7 +304,9 @@ impl Broker {
                 log.set_topic_id(id.topic);
             }
             self.replicas.insert(Partition::recovered(name.clone(), id, log, high_watermark));
-            problems.iter().for_each(|problem| self.record_damage(id, problem));
+            if !problems.is_empty() {
+                self.log_and_store_damage(id, &problems);
+            }
             self.check_epochs(id);
         }
         if self.replicas.get(id).is_some_and(|partition| partition.log.config().cleanup_policy.compact) {

@@ -50,14 +50,12 @@ const MAX_ASSIGNMENTS: usize = 2_250;
 
 impl Broker {
     /// Records that the batches at `offset` cannot be read.
-    pub(crate) fn report_damage(&mut self, id: PartitionId, offset: i64) {
+    pub(crate) fn handle_unreadable_batch(&mut self, id: PartitionId, offset: i64) {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         // Gaps are reported when the log is opened.
         if partition.log.gap_at(offset).is_none() && partition.log.mark_damaged(offset) {
-            self.record_damage(
-                id,
-                &format!("a batch near offset {offset} is missing or has a wrong checksum or header"),
-            );
+            let problem = format!("a batch near offset {offset} is missing or has a wrong checksum or header");
+            self.log_and_store_damage(id, &[problem]);
             self.check_replica(id);
         }
     }
@@ -131,21 +129,24 @@ impl Broker {
         if let Some(&(_, offset)) = epochs.iter().find(|(epoch, _)| *epoch > record.leader_epoch)
             && self.replicas.get_mut_in_memory(id).is_some_and(|partition| partition.log.mark_untrusted(offset))
         {
-            self.record_damage(id, &untrusted_batches(offset));
+            self.log_and_store_damage(id, &[untrusted_batches(offset)]);
             self.check_replica(id);
         }
     }
 
     /// Logs new damage, and stores it if a repair is possible.
-    pub(super) fn record_damage(&mut self, id: PartitionId, problem: &str) {
+    pub(super) fn log_and_store_damage(&mut self, id: PartitionId, problems: &[String]) {
         let Some(partition) = self.replicas.get(id) else { return };
         let way_out = if self.image.partition(id.topic, id.partition).is_some_and(|record| record.replicas.len() > 1) {
-            self.outputs.extend(partition.log.damage_marker().map(BrokerOutput::Store));
+            self.outputs.extend(partition.log.store_damage().map(BrokerOutput::Store));
             "the records will be fetched again as soon as another replica is in sync"
         } else {
             "there is no other replica, so stop the broker and restore the directory, or do without these records"
         };
-        self.log_line(format!("{} is damaged: {problem}; {way_out}", partition.log.directory()));
+        let directory = partition.log.directory().clone();
+        for problem in problems {
+            self.log_line(format!("{directory} is damaged: {problem}; {way_out}"));
+        }
     }
 
     /// Schedules the next step for a replica, if it has one. Called whenever its log or its metadata has changed.

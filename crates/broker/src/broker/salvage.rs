@@ -96,12 +96,13 @@ impl Broker {
             return;
         }
         let Some(skipped) = first_skipped_offsets(log.end_offset(), records) else { return };
-        // Compaction skips offsets too.
-        if !log.config().cleanup_policy.compact || self.salvage_at(id, skipped.start).is_some() {
-            let last = skipped.end - 1;
-            let reason = format!("no replica has supplied intact records at offsets {} to {last}", skipped.start);
-            self.keep_repair_files(id, &reason);
-        }
+        // Nothing distinguishes the gaps of compaction from a segment that the leader has lost.
+        let hint = if log.config().cleanup_policy.compact { " (compaction may have removed them)" } else { "" };
+        let (first, last) = (skipped.start, skipped.end - 1);
+        self.keep_repair_files(
+            id,
+            &format!("no replica has supplied intact records at offsets {first} to {last}{hint}"),
+        );
     }
 
     fn salvage_at(&self, id: PartitionId, offset: i64) -> Option<&Salvage> {

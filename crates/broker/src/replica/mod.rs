@@ -1,5 +1,6 @@
 //! The partitions of this broker, and the changes of their logs that are not stored yet.
 
+pub(crate) mod damaged_read;
 pub(crate) mod leader;
 pub(crate) mod next_kept_offset;
 pub(crate) mod partition;

@@ -78,6 +78,8 @@ pub struct Cleaning {
     loaded: Option<Chunk>,
     /// The number of bytes to read at once. Increased temporarily for larger batches.
     read_size: u64,
+    /// The end of the batch that was read last.
+    next_offset: i64,
     result: Cleaned,
 }
 
@@ -141,6 +143,7 @@ impl Log {
             phase: Phase::Mapping { segment: first, position: 0, transactions },
             loaded: None,
             read_size: READ_SIZE,
+            next_offset: 0,
             result: Cleaned::default(),
         }
     }
@@ -387,6 +390,7 @@ impl Cleaning {
     ) -> Result<Option<BatchView<'a>>, CleanError> {
         match view {
             Ok(view) if view.crc_matches() => {
+                self.check_offsets(&view, segment, batch_position)?;
                 self.read_size = READ_SIZE;
                 Ok(Some(view))
             }
@@ -400,6 +404,18 @@ impl Cleaning {
             }
             Err(error) => Err(corrupt(segment, batch_position, &error)),
         }
+    }
+
+    /// No checksum covers the base offset. With a wrong one, an older record would replace the latest one of its key.
+    fn check_offsets(&mut self, view: &BatchView<'_>, segment: &Segment, position: u64) -> Result<(), CleanError> {
+        let earliest = if position == 0 { segment.base_offset } else { self.next_offset };
+        let base_offset = view.base_offset();
+        if !(earliest..segment.end_offset).contains(&base_offset) || view.next_offset() > segment.end_offset {
+            let problem = format!("the base offset {base_offset} is out of order");
+            return Err(CleanError { segment: segment.base_offset, position, problem, is_file_damaged: true });
+        }
+        self.next_offset = view.next_offset();
+        Ok(())
     }
 }
 

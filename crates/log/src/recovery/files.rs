@@ -9,7 +9,7 @@ use shore_base::Uuid;
 use shore_wire::batch::BATCH_HEADER;
 
 use super::{Recovery, SegmentFiles};
-use crate::damage::parse_damage_marker;
+use crate::damage::DamageFile;
 use crate::epochs::EpochCache;
 use crate::header::BatchHeader;
 use crate::index::{Entry, OffsetEntry, TimeEntry};
@@ -61,9 +61,7 @@ impl Recovery {
                 Some((offset, FileKind::TimeIndex)) => self.sizes.entry(offset).or_default().times = Some(entry.len),
                 Some((offset, FileKind::TxnIndex)) => self.sizes.entry(offset).or_default().aborted = Some(entry.len),
                 None if name.ends_with(".deleted") => self.log.ops.push(StoreOp::Delete { file: entry.file.clone() }),
-                None => {
-                    self.damage_markers.extend(parse_damage_marker(name).map(|offset| (offset, entry.file.clone())))
-                }
+                None => self.damage_files.extend(DamageFile::parse(&entry.file)),
             }
         }
         self.log.kept = KeptFiles::among(files);

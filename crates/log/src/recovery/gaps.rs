@@ -1,5 +1,6 @@
 //! Finds records that are missing from a log: between its segments, before the first one, and after the last one.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -87,7 +88,7 @@ impl Recovery {
                 // Intact batches may follow, so this is no gap.
                 let offset = tail.end_offset.min(segment.end_offset - 1);
                 if segment.end_offset > self.start_offset {
-                    self.report_damaged_batch(offset);
+                    self.damaged_batches.insert(offset);
                 }
                 return None;
             };
@@ -103,10 +104,6 @@ impl Recovery {
             self.gaps.push(tail.end_offset..segment.end_offset);
         }
         None
-    }
-
-    pub(super) fn report_damaged_batch(&mut self, offset: i64) {
-        self.report.damaged_batch = Some(self.report.damaged_batch.map_or(offset, |known| known.min(offset)));
     }
 
     /// Ignores a checkpointed start offset that would hide records. A deletion updates the leader epochs before the
@@ -159,15 +156,29 @@ impl Recovery {
         }
     }
 
-    /// Applies the damage markers, and deletes those whose records a repair has removed.
+    /// Applies the `.needs-repair` files, and deletes those whose records a repair has removed.
     pub(super) fn restore_damage(&mut self) {
-        for (offset, file) in self.damage_markers.drain(..) {
-            if offset < self.log.end_offset {
-                self.log.extend_damage(offset.max(self.log.start_offset));
-            } else {
-                self.log.ops.push(StoreOp::Delete { file });
+        for file in std::mem::take(&mut self.damage_files) {
+            if file.offset >= self.log.end_offset {
+                self.log.ops.push(StoreOp::Delete { file: file.name });
+                continue;
+            }
+            self.log.damage.may_lack_marker |= file.may_lack_marker;
+            self.log.extend_damage(file.offset.max(self.log.start_offset));
+            if let Some(gap) = self.unnoticed_gap_at(file.offset) {
+                self.log.add_gap(gap);
             }
         }
+    }
+
+    /// Recovery does not search a compacted log for gaps. But if no segment begins at the offset of known damage, the
+    /// records up to the next segment are missing.
+    fn unnoticed_gap_at(&self, offset: i64) -> Option<Range<i64>> {
+        let log = &self.log;
+        let next_segment = log.segments.iter().find(|segment| segment.base_offset >= offset)?;
+        let gap = offset..next_segment.base_offset;
+        let is_unnoticed = log.config.cleanup_policy.compact && log.gap_at(offset).is_none();
+        (is_unnoticed && offset > log.start_offset && !gap.is_empty()).then_some(gap)
     }
 
     /// Passes the gaps that compaction and deletions do not explain to the log.

@@ -14,7 +14,7 @@ mod gaps;
 mod scan;
 mod swaps;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -22,6 +22,7 @@ use bytes::Bytes;
 use shore_base::WallTime;
 
 use crate::config::LogConfig;
+use crate::damage::DamageFile;
 use crate::epochs::EpochCache;
 use crate::index::OffsetEntry;
 use crate::kept::KeptKind;
@@ -79,8 +80,9 @@ pub struct Recovery {
     last_index_entries: BTreeMap<usize, OffsetEntry>,
     /// Offsets for which no records were found.
     gaps: Vec<Range<i64>>,
-    /// The files that say from which offset on the log was known to be damaged.
-    damage_markers: Vec<(i64, FileName)>,
+    /// The offsets of the batches that have a wrong checksum or header, and were kept.
+    damaged_batches: BTreeSet<i64>,
+    damage_files: Vec<DamageFile>,
     expected: Expected,
     /// The offset of the latest snapshot file, or 0.
     last_snapshot: i64,
@@ -206,7 +208,8 @@ impl Recovery {
             sizes: BTreeMap::new(),
             last_index_entries: BTreeMap::new(),
             gaps: Vec::new(),
-            damage_markers: Vec::new(),
+            damaged_batches: BTreeSet::new(),
+            damage_files: Vec::new(),
             expected: Expected::default(),
             last_snapshot: 0,
             has_invalid_tail: false,
@@ -329,15 +332,15 @@ impl Recovery {
         let keeps_nothing = self.limit <= self.start_offset || self.limit < self.log.segments[0].base_offset;
         if self.start_offset > self.log.active().end_offset || keeps_nothing {
             self.restart_empty();
-            self.report.damaged_batch = None;
+            self.damaged_batches.clear();
             self.report.untrusted_from = None;
             self.epoch_check = EpochCheck::default();
         }
         self.log.end_offset = self.log.active().end_offset;
         self.log.start_offset = self.expected_start();
         self.report_gaps();
-        self.report.damaged_batch.take_if(|offset| *offset >= self.log.end_offset);
-        if let Some(offset) = self.report.damaged_batch {
+        for &offset in self.damaged_batches.range(..self.log.end_offset) {
+            self.report.damaged_batch.get_or_insert(offset);
             self.log.mark_damaged(offset);
         }
         self.report_unknown_epochs();

@@ -212,7 +212,7 @@ impl Recovery {
             fits && self.add_batch(index, &[&offset.to_be_bytes(), &batch[size_of::<i64>()..]].concat(), after);
         if is_added {
             // The file still has the wrong offset.
-            self.report_damaged_batch(offset);
+            self.damaged_batches.insert(offset);
         }
         is_added
     }
@@ -248,7 +248,7 @@ impl Recovery {
         let segment = Arc::make_mut(&mut self.log.segments[index]);
         let offset = segment.end_offset;
         segment.add_unreadable_bytes(len as u64);
-        self.report_damaged_batch(offset);
+        self.damaged_batches.insert(offset);
         self.is_after_damaged_batch = true;
         self.check_for_lost_marker(offset);
     }

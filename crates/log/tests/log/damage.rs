@@ -100,6 +100,23 @@ fn an_interrupted_write_of_a_record_that_contains_a_batch_adds_no_records() {
     assert_eq!(disk.reopen().0.log.end_offset(), 0);
 }
 
+#[test]
+fn a_clean_restart_does_not_forget_damage_within_a_transaction() {
+    let mut disk =
+        Disk::new(LogConfig { transaction_verification: false, index_interval_bytes: 1, ..LogConfig::default() });
+    for sequence in 0..5 {
+        disk.append(&transactional(7, 0, sequence, 1)).unwrap();
+    }
+    disk.flush();
+    let mut damaged = flip(&disk, &[(1, BATCH_HEADER, 1)]);
+    for op in damaged.log.store_damage() {
+        damaged.store.apply(op).unwrap();
+    }
+    damaged.log.close();
+    damaged.flush();
+    assert!(damaged.reopen().0.log.may_lack_marker());
+}
+
 /// Opens a damaged copy of the log. Each flip has the offset of a batch, a position in it, and the bits. Later batches
 /// must come first.
 fn flip(disk: &Disk, flips: &[(i64, usize, u8)]) -> Disk {

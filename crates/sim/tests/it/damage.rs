@@ -84,16 +84,11 @@ fn followers_exchange_the_batches_that_the_leader_cannot_read() {
         let mut cluster = cluster_with_records(&[1, 2, 3]);
         let complete = records(&cluster, 1);
         let followers: Vec<i32> = (1..=3).filter(|node| *node != leader).collect();
-        for node in [followers[0], followers[1], leader] {
-            cluster.act(&format!("stop-node node={node}"));
-            cluster.advance(3);
-        }
+        stop_in_turn(&mut cluster, &[followers[0], followers[1], leader]);
         for (node, offset) in [(leader, 20), (leader, 40), (followers[0], 20), (followers[1], 40)] {
             flip_bit_of_batch(&mut cluster, node, offset, 70);
         }
-        for node in 1..=3 {
-            cluster.act(&format!("start-node node={node}"));
-        }
+        act_on_all(&mut cluster, "start");
         // Damage is only noticed when it is read, so each broker leads once.
         for (group, replicas) in ["1,2,3", "2,3,1", "3,1,2"].into_iter().enumerate() {
             cluster.advance(10);
@@ -141,9 +136,7 @@ fn a_batch_that_is_damaged_in_all_replicas_stays_in_their_files() {
     // The next recovery does not take the gap for new damage.
     cluster.log.clear();
     for verb in ["kill", "start"] {
-        for node in 1..=3 {
-            cluster.act(&format!("{verb}-node node={node}"));
-        }
+        act_on_all(&mut cluster, verb);
     }
     cluster.advance(30);
     assert!(!cluster.log.iter().any(|line| line.contains("is damaged")), "{:#?}", cluster.log);
@@ -184,10 +177,7 @@ fn the_offsets_of_lost_last_batches_are_not_used_again() {
 #[test]
 fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap() {
     let mut cluster = cluster_with_records(&[1, 2]);
-    for node in [2, 1] {
-        cluster.act(&format!("stop-node node={node}"));
-        cluster.advance(3);
-    }
+    stop_in_turn(&mut cluster, &[2, 1]);
     let files = cluster.world.files_of(NodeId(2)).unwrap();
     let last_segment = read(files, &segments(files, 2)[2]);
     let position: usize =
@@ -211,10 +201,7 @@ fn a_follower_salvages_the_batches_that_follow_the_lost_start_of_the_leaders_gap
 #[test]
 fn followers_agree_on_a_skipped_gap_although_one_has_a_part_of_it() {
     let mut cluster = cluster_with_records(&[1, 2, 3]);
-    for node in [3, 2, 1] {
-        cluster.act(&format!("stop-node node={node}"));
-        cluster.advance(3);
-    }
+    stop_in_turn(&mut cluster, &[3, 2, 1]);
     let files = cluster.world.files_of(NodeId(2)).unwrap();
     let op = flip(files, &segments(files, 2)[1], |_| 16);
     cluster.world.change_files(NodeId(2), op).unwrap();
@@ -222,9 +209,7 @@ fn followers_agree_on_a_skipped_gap_although_one_has_a_part_of_it() {
         let file = segments(cluster.world.files_of(NodeId(node)).unwrap(), node).remove(segment);
         cluster.world.change_files(NodeId(node), delete(&file)).unwrap();
     }
-    for node in 1..=3 {
-        cluster.act(&format!("start-node node={node}"));
-    }
+    act_on_all(&mut cluster, "start");
     cluster.advance(60);
     let log = cluster.log.join("\n");
     assert!(cluster.state(2, "t").ends_with(":1,2,3"), "{log}");
@@ -279,10 +264,7 @@ fn a_follower_keeps_the_committed_records_that_it_truncates() {
 fn followers_do_not_skip_a_gap_behind_a_damaged_batch() {
     let mut cluster = cluster_with_records(&[1, 2, 3]);
     let complete = records(&cluster, 1);
-    for node in [3, 2, 1] {
-        cluster.act(&format!("stop-node node={node}"));
-        cluster.advance(3);
-    }
+    stop_in_turn(&mut cluster, &[3, 2, 1]);
     change_files(&mut cluster, |files, segments| flip(files, &segments[0], |bytes| last_epoch(bytes) + 4));
     change_files(&mut cluster, |_, segments| delete(&segments[1]));
     // Without its indexes, recovery scans the segment.
@@ -294,9 +276,7 @@ fn followers_do_not_skip_a_gap_behind_a_damaged_batch() {
         let index = FileName::new(format!("n{node}/d0/t-0/{:020}.index", 0));
         cluster.world.change_files(NodeId(node), delete(&index)).unwrap();
     }
-    for node in 1..=3 {
-        cluster.act(&format!("start-node node={node}"));
-    }
+    act_on_all(&mut cluster, "start");
     cluster.advance(60);
     assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
 }
@@ -379,8 +359,8 @@ fn neither_retention_nor_a_restart_hides_a_lost_end() {
                 cluster.advance(35);
             }
             let files = cluster.world.files_of(NodeId(1)).unwrap().list(&"n1/d0/t-0".into());
-            let has_marker = files.iter().any(|entry| entry.file.as_str().ends_with(".needs-repair"));
-            if has_marker || (1..=3).any(|node| records(&cluster, node) != complete) {
+            let has_damage_file = files.iter().any(|entry| entry.file.as_str().ends_with(".needs-repair"));
+            if has_damage_file || (1..=3).any(|node| records(&cluster, node) != complete) {
                 failures.push((config, case));
             }
         }
@@ -390,19 +370,56 @@ fn neither_retention_nor_a_restart_hides_a_lost_end() {
 
 #[test]
 fn a_change_to_compaction_does_not_hide_a_known_gap() {
-    let mut cluster = cluster_with_records(&[1, 2, 3]);
-    let complete = records(&cluster, 1);
-    for node in [3, 2] {
-        cluster.act(&format!("stop-node node={node}"));
-        cluster.advance(3);
+    // Without a lag, the cleaner would merge the segments around the gap.
+    for lag in [9_999_999, 0] {
+        let mut cluster = cluster_with_unique_keys();
+        stop_in_turn(&mut cluster, &[3, 2]);
+        restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[1]));
+        cluster.act(&format!("alter-configs topic=t config.min.compaction.lag.ms={lag} config.cleanup.policy=compact"));
+        cluster.advance(40);
+        // Broker 2 has to fetch all records, and only broker 3 has those of the gap.
+        let directory = delete_ancestor(&FileName::new("n2/d0/t-0"), 3);
+        cluster.world.change_files(NodeId(2), directory).unwrap();
+        for action in ["stop-node node=1", "start-node node=1", "start-node node=2", "start-node node=3"] {
+            cluster.act(action);
+            cluster.advance(20);
+        }
+        let counts = [1, 2, 3].map(|node| batches(&records(&cluster, node)).count());
+        assert_eq!(counts, [8; 3], "{lag}: {:#?}", cluster.log);
     }
-    restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[1]));
-    let compact = "alter-configs topic=t config.min.compaction.lag.ms=9999999 config.cleanup.policy=compact";
-    for action in [compact, "stop-node node=1", "start-node node=1", "start-node node=2", "start-node node=3"] {
-        cluster.act(action);
-        cluster.advance(10);
+}
+
+#[test]
+fn a_repair_keeps_the_records_that_a_compacted_leader_has_lost_unnoticed() {
+    let mut cluster = cluster_with_unique_keys();
+    cluster.act("alter-configs topic=t config.min.compaction.lag.ms=9999999 config.cleanup.policy=compact");
+    stop_in_turn(&mut cluster, &[3, 2]);
+    restart_with_damage(&mut cluster, &[1], |_, segments| delete(&segments[2]));
+    let first_segment = segments(cluster.world.files_of(NodeId(2)).unwrap(), 2).remove(0);
+    cluster.world.change_files(NodeId(2), delete(&first_segment)).unwrap();
+    cluster.act("start-node node=2");
+    cluster.advance(20);
+    assert!(kept_files(&cluster, 2).contains(&format!("{:020}.damaged", 4)), "{:#?}", cluster.log);
+}
+
+#[test]
+fn a_wrong_offset_does_not_let_the_cleaner_remove_the_latest_record_of_a_key() {
+    // The offset of a batch, and the one that its header gets.
+    for (offset, wrong_offset) in [(0, 64), (0, 2), (1, 0)] {
+        let mut cluster = Cluster::with_configs(1, &[]);
+        cluster.act("create-topic name=t partitions=1 replication=3 config.segment.ms=5000");
+        for (pause, record) in [(1, "a value=old"), (1, "a value=new"), (1, "b value=b"), (8, "c value=c")] {
+            cluster.advance(pause);
+            cluster.act(&format!("send topic=t key={record}"));
+        }
+        cluster.advance(1);
+        cluster.act("alter-configs topic=t config.cleanup.policy=compact");
+        stop_in_turn(&mut cluster, &[1]);
+        change_batch(&mut cluster, 1, offset, |batch| batch[7] = wrong_offset);
+        cluster.act("start-node node=1");
+        cluster.advance(60);
+        assert!(records(&cluster, 1) == records(&cluster, 2), "{offset} to {wrong_offset}: {:#?}", cluster.log);
     }
-    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
 }
 
 #[test]
@@ -418,6 +435,11 @@ fn retention_does_not_judge_the_age_of_a_damaged_segment() {
     let segment = segments(files, 1).remove(2);
     let end = batches(&read(files, &segment)).last().unwrap().unwrap().next_offset();
     (300..end).for_each(|offset| flip_bit_of_batch(&mut cluster, 1, offset, 70));
+    // It is not the first damaged segment.
+    change_files(&mut cluster, |files, segments| StoreOp::Truncate {
+        file: segments[0].clone(),
+        len: read(files, &segments[0]).len() as u64 - 1,
+    });
     let time_index = FileName::new(segment.as_str().replace(".log", ".timeindex"));
     cluster.world.change_files(NodeId(1), delete(&time_index)).unwrap();
     cluster.act("alter-configs topic=t config.retention.ms=100000");
@@ -689,10 +711,7 @@ fn the_last_leader_does_not_lead_again_without_its_directory() {
     for checkpoint in ["0\n0\n", "0\n1\nt 0 290\n"] {
         let mut cluster = cluster_with_records(&[1, 2, 3]);
         let complete = records(&cluster, 1);
-        for node in [3, 2, 1] {
-            cluster.act(&format!("stop-node node={node}"));
-            cluster.advance(3);
-        }
+        stop_in_turn(&mut cluster, &[3, 2, 1]);
         change_files(&mut cluster, |_, segments| delete_ancestor(&segments[0], 3));
         let file = "n1/d0/replication-offset-checkpoint".into();
         cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: checkpoint.into() }).unwrap();
@@ -1084,6 +1103,18 @@ fn cluster_with_records(replicas: &[i32]) -> Cluster {
     cluster
 }
 
+/// A cluster whose topic `t` has four segments with two records each. Compaction removes none of them.
+fn cluster_with_unique_keys() -> Cluster {
+    let mut cluster = Cluster::with_configs(1, &[]);
+    cluster.act("create-topic name=t partitions=1 replication=3 config.segment.ms=5000 config.min.insync.replicas=1");
+    for offset in 0..8 {
+        cluster.advance(if offset % 2 == 0 { 8 } else { 1 });
+        cluster.act(&format!("send topic=t key={offset} value={offset}"));
+    }
+    cluster.advance(1);
+    cluster
+}
+
 /// A cluster whose topic `t` has the offsets 0, 3, 6, 9, 12, 15 and 17 in its first segment, and 18 in the second.
 fn cluster_with_compacted_records() -> Cluster {
     let mut cluster = Cluster::with_configs(1, &[]);
@@ -1098,12 +1129,23 @@ fn cluster_with_compacted_records() -> Cluster {
     cluster
 }
 
-/// Stops brokers in this order, damages the files of broker 1, and starts it first.
-fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
-    for node in stopped {
+fn stop_in_turn(cluster: &mut Cluster, nodes: &[i32]) {
+    for node in nodes {
         cluster.act(&format!("stop-node node={node}"));
         cluster.advance(3);
     }
+}
+
+/// `verb` is `start`, `stop` or `kill`.
+fn act_on_all(cluster: &mut Cluster, verb: &str) {
+    for node in 1..=3 {
+        cluster.act(&format!("{verb}-node node={node}"));
+    }
+}
+
+/// Stops brokers in this order, damages the files of broker 1, and starts it first.
+fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
+    stop_in_turn(cluster, stopped);
     change_files(cluster, damage);
     cluster.act("start-node node=1");
     cluster.advance(3);
@@ -1113,9 +1155,7 @@ fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
 /// Ends all brokers, flips a bit in each of them, given as the offset of a batch and a position in it, and starts them
 /// and a consumer.
 fn restart_with_flipped_bits(cluster: &mut Cluster, end: &str, flips: [(i64, usize); 3]) {
-    for node in 1..=3 {
-        cluster.act(&format!("{end}-node node={node}"));
-    }
+    act_on_all(cluster, end);
     cluster.advance(3);
     for (node, (offset, byte)) in (1..).zip(flips) {
         flip_bit_of_batch(cluster, node, offset, byte);

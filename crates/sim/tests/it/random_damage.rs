@@ -47,6 +47,14 @@ const DAMAGES: [Damage; 10] = [
     Damage::Flip(RECORD),
 ];
 
+/// When the topic becomes compacted. Each record has its own key, so the cleaner only merges segments.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Compaction {
+    Never,
+    BeforeDamage,
+    AfterDamage,
+}
+
 #[test]
 #[expect(clippy::disallowed_methods, clippy::disallowed_macros, reason = "the long run selects and reports seeds")]
 fn replicas_converge_and_no_intact_batch_is_destroyed() {
@@ -70,7 +78,10 @@ struct Run {
     written: Vec<Vec<u8>>,
     /// A wrong base offset or leader epoch can go unnoticed until a later start, and intact batches may end in kept files.
     has_unchecked_damage: bool,
+    /// A replica of a compacted topic may never notice that it lacks batches.
+    may_stay_incomplete: bool,
     damages_running_brokers: bool,
+    compaction: Compaction,
 }
 
 impl Run {
@@ -82,12 +93,19 @@ impl Run {
             random: Random::stream(seed, "damage"),
             written: Vec::new(),
             has_unchecked_damage: false,
+            may_stay_incomplete: false,
             damages_running_brokers: seed.is_multiple_of(2),
+            compaction: match seed % 10 {
+                6 | 7 => Compaction::BeforeDamage,
+                8 | 9 => Compaction::AfterDamage,
+                _ => Compaction::Never,
+            },
         }
     }
 
     fn check(&mut self) -> Result<(), String> {
         self.write_segments();
+        self.compact_if(Compaction::BeforeDamage);
         self.end_brokers();
         if self.damages_running_brokers {
             // After a restart, the brokers have no records in memory.
@@ -105,12 +123,13 @@ impl Run {
             self.end_brokers();
         }
         self.start_brokers();
+        self.compact_if(Compaction::AfterDamage);
         if self.random.percent(30) {
             self.end_brokers();
             self.start_brokers();
         }
         self.cluster.advance(30);
-        self.act("send topic=t value=last", 5);
+        self.act("send topic=t key=last value=last", 5);
         self.read_from_each_broker("late");
 
         let kept = self.offsets_in_any_file();
@@ -119,7 +138,11 @@ impl Run {
         }
         let state = self.cluster.state(1, "t");
         let logs = BROKERS.map(|node| checksums(&records(&self.cluster, node)));
-        if !state.ends_with(":1,2,3") || logs.iter().any(|log| *log != logs[0]) {
+        let is_in_sync = state.ends_with(":1,2,3");
+        if is_in_sync && self.may_stay_incomplete {
+            return Ok(());
+        }
+        if !is_in_sync || logs.iter().any(|log| *log != logs[0]) {
             let differences = [&logs[0] ^ &logs[1], &logs[0] ^ &logs[2]];
             return Err(format!("the replicas have not converged: {state} {differences:?}"));
         }
@@ -129,6 +152,16 @@ impl Run {
             return Err(format!("the logs lack {missing:?}, which were intact somewhere"));
         }
         if self.has_unchecked_damage { Ok(()) } else { self.check_restart() }
+    }
+
+    fn compact_if(&mut self, compaction: Compaction) {
+        if self.compaction == compaction {
+            let lag = self.pick(&[0, 60_000, 9_000_000]);
+            self.act(
+                &format!("alter-configs topic=t config.min.compaction.lag.ms={lag} config.cleanup.policy=compact"),
+                2,
+            );
+        }
     }
 
     fn check_restart(&mut self) -> Result<(), String> {
@@ -150,7 +183,7 @@ impl Run {
         );
         for segment in 0..SEGMENTS {
             for batch in 0..BATCHES_PER_SEGMENT {
-                self.cluster.act(&format!("send topic=t value=record-{segment}-{batch}"));
+                self.cluster.act(&format!("send topic=t key={segment}-{batch} value=record"));
                 self.cluster.advance(1);
             }
             let node = self.pick(&BROKERS);
@@ -220,6 +253,9 @@ impl Run {
         let Some((file, mut bytes, batch)) = self.find_batch(node, offset) else { return };
         self.cluster.log.push(format!("> {damage:?} at offset {offset} on {node}"));
         self.has_unchecked_damage |= matches!(damage, Damage::Flip(BASE_OFFSET | LEADER_EPOCH));
+        let resembles_compaction =
+            matches!(damage, Damage::DeleteSegment | Damage::Truncate | Damage::Flip(BASE_OFFSET));
+        self.may_stay_incomplete |= resembles_compaction && self.compaction != Compaction::Never;
         match damage {
             Damage::DeleteDirectory => return self.delete_files(node, |_| true),
             Damage::DeleteSegment => {
@@ -284,7 +320,9 @@ impl Run {
         let mut offsets = BTreeSet::new();
         for node in BROKERS {
             let files = self.cluster.world.files_of(NodeId(node)).unwrap();
-            for entry in files.list(&FileName::new(format!("n{node}/d0/t-0"))) {
+            let entries = files.list(&FileName::new(format!("n{node}/d0/t-0")));
+            // The segments that the cleaner has replaced are no copies that a repair could use.
+            for entry in entries.iter().filter(|entry| !entry.file.as_str().ends_with(".deleted")) {
                 let bytes = read(files, &entry.file);
                 offsets.extend((0..self.written.len()).filter(|offset| self.position_in(&bytes, *offset).is_some()));
             }
