@@ -233,7 +233,8 @@ impl Checker {
                 self.node(node).remove_topic(topic);
             }
             NodeEvent::AppendRefused { topic, partition, error: ErrorCode::OutOfOrderSequenceNumber, message } => {
-                if self.has_reopened_log {
+                // A recreated topic accepts any first batch, and then rejects the earlier ones that were in flight.
+                if self.has_reopened_log || self.wire.topics.changes(topic).deleted {
                     self.records.record_lost_sequence((topic.to_string(), *partition));
                 }
                 if message.contains(": 0 (incoming seq. number)") && self.nodes.len() > 1 {

@@ -35,7 +35,7 @@ pub(crate) struct RecordChecker {
     /// Records that were acknowledged without an offset, and their topics. The first response to their batch was lost.
     without_offset: BTreeMap<Bytes, String>,
     partition_of_key: BTreeMap<(String, Bytes), i32>,
-    /// Partitions that rejected a producer's sequence number after a log was reopened.
+    /// Partitions that rejected a producer's sequence number after a log was reopened or their topic was recreated.
     lost_sequences: BTreeSet<TopicAndPartition>,
     /// Partitions that rejected the first batch of a producer, because they had later ones already.
     overtaken_first_batches: BTreeSet<TopicAndPartition>,

@@ -113,6 +113,9 @@ impl BitFlips {
         let byte = range.start + field.start + random.below(len as u64) as usize;
         damaged[byte] ^= 1 << random.below(8);
         world.change_files(node, StoreOp::Replace { file: file.clone(), bytes: damaged.into() }).ok()?;
+        for old in self.flipped.iter_mut().filter(|old| old.partition == partition && old.offset == offset) {
+            old.holders.retain(|holder| *holder != node);
+        }
         self.flipped.push(batch);
         Some(offset)
     }
