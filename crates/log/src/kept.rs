@@ -49,7 +49,8 @@ pub(crate) struct EpochEnd {
     epoch: i32,
 }
 
-/// The first step of a repair: the segments from the first damaged one on become kept files.
+/// The first step of a repair: the segments from the first damaged one on become kept files. In a compacted log, all
+/// segments do.
 #[derive(Clone, Copy, Debug)]
 pub struct SetAside {
     /// The log continues at this offset.
@@ -80,7 +81,9 @@ impl Log {
     /// Plans the repair of a damaged log. `None` if no damage is known.
     pub fn plan_set_aside(&self) -> Option<SetAside> {
         let damaged_from = self.damaged_from()?;
-        let from = damaged_from.min(self.segments[self.segment_at(damaged_from)].base_offset);
+        // The leader's cleaner may have removed the tombstones and abort markers that earlier segments depend on.
+        let first = if self.config.cleanup_policy.compact { 0 } else { self.segment_at(damaged_from) };
+        let from = damaged_from.min(self.segments[first].base_offset);
         let offset = self.end_of_batches();
         let epoch = self.epoch_at(offset - 1).unwrap_or(-1);
         Some(SetAside { from, old_end: EpochEnd { offset, epoch } })

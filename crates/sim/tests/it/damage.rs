@@ -423,6 +423,28 @@ fn a_wrong_offset_does_not_let_the_cleaner_remove_the_latest_record_of_a_key() {
 }
 
 #[test]
+fn a_repair_does_not_bring_back_a_deleted_key() {
+    let mut cluster = cluster_with_unique_keys();
+    // The tombstone is at offset 8.
+    for (pause, record) in [(8, "key=0"), (1, "key=9 value=9"), (8, "key=10 value=10")] {
+        cluster.advance(pause);
+        cluster.act(&format!("send topic=t {record}"));
+    }
+    cluster.advance(1);
+    stop_in_turn(&mut cluster, &[1]);
+    flip_bit_of_batch(&mut cluster, 1, 9, 65);
+    let configs = "config.delete.retention.ms=1 config.min.cleanable.dirty.ratio=0 config.cleanup.policy=compact";
+    cluster.act(&format!("alter-configs topic=t {configs}"));
+    for action in ["send topic=t key=11 value=11", "send topic=t key=12 value=12", "start-node node=1"] {
+        cluster.act(action);
+        cluster.advance(40);
+    }
+    let log = records(&cluster, 1);
+    let offsets: Vec<i64> = batches(&log).map(|batch| batch.unwrap().base_offset()).collect();
+    assert_eq!(offsets, [1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12], "{:#?}", cluster.log);
+}
+
+#[test]
 fn retention_does_not_judge_the_age_of_a_damaged_segment() {
     let mut cluster = cluster_with_records(&[1]);
     cluster.advance(100);
