@@ -34,6 +34,8 @@ pub(crate) struct Replicas {
     start_offsets: OffsetCheckpoint,
     /// Whether `start_offsets` differs from the file.
     has_unsaved_start_offsets: bool,
+    /// Whether an entry was removed. After a power loss, a later topic with the same name must not get it.
+    must_sync_start_offsets: bool,
 }
 
 impl Replicas {
@@ -48,6 +50,7 @@ impl Replicas {
             has_unsaved_high_watermarks: false,
             start_offsets,
             has_unsaved_start_offsets: false,
+            must_sync_start_offsets: false,
         }
     }
 
@@ -64,7 +67,7 @@ impl Replicas {
     /// Removes the checkpointed offsets of a directory that is deleted, so that no later topic with its name gets them.
     pub fn forget_checkpoints(&mut self, name: &str) {
         self.record_high_watermark(name, None);
-        self.has_unsaved_start_offsets |= self.start_offsets.set(name, None);
+        self.record_start_offset(name, None);
     }
 
     /// Returns the op that writes the high watermark checkpoint, if it has changed.
@@ -88,6 +91,14 @@ impl Replicas {
     /// Writes the checkpoint again with the next store call, because a store call failed.
     pub fn mark_start_offsets_unsaved(&mut self) {
         self.has_unsaved_start_offsets = true;
+        self.must_sync_start_offsets = true;
+    }
+
+    fn record_start_offset(&mut self, name: &str, offset: Option<i64>) {
+        if self.start_offsets.set(name, offset) {
+            self.has_unsaved_start_offsets = true;
+            self.must_sync_start_offsets |= offset.is_none();
+        }
     }
 
     pub fn get(&self, id: PartitionId) -> Option<&Partition> {
@@ -133,7 +144,7 @@ impl Replicas {
             self.changed.insert(id);
         }
         let name = removed.log.directory().base_name();
-        self.has_unsaved_start_offsets |= self.start_offsets.set(name, None);
+        self.record_start_offset(name, None);
         Some(removed)
     }
 
@@ -167,6 +178,7 @@ impl Replicas {
             let log = &self.partitions[&id.topic][&id.partition].log;
             if log.start_offset() == 0 && self.start_offsets.set(log.directory().base_name(), None) {
                 self.has_unsaved_start_offsets = true;
+                self.must_sync_start_offsets = true;
             }
         }
         self.save_start_offsets(ops);
@@ -175,8 +187,9 @@ impl Replicas {
             let partition = Arc::make_mut(partition.expect("dirty partitions exist"));
             ops.append(&mut partition.log.take_ops());
             extents.push(partition.extent());
-            let (name, start) = (partition.log.directory().base_name(), partition.log.start_within_segment());
-            self.has_unsaved_start_offsets |= self.start_offsets.set(name, start);
+            let directory = partition.log.directory().clone();
+            let start = partition.log.start_within_segment();
+            self.record_start_offset(directory.base_name(), start);
         }
         self.save_start_offsets(ops);
         extents
@@ -186,6 +199,9 @@ impl Replicas {
         if std::mem::take(&mut self.has_unsaved_start_offsets) {
             let file = self.directory.join(START_OFFSET_CHECKPOINT);
             ops.push(StoreOp::Replace { file, bytes: self.start_offsets.encode() });
+        }
+        if std::mem::take(&mut self.must_sync_start_offsets) {
+            ops.push(StoreOp::Sync { directory: self.directory.clone() });
         }
     }
 
