@@ -186,7 +186,9 @@ impl Log {
         let size = batches.iter().map(|(batch, _)| u64::from(batch.size)).sum();
         let max_timestamp = batches.iter().map(|(batch, _)| batch.max_timestamp).max().unwrap_or(-1);
         if self.should_roll(size, last.last_offset, max_timestamp, now) {
-            self.roll(first.base_offset, now);
+            // Fetched batches may skip compacted offsets. Between two segments, recovery would report these as lost.
+            let can_roll_at_end = self.active().size > 0 && last.last_offset - self.end_offset <= i32::MAX.into();
+            self.roll(if can_roll_at_end { self.end_offset } else { first.base_offset }, now);
         }
         let is_new_epoch = batches.iter().any(|(batch, _)| self.epochs.latest() != Some(batch.leader_epoch));
         let epochs = is_new_epoch.then(|| self.epochs.clone());

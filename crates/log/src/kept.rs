@@ -2,6 +2,7 @@
 //!
 //! - `BASE.END.EPOCH.repair` is a segment of a log that is being fetched again. That log ended at offset `END`, with a
 //!   record of leader epoch `EPOCH`. The file is deleted once the log has these records again.
+//! - `BASE.repair` is such a segment after the log has skipped offsets. It becomes `BASE.damaged` when the repair ends.
 //! - `BASE.damaged` has bytes for which no replacement is known. Only the deletion of its topic deletes it.
 //! - `BASE.truncated` has committed records that a leader lacked. Their offsets may belong to other records by now, so no
 //!   repair reads it.
@@ -38,6 +39,7 @@ struct KeptFile {
 pub(crate) enum KeptKind {
     /// The value is the end of the log before its repair.
     Repair(EpochEnd),
+    IncompleteRepair,
     Damaged,
     Truncated,
 }
@@ -99,7 +101,7 @@ impl Log {
 
     /// Whether segments that were set aside still wait for their replacement.
     pub fn has_repair_files(&self) -> bool {
-        self.kept.0.iter().any(KeptFile::awaits_replacement)
+        self.kept.0.iter().any(KeptFile::is_of_current_repair)
     }
 
     /// Returns the ops that delete the segments that were set aside, as far as the log has their records again.
@@ -122,9 +124,18 @@ impl Log {
 
     /// Returns the ops that permanently keep all segments that were set aside.
     pub fn keep_repair_files(&mut self) -> Vec<StoreOp> {
-        let files: Vec<KeptFile> = self.kept.0.extract_if(.., |file| file.awaits_replacement()).collect();
+        self.rename_kept_files(KeptFile::is_of_current_repair, KeptKind::Damaged)
+    }
+
+    /// Returns the ops that prevent the deletion of the segments that were set aside, or none if that is done already.
+    pub fn mark_repair_incomplete(&mut self) -> Vec<StoreOp> {
+        self.rename_kept_files(KeptFile::is_replaceable, KeptKind::IncompleteRepair)
+    }
+
+    fn rename_kept_files(&mut self, is_renamed: fn(&KeptFile) -> bool, kind: KeptKind) -> Vec<StoreOp> {
+        let files: Vec<KeptFile> = self.kept.0.extract_if(.., |file| is_renamed(file)).collect();
         let rename = |file: KeptFile| {
-            let to = self.kept.add(&self.dir, file.base_offset, file.entry.len, KeptKind::Damaged);
+            let to = self.kept.add(&self.dir, file.base_offset, file.entry.len, kind);
             StoreOp::Rename { from: file.entry.file, to }
         };
         files.into_iter().map(rename).collect()
@@ -140,6 +151,7 @@ impl KeptFiles {
     pub fn add(&mut self, directory: &FileName, base_offset: i64, len: u64, kind: KeptKind) -> FileName {
         let suffix = match kind {
             KeptKind::Repair(EpochEnd { offset, epoch }) => format!("{offset}.{epoch}.{REPAIR}"),
+            KeptKind::IncompleteRepair => REPAIR.to_owned(),
             KeptKind::Damaged => DAMAGED.to_owned(),
             KeptKind::Truncated => TRUNCATED.to_owned(),
         };
@@ -155,13 +167,18 @@ impl KeptFiles {
 }
 
 impl KeptFile {
-    fn awaits_replacement(&self) -> bool {
+    fn is_of_current_repair(&self) -> bool {
+        matches!(self.kind, KeptKind::Repair(_) | KeptKind::IncompleteRepair)
+    }
+
+    fn is_replaceable(&self) -> bool {
         matches!(self.kind, KeptKind::Repair(_))
     }
 
     fn parse(entry: &FileEntry) -> Option<Self> {
         let parts: Vec<&str> = entry.file.base_name().split('.').collect();
         let kind = match parts[1..] {
+            [REPAIR] => KeptKind::IncompleteRepair,
             [DAMAGED] => KeptKind::Damaged,
             [TRUNCATED] => KeptKind::Truncated,
             [offset, epoch, REPAIR] => {
@@ -212,11 +229,16 @@ impl KeptSearch {
     /// that a long run of batches is read only once.
     pub fn new(log: &Log, max_epoch: i32, previous: Option<Self>) -> Self {
         let offset = log.end_offset();
-        let usable = log.kept.0.iter().filter(|file| !matches!(file.kind, KeptKind::Truncated));
+        let is_compacted = log.config.cleanup_policy.compact;
+        let usable = log.kept.0.iter().filter(|file| match file.kind {
+            KeptKind::Repair(_) | KeptKind::IncompleteRepair => true,
+            // The file of an earlier repair may have keys that were deleted since.
+            KeptKind::Damaged => !is_compacted,
+            KeptKind::Truncated => false,
+        });
         let (mut earlier, later): (Vec<_>, Vec<_>) = usable.partition(|file| file.base_offset <= offset);
         // The files of the current repair are searched first, because older ones may be from a diverged log.
-        earlier.sort_by_key(|file| (file.awaits_replacement(), file.base_offset));
-        let is_compacted = log.config.cleanup_policy.compact;
+        earlier.sort_by_key(|file| (file.is_of_current_repair(), file.base_offset));
         let mut cursors: Vec<Cursor> = earlier.into_iter().map(|file| Cursor::at_start(file, is_compacted)).collect();
         let is_kept = |cursor: &Cursor| log.kept.0.iter().any(|file| file.entry == cursor.file.entry);
         let previous = previous.and_then(|mut search| search.cursors.pop());

@@ -241,11 +241,17 @@ impl Broker {
 
     /// Removes the cleaner's state of a partition that is new or deleted.
     pub(super) fn reset_cleaning(&mut self, id: PartitionId, directory: &FileName) {
+        self.truncate_cleaning(id, directory, 0);
+    }
+
+    /// Abandons the round of a partition whose segments from `offset` on are about to change.
+    pub(super) fn truncate_cleaning(&mut self, id: PartitionId, directory: &FileName, offset: i64) {
         self.cleaner.uncleanable.remove(&id);
         if self.cleaner.round.take_if(|round| round.id == id).is_some() {
             self.schedule_cleaner_tick(0);
         }
-        if self.cleaner.checkpoint.set(directory.base_name(), None) {
+        let cleaned_to = self.cleaned_to(directory.base_name()).min(offset);
+        if self.cleaner.checkpoint.set(directory.base_name(), (cleaned_to > 0).then_some(cleaned_to)) {
             self.write_cleaner_checkpoint();
         }
         self.release_deferred_loads();

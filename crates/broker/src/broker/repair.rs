@@ -257,21 +257,14 @@ impl Broker {
     fn finish_repair(&mut self, id: PartitionId) {
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         self.outputs.extend(partition.log.delete_replaced_files().into_iter().map(BrokerOutput::Store));
-        if partition.log.has_repair_files() {
-            self.keep_repair_files(id, "the leader may lack records that this replica had before its repair");
-        } else {
-            let directory = partition.log.directory().clone();
-            self.log_line(format!("{directory} has the same records as its leader again"));
-        }
-    }
-
-    /// Permanently keeps the segments that were set aside, because they may have records that no log has.
-    pub(super) fn keep_repair_files(&mut self, id: PartitionId, reason: &str) {
-        let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let directory = partition.log.directory().clone();
+        if !partition.log.has_repair_files() {
+            return self.log_line(format!("{directory} has the same records as its leader again"));
+        }
         self.outputs.extend(partition.log.keep_repair_files().into_iter().map(BrokerOutput::Store));
         self.log_line(format!(
-            "{directory}: {reason}; the old segments stay in files that end with .damaged until you delete them"
+            "{directory}: the leader may lack records that this replica had before its repair; the old segments stay in \
+             files that end with .damaged until you delete them"
         ));
     }
 

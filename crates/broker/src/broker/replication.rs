@@ -486,7 +486,8 @@ impl Broker {
             end: partition.log.end_offset(),
             epochs: partition.log.epochs().to_vec(),
         });
-        self.reset_cleaning(id, &directory);
+        let last_segment = log.segments().take_while(|segment| segment.base_offset <= offsets.end).last();
+        self.truncate_cleaning(id, &directory, last_segment.map_or(0, |segment| segment.base_offset));
         let first_segment = log.segments().next().map(|segment| segment.base_offset);
         self.reopening.insert(id, Reopening { offsets, set_aside, removes_committed_records, first_segment });
         self.outputs.push_back(BrokerOutput::List { id, directory });
@@ -512,8 +513,10 @@ impl Broker {
         self.reopening.remove(&id);
         // If the scan finds damage before the high watermark, the replica must not pass as complete.
         let high_watermark = self.replicas.recorded_high_watermark(directory.base_name());
+        let cleaned_to = self.cleaned_to(directory.base_name());
+        let expected = Expected { high_watermark, cleaned_to, first_segment, ..Expected::default() };
         let recovery = truncate(directory, self.log_config(&name), offsets, &files, self.wall);
-        self.opening.insert(id, recovery.expecting(Expected { high_watermark, first_segment, ..Expected::default() }));
+        self.opening.insert(id, recovery.expecting(expected));
         self.recover();
     }
 

@@ -17,7 +17,7 @@ use shore_wire::messages::fetch_request::FetchTopic;
 use shore_wire::messages::{FetchRequest, FetchResponse};
 
 use super::replication::{FETCH_VERSION, Position};
-use super::{Broker, LOAD_BACKOFF, LoadFor, Purpose, Timer};
+use super::{Broker, BrokerOutput, LOAD_BACKOFF, LoadFor, Purpose, Timer};
 use crate::api::{FUTURE_REPLICA, to_wire};
 use crate::channels::{Destination, Lane};
 use crate::replica::{Partition, PartitionId};
@@ -96,13 +96,19 @@ impl Broker {
             return;
         }
         let Some(skipped) = first_skipped_offsets(log.end_offset(), records) else { return };
+        let Some(log) = self.replicas.get_mut_in_memory(id).map(|partition| &mut partition.log) else { return };
+        let ops = log.mark_repair_incomplete();
+        if ops.is_empty() {
+            return;
+        }
+        self.outputs.extend(ops.into_iter().map(BrokerOutput::Store));
         // Nothing distinguishes the gaps of compaction from a segment that the leader has lost.
         let hint = if log.config().cleanup_policy.compact { " (compaction may have removed them)" } else { "" };
+        let directory = log.directory().clone();
         let (first, last) = (skipped.start, skipped.end - 1);
-        self.keep_repair_files(
-            id,
-            &format!("no replica has supplied intact records at offsets {first} to {last}{hint}"),
-        );
+        self.log_line(format!(
+            "{directory}: no replica has supplied intact records at offsets {first} to {last}{hint}"
+        ));
     }
 
     fn salvage_at(&self, id: PartitionId, offset: i64) -> Option<&Salvage> {

@@ -86,6 +86,20 @@ fn a_last_batch_that_really_skips_offsets_is_not_damaged() {
     assert_eq!((log.end_offset(), log.damaged_from()), (6, None));
 }
 
+/// The leader's log was compacted before its topic got another cleanup policy.
+#[test]
+fn fetched_batches_that_skip_offsets_leave_no_gaps_between_segments() {
+    let mut disk = Disk::new(small_segments());
+    for base_offset in (0..200).step_by(2) {
+        let batch = batch_at(&[1], BatchOptions { base_offset, leader_epoch: 0, ..BatchOptions::default() });
+        disk.log.append(&batch, Origin::Replica, NOW).unwrap();
+        disk.flush();
+        let log = disk.reopen().0.log;
+        assert_eq!((log.end_offset(), log.damaged_from()), (base_offset + 1, None));
+    }
+    assert!(disk.log.segments().count() > 1);
+}
+
 #[test]
 fn an_interrupted_write_of_a_record_that_contains_a_batch_adds_no_records() {
     let mut disk = Disk::new(small_segments());

@@ -445,6 +445,16 @@ fn a_repair_does_not_bring_back_a_deleted_key() {
 }
 
 #[test]
+fn a_repair_of_a_compacted_log_takes_nothing_from_the_files_of_an_earlier_repair() {
+    let mut cluster = cluster_with_compacted_records();
+    let old_segment = records(&cluster, 1);
+    let file = FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0));
+    cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: old_segment.into() }).unwrap();
+    restart_with_flipped_bits(&mut cluster, "stop", [(9, 65); 3]);
+    assert_eq!(cluster.consumed().len(), 7, "{:#?}", cluster.log);
+}
+
+#[test]
 fn retention_does_not_judge_the_age_of_a_damaged_segment() {
     let mut cluster = cluster_with_records(&[1]);
     cluster.advance(100);
