@@ -4,8 +4,9 @@
 //!   record of leader epoch `EPOCH`. The file is deleted once the log has these records again.
 //! - `BASE.repair` is such a segment after the log has skipped offsets. It becomes `BASE.damaged` when the repair ends.
 //! - `BASE.damaged` has bytes for which no replacement is known. Only the deletion of its topic deletes it.
-//! - `BASE.truncated` has committed records that a leader lacked. Their offsets may belong to other records by now, so no
-//!   repair reads it.
+//! - `BASE.truncated` has committed records that a leader lacked.
+//!
+//! A repair reads only the first two kinds. The records of the others may have been replaced or deleted since.
 
 use std::cmp::Ordering;
 use std::ops::RangeInclusive;
@@ -230,15 +231,9 @@ impl KeptSearch {
     pub fn new(log: &Log, max_epoch: i32, previous: Option<Self>) -> Self {
         let offset = log.end_offset();
         let is_compacted = log.config.cleanup_policy.compact;
-        let usable = log.kept.0.iter().filter(|file| match file.kind {
-            KeptKind::Repair(_) | KeptKind::IncompleteRepair => true,
-            // The file of an earlier repair may have keys that were deleted since.
-            KeptKind::Damaged => !is_compacted,
-            KeptKind::Truncated => false,
-        });
+        let usable = log.kept.0.iter().filter(|file| file.is_of_current_repair());
         let (mut earlier, later): (Vec<_>, Vec<_>) = usable.partition(|file| file.base_offset <= offset);
-        // The files of the current repair are searched first, because older ones may be from a diverged log.
-        earlier.sort_by_key(|file| (file.is_of_current_repair(), file.base_offset));
+        earlier.sort_by_key(|file| file.base_offset);
         let mut cursors: Vec<Cursor> = earlier.into_iter().map(|file| Cursor::at_start(file, is_compacted)).collect();
         let is_kept = |cursor: &Cursor| log.kept.0.iter().any(|file| file.entry == cursor.file.entry);
         let previous = previous.and_then(|mut search| search.cursors.pop());

@@ -117,7 +117,7 @@ impl Broker {
 
     /// Returns false if there is nothing to search, or if the next batch has been searched for already.
     fn start_salvage(&mut self, id: PartitionId) -> bool {
-        let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_kept_files()) else {
+        let Some(partition) = self.replicas.get(id).filter(|partition| partition.log.has_repair_files()) else {
             return false;
         };
         if let Some(salvage) = self.salvage_at(id, partition.log.end_offset()) {

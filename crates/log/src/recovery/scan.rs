@@ -269,7 +269,10 @@ impl Recovery {
         let end_offset = self.log.segments[index].end_offset;
         let next_batch = (1..bytes.len()).find(|&start| starts_with_valid_batch(&bytes[start..], end_offset));
         let len = next_batch.unwrap_or(bytes.len());
-        let is_damage = self.expected.was_closed || !is_interrupted_write(&bytes, len);
+        // A segment is synced before any record of the next one is committed.
+        let next_segment = self.log.segments.get(index + 1);
+        let was_synced = next_segment.is_some_and(|next| next.base_offset < self.expected.high_watermark);
+        let is_damage = self.expected.was_closed || was_synced || !is_interrupted_write(&bytes, len);
         let has_later_records = (index + 1..self.log.segments.len()).any(|later| self.log_len(later) > 0);
         if is_damage && (next_batch.is_some() || has_later_records) {
             self.add_damaged_bytes(index, len);

@@ -445,13 +445,34 @@ fn a_repair_does_not_bring_back_a_deleted_key() {
 }
 
 #[test]
-fn a_repair_of_a_compacted_log_takes_nothing_from_the_files_of_an_earlier_repair() {
+fn a_repair_takes_nothing_from_the_files_of_an_earlier_repair() {
     let mut cluster = cluster_with_compacted_records();
+    cluster.act("alter-configs topic=t config.cleanup.policy=delete");
+    cluster.advance(1);
     let old_segment = records(&cluster, 1);
     let file = FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0));
     cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: old_segment.into() }).unwrap();
     restart_with_flipped_bits(&mut cluster, "stop", [(9, 65); 3]);
     assert_eq!(cluster.consumed().len(), 7, "{:#?}", cluster.log);
+}
+
+#[test]
+fn a_shortened_segment_before_committed_records_is_no_interrupted_write() {
+    let mut cluster = cluster_with_unique_keys();
+    let complete = records(&cluster, 1);
+    cluster.advance(10);
+    act_on_all(&mut cluster, "kill");
+    for node in 1..=3 {
+        let file = segments(cluster.world.files_of(NodeId(node)).unwrap(), node).remove(node as usize - 1);
+        // Without its index, recovery scans the segment.
+        let index = FileName::new(file.as_str().replace(".log", ".index"));
+        for op in [delete(&index), StoreOp::Truncate { file, len: 100 }] {
+            cluster.world.change_files(NodeId(node), op).unwrap();
+        }
+    }
+    act_on_all(&mut cluster, "start");
+    cluster.advance(40);
+    assert!((1..=3).all(|node| records(&cluster, node) == complete), "{:#?}", cluster.log);
 }
 
 #[test]
