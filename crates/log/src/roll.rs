@@ -21,6 +21,13 @@ impl Log {
 
     pub(crate) fn should_roll(&self, size: u64, last_offset: i64, max_timestamp: i64, now: WallTime) -> bool {
         let (config, active) = (&self.config, self.active());
+        if active.relative(last_offset).is_none() {
+            return true;
+        }
+        // The new segment would get the same file, and deleting the empty one would delete its records.
+        if active.size == 0 {
+            return false;
+        }
         let age = match active.first_timestamp.filter(|&first| first >= 0) {
             Some(first) => max_timestamp.saturating_sub(first),
             None => now.as_millis().saturating_sub(active.created.as_millis()),
@@ -28,12 +35,11 @@ impl Log {
         let (offsets, times) = active.index_lens();
         let index_bytes = config.segment_index_bytes as usize;
         active.size + size > u64::from(config.segment_bytes)
-            || (active.size > 0 && self.must_roll)
-            || (active.size > 0 && age > config.max_segment_ms().saturating_sub(self.jitter(active.base_offset)))
+            || self.must_roll
+            || age > config.max_segment_ms().saturating_sub(self.jitter(active.base_offset))
             || offsets >= index_bytes / OffsetEntry::LEN
             // One entry stays free, because closing the segment may add one.
             || times >= (index_bytes / TimeEntry::LEN).saturating_sub(1)
-            || active.relative(last_offset).is_none()
     }
 
     /// How many milliseconds before `segment.ms` this segment is rolled. This random jitter keeps many partitions from
@@ -46,6 +52,7 @@ impl Log {
     /// Closes the active segment and begins a new one at `base_offset`. Syncs the closed segment, so a crash can only
     /// damage the active one.
     pub(crate) fn roll(&mut self, base_offset: i64, now: WallTime) {
+        debug_assert!(base_offset > self.active().base_offset, "two segments would have the same file");
         let mark = self.active().mark();
         self.active_mut().update_time_index();
         self.write_indexes();

@@ -150,6 +150,23 @@ fn truncated_and_damaged_batches_are_rejected() {
 }
 
 #[test]
+fn an_empty_segment_takes_an_append_that_exceeds_its_limits() {
+    let configs = [
+        LogConfig { segment_bytes: 10, ..LogConfig::default() },
+        LogConfig { segment_index_bytes: 4, ..LogConfig::default() },
+    ];
+    for config in configs {
+        let mut disk = Disk::new(config);
+        for base_offset in 0..2 {
+            let batch = batch_at(&[1], BatchOptions { base_offset, leader_epoch: 0, ..BatchOptions::default() });
+            disk.log.append(&batch, Origin::Replica, NOW).unwrap();
+        }
+        let base_offsets: Vec<i64> = disk.log.segments().map(|segment| segment.base_offset).collect();
+        assert_eq!(base_offsets, [0, 1]);
+    }
+}
+
+#[test]
 fn batches_are_limited_by_max_message_bytes_and_the_segment_size() {
     let size = batch(3).len() as u32;
     let cases = [

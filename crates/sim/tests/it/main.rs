@@ -1,6 +1,7 @@
 //! Tests of whole simulated clusters. They share one binary, because each binary costs link time.
 
 mod damage;
+mod extreme_configs;
 mod groups;
 mod ledger;
 mod random_damage;
