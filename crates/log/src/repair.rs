@@ -1,7 +1,7 @@
 //! Makes the files of a log match its state in memory again after a store call failed.
 //!
-//! A failed call may have executed some of its ops. Appends that are not marked as durable are undone, in memory and in
-//! the files. If all appends are durable, they stay, and their ops are emitted again until they are stored. In both
+//! A failed call may have executed some of its ops. The appends that are not stored are undone, in memory and in
+//! the files. If any of them is durable, all stay, and their ops are emitted again until they are stored. In both
 //! cases the files are first truncated, starting with the newest, so that they always hold a prefix of the log.
 
 use std::collections::BTreeSet;
@@ -18,7 +18,9 @@ impl Log {
         self.is_repairing = true;
         let mut failed_ops = std::mem::take(&mut self.in_flight_ops);
         failed_ops.append(&mut self.ops);
-        if self.durable_end == self.end_offset {
+        // A log has both kinds of unstored appends after its durability has changed.
+        let is_durable = |undo: &Undo| matches!(undo, Undo::Append { stored_at, .. } if *stored_at <= self.durable_end);
+        if self.durable_end == self.end_offset || self.undo.iter().any(is_durable) {
             self.ops = self.retry_ops(failed_ops);
         } else {
             self.rewind_to_durable(failed_ops);

@@ -214,6 +214,8 @@ impl Node {
     pub fn set_durability(&mut self, durability: Durability) {
         if self.config.durability != durability {
             Arc::make_mut(&mut self.config).durability = durability;
+            // Otherwise memory durability would acknowledge records throughout the backoff without storing them.
+            self.store.retry_at = self.store.retry_at.map(|_| self.now);
         }
     }
 

@@ -299,6 +299,10 @@ impl Partition {
     /// Truncates the log to its durable end, because a store call failed. Returns the waiters for the removed records.
     pub fn roll_back(&mut self) -> Vec<Waiter> {
         self.log.store_failed();
+        if self.log.durable_end() < self.log.end_offset() {
+            // The records follow durable ones whose write is retried, so they wait for that.
+            return Vec::new();
+        }
         if let Some(leadership) = &mut self.leadership {
             leadership.roll_back(self.log.end_offset());
         }

@@ -5,7 +5,7 @@ use shore_wire::batch::{ControlKind, end_transaction_marker};
 
 use crate::crashing_store::CrashingStore;
 use crate::support::{
-    Disk, NOW, at, batch_ranges, idempotent_batch, recover_without_flush, small_segments, transactional,
+    Disk, NOW, at, batch, batch_ranges, idempotent_batch, recover_without_flush, small_segments, transactional,
 };
 
 /// Executes a random number of the ops, as a failing store may do.
@@ -147,6 +147,17 @@ fn all_files_are_written_after_the_first_store_call_failed() {
 
 /// Records that are marked as durable are kept if a store call fails, and stored later. Until then, the files hold a
 /// prefix of the log.
+#[test]
+fn a_later_append_does_not_let_a_failed_store_call_undo_durable_records() {
+    let mut disk = Disk::new(small_segments());
+    disk.append(&batch(2)).unwrap();
+    disk.log.mark_durable(2);
+    disk.append(&batch(1)).unwrap();
+    disk.log.store_failed();
+    disk.flush();
+    assert_eq!(disk.reopen().0.log.end_offset(), 3);
+}
+
 #[test]
 fn durable_records_are_kept_after_a_failed_store_call() {
     for seed in 0..60 {

@@ -450,8 +450,10 @@ fn a_repair_takes_nothing_from_the_files_of_an_earlier_repair() {
     cluster.act("alter-configs topic=t config.cleanup.policy=delete");
     cluster.advance(1);
     let old_segment = records(&cluster, 1);
-    let file = FileName::new(format!("n1/d0/t-0/{:020}.damaged", 0));
-    cluster.world.change_files(NodeId(1), StoreOp::Replace { file, bytes: old_segment.into() }).unwrap();
+    for node in 1..=3 {
+        let file = FileName::new(format!("n{node}/d0/t-0/{:020}.damaged", 0));
+        cluster.world.change_files(NodeId(node), StoreOp::Replace { file, bytes: old_segment.clone().into() }).unwrap();
+    }
     restart_with_flipped_bits(&mut cluster, "stop", [(9, 65); 3]);
     assert_eq!(cluster.consumed().len(), 7, "{:#?}", cluster.log);
 }

@@ -4,6 +4,7 @@ mod damage;
 mod extreme_configs;
 mod groups;
 mod ledger;
+mod memory_durability;
 mod random_damage;
 mod recording;
 mod recreation;
