@@ -182,8 +182,14 @@ impl Log {
             // If a failed store call did not rename the file, it still has its old name.
             names.extend([deleted, file]);
         }
+        self.delete_after_delay(names, now);
+    }
+
+    pub(crate) fn delete_after_delay(&mut self, files: Vec<FileName>, now: WallTime) {
         let due = WallTime::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
-        self.pending_deletions.push_back((due, names));
+        // The delay may have been longer for earlier files.
+        let index = self.pending_deletions.partition_point(|(other, _)| *other <= due);
+        self.pending_deletions.insert(index, (due, files));
     }
 
     /// Begins an empty segment at the end of the log. Its file name preserves the end offset. Leaves no undo

@@ -80,7 +80,7 @@ impl Filter {
         let records = batch.records(MAX_DECOMPRESSED)?;
         self.keep_flags.clear();
         let (mut kept, mut has_tombstone) = (0, false);
-        for record in &records {
+        for record in ordered_records(batch, &records) {
             let record = record?;
             let keep = !delete_all && (batch.is_control() || self.should_keep(&record, is_past_horizon));
             kept += u64::from(keep);
@@ -173,7 +173,8 @@ pub(crate) fn map_keys(
     if batch.is_control() {
         transactions.add_control_batch(last_offset, producer_id, parse_control_batch(batch));
     } else if !transactions.add_data_batch(last_offset, producer_id, batch.is_transactional()) {
-        for record in &batch.records(MAX_DECOMPRESSED)? {
+        let records = batch.records(MAX_DECOMPRESSED)?;
+        for record in ordered_records(batch, &records) {
             let record = record?;
             let Some(key) = record.key.filter(|_| record.offset >= from) else { continue };
             if map.is_full() {
@@ -186,6 +187,23 @@ pub(crate) fn map_keys(
         map.set_latest_offset(last_offset);
     }
     Ok(true)
+}
+
+/// Fails at a record whose offset is out of order. As in Apache Kafka, an append corrects only compressed batches.
+fn ordered_records<'a>(
+    batch: &BatchView<'_>,
+    records: &'a batch::Records<'_>,
+) -> impl Iterator<Item = Result<Record<'a>, BatchError>> {
+    let last_delta = batch.last_offset_delta();
+    let mut previous_delta = -1;
+    records.iter().zip(0..).map(move |(record, index)| {
+        let record = record?;
+        if record.offset_delta <= previous_delta || record.offset_delta > last_delta {
+            return Err(BatchError::BadRecord { index, problem: "the offset is out of order" });
+        }
+        previous_delta = record.offset_delta;
+        Ok(record)
+    })
 }
 
 fn parse_control_batch(batch: &BatchView<'_>) -> ControlBatch {

@@ -91,8 +91,7 @@ impl Log {
         }
         self.segments.splice(first..first + group.len(), [Arc::new(new)]);
         if !deleted.is_empty() {
-            let due = WallTime::from_millis(now.as_millis().saturating_add(self.config.file_delete_delay_ms));
-            self.pending_deletions.push_back((due, deleted));
+            self.delete_after_delay(deleted, now);
         }
     }
 }

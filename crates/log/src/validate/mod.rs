@@ -89,6 +89,10 @@ pub(crate) fn check_leader_batch<'a>(
     let unknown = || unreadable_error(&BatchError::UnknownCodec { id: view.attributes() & 0x07 }, partition);
     let source = view.codec().ok_or_else(unknown)?;
     let (target, level) = target_codec(log.config.compression, source);
+    if source == Codec::None && target != Codec::None && view.payload().len() > MAX_DECOMPRESSED {
+        // The cleaner could not decompress it again.
+        return Err(too_large(view.size() as u32, partition, MAX_DECOMPRESSED as u32));
+    }
     // Some old clients write wrong offsets into compressed batches. Rebuilding the batch corrects them.
     let rebuild =
         (source != target && !view.is_control()) || (source != Codec::None && !checked.has_consecutive_offsets);

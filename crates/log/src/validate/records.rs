@@ -2,7 +2,7 @@
 
 use shore_base::WallTime;
 use shore_wire::batch::{BatchView, Record, RecordSummary, TimestampType};
-use shore_wire::compress::{Codec, MAX_DECOMPRESSED};
+use shore_wire::compress::{Codec, max_decompressed_size};
 use shore_wire::error::ErrorCode;
 
 use super::stored::parse_marker;
@@ -57,7 +57,8 @@ pub(super) fn check_records(
     let stays_compressed =
         |codec: &Codec| *codec != Codec::None && target_codec(config.compression, *codec).0 == *codec;
     let sent_type = SentTimestampType::new(view.timestamp_type(), view.codec().as_ref().is_some_and(stays_compressed));
-    let records = view.records(MAX_DECOMPRESSED).map_err(|error| unreadable_error(&error, partition))?;
+    let max_size = max_decompressed_size(view.payload().len());
+    let records = view.records(max_size).map_err(|error| unreadable_error(&error, partition))?;
     if sent_type == SentTimestampType::CreateTime
         && !view.is_control()
         && let Some(summary) = records.summarize()

@@ -1,6 +1,6 @@
 use shore_base::{Random, WallTime};
 use shore_log::storage::{StoreCall, StoreOp, StoreReply, Token};
-use shore_log::{CleanStep, Cleaned, CleanupPolicy, LogConfig, MapLimits, Origin};
+use shore_log::{CleanStep, Cleaned, CleanupPolicy, Compression, LogConfig, MapLimits, Origin};
 use shore_wire::batch::{self, BatchBuilder, BatchOptions, ControlKind, end_transaction_marker};
 use shore_wire::compress::Codec;
 use std::collections::BTreeMap;
@@ -528,4 +528,30 @@ fn a_round_ends_early_when_the_key_map_is_full() {
     assert!(rounds >= 7, "{rounds}");
     assert_eq!(describe(&mut disk).len(), 200 + 1);
     assert!(describe(&mut disk)[0].starts_with("200-200 200:key0=2"));
+}
+
+#[test]
+fn a_stored_record_outside_the_offsets_of_its_batch_stops_the_cleaner() {
+    let mut builder = BatchBuilder::new(BatchOptions { leader_epoch: 0, ..BatchOptions::default() });
+    builder.append_at(1_000, NOW.as_millis(), Some(b"a"), Some(b"old"), []);
+    let mut disk = Disk::new(compacted_topic());
+    disk.log.append(&builder.finish_with_last_offset(0), Origin::Replica, NOW).unwrap();
+    append(&mut disk, "a=new");
+    roll(&mut disk);
+    let range = disk.log.cleanable_range(None, NOW).unwrap();
+    let mut cleaning = disk.log.begin_cleaning(range, MapLimits { bytes: 1 << 20, load_factor: 900_000_000 }, NOW);
+    let error = cleaning.step(&mut disk.log, &mut 1_000).unwrap_err();
+    assert!(error.problem.contains("out of order"), "{error:?}");
+}
+
+#[test]
+fn the_cleaner_reads_a_batch_that_the_broker_has_compressed_beyond_the_ratio_for_producers() {
+    let mut builder = BatchBuilder::new(BatchOptions { codec: Codec::Lz4, ..BatchOptions::default() });
+    builder.append(NOW.as_millis(), Some(b"a"), Some(&vec![0; 17 << 20]), []);
+    let compression = Compression::Zstd { level: 3 };
+    let mut disk = Disk::new(LogConfig { compression, segment_bytes: 1 << 20, ..compacted_topic() });
+    disk.append(&builder.finish()).unwrap();
+    append(&mut disk, "a=new");
+    roll(&mut disk);
+    assert_eq!(clean(&mut disk, None, NOW).unwrap().records_after, 1);
 }

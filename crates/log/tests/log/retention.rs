@@ -88,3 +88,14 @@ fn files_are_renamed_at_once_and_deleted_after_a_delay() {
     assert_eq!(names(&disk), names(&reopened));
     assert_eq!(disk.log.next_deletion(), None);
 }
+
+#[test]
+fn a_shorter_delay_does_not_wait_for_earlier_deletions() {
+    let mut disk = filled_log(config(), 10);
+    for (before, file_delete_delay_ms) in [(2, 9_000), (4, 500)] {
+        disk.log.set_config(LogConfig { file_delete_delay_ms, ..config() });
+        disk.log.delete_records(before).unwrap();
+        disk.log.maintain(at(0));
+    }
+    assert_eq!(disk.log.next_deletion(), Some(at(500)));
+}

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::record::{Headers, RawRecord};
 use super::{BatchError, BatchView, TimestampType};
-use crate::compress::{Codec, max_decompressed_size};
+use crate::compress::Codec;
 
 /// The decompressed records of a batch. Iterate over `&records`.
 #[derive(Clone, Debug)]
@@ -22,11 +22,7 @@ impl<'a> Records<'a> {
         let codec = batch.codec().ok_or(BatchError::UnknownCodec { id: batch.attributes() & super::CODEC_MASK })?;
         let payload = match codec {
             Codec::None => Cow::Borrowed(batch.payload()),
-            codec => Cow::Owned(
-                codec
-                    .decompress(batch.payload(), max_size.min(max_decompressed_size(batch.payload().len())))
-                    .map_err(BatchError::Compression)?,
-            ),
+            codec => Cow::Owned(codec.decompress(batch.payload(), max_size).map_err(BatchError::Compression)?),
         };
         let fits = usize::try_from(batch.count()).is_ok_and(|count| count <= payload.len() / RawRecord::MIN_SIZE);
         if !fits {

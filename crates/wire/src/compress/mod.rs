@@ -11,7 +11,8 @@ use std::fmt;
 pub const MAX_DECOMPRESSED: usize = 64 * 1024 * 1024;
 
 /// The maximum size that `compressed_size` bytes may decompress to. Limits the memory that a small malicious batch can
-/// use, and still allows the ratio of about 1000 that repeated bytes reach.
+/// use, and still allows the ratio of about 1000 that repeated bytes reach. It applies only to produced batches,
+/// because the broker's own compression may be better.
 pub fn max_decompressed_size(compressed_size: usize) -> usize {
     const ALWAYS_ALLOWED: usize = 16 * 1024 * 1024;
     const MAX_RATIO: usize = 1024;
