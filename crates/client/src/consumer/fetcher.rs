@@ -18,6 +18,10 @@ use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_stale_metadata};
 use crate::network::{Target, decode};
 
+/// The memory that the records of one response may take, because the fetch limits count only compressed bytes. The other
+/// records are fetched again.
+const MAX_RESPONSE_MEMORY: usize = 128 << 20;
+
 impl Consumer {
     pub(super) fn pump_fetches(&mut self) {
         let mut by_leader: BTreeMap<i32, Vec<(TopicPartition, FetchPosition)>> = BTreeMap::new();
@@ -127,6 +131,7 @@ impl Consumer {
         }
         session.advance(response.session_id);
         let mut is_outdated = false;
+        let mut room = self.buffer_room().min(MAX_RESPONSE_MEMORY);
         for topic in response.responses {
             let name = match version {
                 13.. => self.network.cluster.topic_name(topic.topic_id).map(str::to_owned),
@@ -139,7 +144,7 @@ impl Consumer {
             for data in topic.partitions {
                 let tp = TopicPartition::new(name.clone(), data.partition_index);
                 if let Some(fetch) = requested.get(&tp) {
-                    self.handle_partition(&tp, *fetch, data);
+                    self.handle_partition(&tp, *fetch, data, &mut room);
                 }
             }
         }
@@ -165,10 +170,10 @@ impl Consumer {
         }
     }
 
-    fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData) {
+    /// Subtracts the memory of the new records from `room`.
+    fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData, room: &mut usize) {
         let backoff = self.network.backoff(1);
         let has_batches = data.records.as_ref().is_some_and(|batches| !batches.is_empty());
-        let room = if has_batches { self.buffer_room() } else { usize::MAX };
         let Some(partition_state) = self.partitions.get_mut(tp) else { return };
         let Position::Fetching { fetch, next, not_before } = &mut partition_state.state else { return };
         if *fetch != requested || !partition_state.buffer.is_empty() {
@@ -194,12 +199,13 @@ impl Consumer {
             Isolation::ReadCommitted => data.last_stable_offset,
         });
         partition_state.high_watermark = Some(data.high_watermark);
-        if room == 0 {
+        if has_batches && *room == 0 {
             *not_before = self.now + backoff;
             return;
         }
-        match read_partition(data, requested, self.config.isolation, room) {
+        match read_partition(data, requested, self.config.isolation, *room) {
             Ok((records, end)) => {
+                *room = room.saturating_sub(records.iter().map(|record| record.memory_bytes()).sum());
                 partition_state.buffer.extend(records);
                 *fetch = end;
                 if partition_state.buffer.is_empty() {

@@ -5,14 +5,12 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use shore_wire::batch::{BATCH_HEADER, BatchError, BatchView, Header, batches};
+use shore_wire::compress::MAX_DECOMPRESSED;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::fetch_response::{AbortedTransaction, PartitionData};
 
 use super::{ConsumedRecord, Isolation};
 use crate::error::ClientError;
-
-/// The largest decompressed batch that a consumer accepts, in bytes.
-const MAX_BATCH_BYTES: usize = 256 << 20;
 
 /// Returns the records from offset `from` on, and the offset after the last batch. Skips markers and aborted records.
 /// Stops early once the records take `max_bytes` of memory, and then returns the offset after the last record.
@@ -78,7 +76,7 @@ fn is_abort_marker(batch: &BatchView<'_>) -> bool {
         let first = records.into_iter().next()?.ok()?;
         Some(first.key?.get(2..4)? == [0, 0])
     };
-    batch.is_control() && batch.records(MAX_BATCH_BYTES).ok().is_some_and(|records| aborts(records) == Some(true))
+    batch.is_control() && batch.records(MAX_DECOMPRESSED).ok().is_some_and(|records| aborts(records) == Some(true))
 }
 
 fn read_records(
@@ -104,7 +102,7 @@ fn read_records(
         if aborted.is_aborted(&batch) || batch.is_control() {
             continue;
         }
-        let batch_records = batch.records(MAX_BATCH_BYTES).map_err(|error| malformed(&error))?;
+        let batch_records = batch.records(MAX_DECOMPRESSED).map_err(|error| malformed(&error))?;
         // The records share one copy of their batch, so that none of them needs an allocation or keeps the whole
         // response.
         let copy = Bytes::from([&batch.bytes()[..BATCH_HEADER], batch_records.payload()].concat());
