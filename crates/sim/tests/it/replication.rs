@@ -10,6 +10,8 @@ use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
 use shore_sim::testing::cluster_config;
 use shore_sim::{ActorEvent, Disk, DiskModel, Event, EventKind, TransactionStep, World, WorldOutput};
+use shore_wire::batch::{BatchBuilder, BatchOptions};
+use shore_wire::compress::Codec;
 use shore_wire::frame::encode_request;
 use shore_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use shore_wire::messages::{AlterPartitionReassignmentsRequest, ElectLeadersRequest, KafkaRequest, ProduceRequest};
@@ -204,6 +206,32 @@ fn a_cut_link_takes_only_so_many_requests_from_outside() {
     cluster.advance(1);
     let next = cluster.world.connect_client((NodeId(1), Role::Broker), "127.0.0.1");
     assert!(!cluster.world.has_backlog(next));
+}
+
+#[test]
+fn a_consumer_decompresses_only_a_part_of_a_huge_response() {
+    let mut cluster = Cluster::start();
+    cluster.act("create-topic name=t partitions=1");
+    cluster.advance(1);
+    let mut batch = BatchBuilder::new(BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() });
+    batch.append(0, None, Some(&vec![0; 15 << 20]), []);
+    let mut request = ProduceRequest::default();
+    request.acks = 1;
+    let topic = request.topic_data.push_mut(Default::default());
+    topic.name = "t".into();
+    topic.partition_data.push_mut(Default::default()).records = Some(batch.finish());
+    let leader = NodeId(cluster.world.leaders("t")[0]);
+    let conn = cluster.world.connect_client((leader, Role::Broker), "127.0.0.1");
+    for _ in 0..12 {
+        cluster.world.receive(conn, encode_request(1, None, 9, &request).unwrap().body());
+    }
+    cluster.act("add-consumer name=books group=readers topics=t");
+    cluster.advance(10);
+    let polls = cluster.events.iter().filter_map(|event| match &event.kind {
+        EventKind::Actor { event: ActorEvent::Consumed { records, .. }, .. } => Some(records.len()),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(polls), [9, 3]);
 }
 
 #[test]
