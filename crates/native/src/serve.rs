@@ -109,6 +109,9 @@ pub fn run(serve: Serve) -> Result<(), Failure> {
         None => Uuid::random(&mut Random::stream(seed, "cluster id")),
     };
     let owner = directory.as_ref().map(|directory| directory.owner(new_cluster_id, brokers[0].0)).transpose()?;
+    if let (Some(directory), Some(owner), Some(cluster)) = (&directory, &owner, &external_cluster) {
+        check_joining_directory(directory, owner.cluster_id, cluster.cluster_id)?;
+    }
     let (mut listeners, addresses) = listen(&serve, Role::Broker, &brokers)?;
     let controller_ids =
         if external_cluster.is_some() { Vec::new() } else { controllers(directory.as_ref(), &brokers)? };
@@ -277,6 +280,19 @@ fn controllers(directory: Option<&Directory>, brokers: &[(NodeId, u16)]) -> Resu
         }
     }
     Ok(controllers)
+}
+
+/// Refuses a directory of another quorum, because a join would overwrite its list of voters.
+fn check_joining_directory(directory: &Directory, stored_id: Uuid, joined_id: Uuid) -> Result<(), Failure> {
+    let problem = if stored_id != joined_id {
+        format!("it belongs to the cluster {stored_id}, but --join names a controller of {joined_id}")
+    } else if let Some(node) = directory.stored_nodes()?.iter().find(|node| node.is_controller()) {
+        format!("node {} has run as a controller, so it has its own metadata", node.id)
+    } else {
+        return Ok(());
+    };
+    let path = directory.path().display();
+    Err(Failure::Directory(format!("{path}: {problem}; leave out --join, or use an empty directory")))
 }
 
 /// Opens the ports of nodes. Also returns their advertised addresses.

@@ -71,6 +71,10 @@ pub struct StoredNode {
 }
 
 impl StoredNode {
+    pub fn is_controller(&self) -> bool {
+        stored_voters(std::slice::from_ref(self)).is_some_and(|voters| voters.contains(&self.id))
+    }
+
     /// Whether the metadata log has a record or a snapshot.
     fn has_metadata(&self) -> bool {
         let directory = metadata_directory(self.id);

@@ -113,6 +113,10 @@ impl MetadataRecovery {
                     if let Some(offset) = report.untrusted_from.or(report.corrected_epoch) {
                         return Err(damage(&log, offset));
                     }
+                    // Unlike the records of clients, metadata records do not contain batches.
+                    if report.removed_later_batches {
+                        return Err(damage(&log, log.end_offset()));
+                    }
                     if !self.continues_snapshot(&log)? {
                         return self.finish_with_new_log();
                     }

@@ -14,7 +14,7 @@ use shore_wire::messages::{
     end_quorum_epoch_request, vote_request,
 };
 
-use crate::harness::{Server, WALL, config, new_topic};
+use crate::harness::{Server, WALL, batch, config, new_topic, produce_request, produced};
 use crate::network::{CONTROLLERS, Member, Network};
 
 #[derive(Clone, Copy, Debug)]
@@ -235,4 +235,29 @@ fn a_broker_stops_if_its_registration_is_refused_for_good() {
     network.advance(60);
     let failure = network.member(2).failure.take().expect("a failure");
     assert!(failure.contains("another running broker has the id 1"), "{failure}");
+}
+
+#[test]
+fn a_broker_that_another_process_has_replaced_accepts_no_records() {
+    let mut network = Network::start(&[1, 2], &[]);
+    network.kill(2);
+    network.advance(20);
+    let mut create = CreateTopicsRequest::default();
+    create.timeout_ms = 5_000;
+    create.topics.push_mut(new_topic("t")).replication_factor = 1;
+    network.call(1, 7, &create);
+    network.advance(1);
+    let request = produce_request("t", 0, -1, batch(&["a"]));
+    assert_eq!(produced(&network.call(1, 9, &request)).1, 0);
+
+    network.isolate(1);
+    network.advance(20);
+    network.member(2).config = network.members[&1].config.clone();
+    network.member(2).config.seed = 99;
+    network.member(2).store = Default::default();
+    network.restart(2);
+    network.advance(5);
+    network.heal();
+    network.advance(20);
+    assert_eq!(produced(&network.call(1, 9, &request)).1, ErrorCode::NotLeaderOrFollower.code());
 }

@@ -203,6 +203,22 @@ fn damage_to_the_metadata_log_deletes_no_records() {
     assert!(reason.starts_with("n1/d0/__cluster_metadata-0 is damaged at offset"), "{reason}");
 }
 
+#[test]
+fn a_damaged_length_before_intact_metadata_is_no_interrupted_write() {
+    let file = FileName::new("n1/d0/__cluster_metadata-0/00000000000000000000.log");
+    let mut server = Server::start();
+    let batch = server.store.len_of(&file) as usize;
+    server.create_topic("first", 1, &[]);
+    server.create_topic("second", 1, &[]);
+    let mut bytes = server.store.read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).unwrap().to_vec();
+    // The length, and a timestamp.
+    bytes[batch + 9] ^= 1;
+    bytes[batch + 30] ^= 1;
+    server.store.apply(StoreOp::Replace { file, bytes: bytes.into() }).unwrap();
+    let reason = boot_failure(config(), server.store);
+    assert!(reason.starts_with("n1/d0/__cluster_metadata-0 is damaged at offset"), "{reason}");
+}
+
 /// Returns the level of `kraft.version` from ApiVersions.
 fn kraft_version(server: &mut Server) -> i16 {
     let mut request = ApiVersionsRequest::default();

@@ -111,6 +111,8 @@ pub struct RecoveryReport {
     pub has_rebuilt_epochs: bool,
     /// Whether the removed bytes included valid batches, and were therefore kept in files that end with `.damaged`.
     pub kept_damaged_bytes: bool,
+    /// Whether valid batches followed a seemingly interrupted write in the same segment.
+    pub removed_later_batches: bool,
     /// A checkpointed start offset that the leader epochs contradict.
     pub ignored_start_offset: Option<i64>,
 }

@@ -279,6 +279,7 @@ impl Recovery {
             return self.continue_scan(index, position + len as u64);
         }
         self.has_invalid_tail |= is_damage;
+        self.report.removed_later_batches |= next_batch.is_some();
         // If an earlier batch has a wrong offset, those of the valid batches seem too low.
         let base_offset = self.log.segments[index].base_offset;
         let has_valid_batch = (0..bytes.len()).any(|start| starts_with_valid_batch(&bytes[start..], base_offset));

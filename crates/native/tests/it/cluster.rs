@@ -207,6 +207,19 @@ fn a_broker_of_another_process_joins() {
     assert_eq!(controller.stop().0, Some(0));
 }
 
+#[test]
+fn a_directory_of_another_cluster_cannot_join() {
+    let data = TempDir::new();
+    let args = ["--broker", "4:0", "--data", data.as_str(), "--topic", "orders"];
+    Broker::start(&args).stop();
+    let controller = Broker::start(&["--controller-port", "0"]);
+    let address = controller.ready_line.trim().split_once(" controllers=").unwrap().1;
+    let (code, log) = start_and_fail(&[&args[..], &["--join", address]].concat());
+    assert_eq!(code, Some(4), "{log}");
+    assert!(log.contains("it belongs to the cluster"), "{log}");
+    assert_eq!(Broker::start(&args).stop().0, Some(0));
+}
+
 /// Messages within the process take no time, so work that repeats without a pause would stop the clock.
 #[test]
 fn an_interval_of_zero_does_not_hang_the_process() {
