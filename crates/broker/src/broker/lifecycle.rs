@@ -60,6 +60,13 @@ impl Broker {
         self.lifecycle.epoch()
     }
 
+    /// Whether another process has registered with this broker's id, so that the metadata refers to that process.
+    pub(super) fn is_replaced(&self) -> bool {
+        let registration = self.image.brokers.get(&self.id()).filter(|_| self.has_caught_up);
+        let is_other_process = registration.is_some_and(|broker| broker.incarnation_id != self.incarnation_id);
+        is_other_process || self.duplicate_since.is_some()
+    }
+
     /// Describes the startup step that the broker is waiting for. Assumes that it can reach the active controller.
     pub fn describe_start(&self) -> String {
         match self.lifecycle {

@@ -429,8 +429,7 @@ impl Broker {
         match self.image.partition(id.topic, id.partition) {
             None => Err(ErrorCode::UnknownTopicOrPartition),
             Some(record) if record.leader != self.id() => Err(ErrorCode::NotLeaderOrFollower),
-            // Another process has registered with this broker's id, so the metadata means that one.
-            Some(_) if self.duplicate_since.is_some() => Err(ErrorCode::NotLeaderOrFollower),
+            Some(_) if self.is_replaced() => Err(ErrorCode::NotLeaderOrFollower),
             Some(_) => Ok(()),
         }
     }

@@ -141,7 +141,7 @@ impl Broker {
             self.outputs.extend(partition.log.store_damage().map(BrokerOutput::Store));
             "the records will be fetched again as soon as another replica is in sync"
         } else {
-            "there is no other replica, so stop the broker and restore the directory, or do without these records"
+            "there is no other replica, so stop the broker and replace the directory with a backup, or do without these records"
         };
         let directory = partition.log.directory().clone();
         for problem in problems {

@@ -100,6 +100,10 @@ impl Broker {
     }
 
     fn complete_append(&mut self, waiter: Waiter) {
+        // The ISR that has committed the records may be that of the other process.
+        if self.is_replaced() {
+            return self.fail_append(waiter, ErrorCode::NotLeaderOrFollower);
+        }
         match waiter {
             Waiter::Produce { request, slot } => self.complete_produce_slot(request, slot, ErrorCode::None),
             Waiter::Group { write } => self.finish_group_write(write, Ok(())),

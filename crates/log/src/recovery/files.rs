@@ -103,8 +103,8 @@ impl Recovery {
                 let files = self.sizes[&base];
                 segment.size = files.log.unwrap_or(0);
                 segment.end_offset = next;
-                match (files.offsets, files.times) {
-                    (Some(offsets_len), Some(times_len))
+                match files.index_lens() {
+                    Some((offsets_len, times_len))
                         if offsets_len % 8 == 0 && times_len % TimeEntry::LEN as u64 == 0 =>
                     {
                         segment.indexes = Indexes::OnDisk { offsets_len, times_len };
@@ -134,7 +134,8 @@ impl Recovery {
             }
         }
         for (index, segment) in self.log.segments.iter().enumerate() {
-            if let Some(len) = self.sizes.get(&segment.base_offset).and_then(|files| files.aborted) {
+            let sizes = self.sizes.get(&segment.base_offset).copied().unwrap_or_default();
+            if let Some(len) = sizes.aborted.map(|len| len.min(sizes.max_index_len())) {
                 let file = FileKind::TxnIndex.file(dir, segment.base_offset);
                 reads.push((SmallRead::Aborted { segment: index }, ReadRange { file, position: 0, len }));
             }
@@ -164,7 +165,7 @@ impl Recovery {
         }
         let base = self.log.segments[last].base_offset;
         let on_disk = self.sizes.get(&base).copied().unwrap_or_default();
-        if let (Some(offsets), Some(times)) = (on_disk.offsets, on_disk.times) {
+        if let Some((offsets, times)) = on_disk.index_lens() {
             let file = FileKind::Index.file(dir, base);
             reads.push((SmallRead::ActiveOffsetIndex, ReadRange { file, position: 0, len: offsets }));
             let file = FileKind::TimeIndex.file(dir, base);

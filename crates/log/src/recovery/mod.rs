@@ -126,6 +126,18 @@ struct SegmentFiles {
     aborted: Option<u64>,
 }
 
+impl SegmentFiles {
+    /// The sizes of the offset index and the time index, unless one is missing or too large to be valid.
+    fn index_lens(self) -> Option<(u64, u64)> {
+        self.offsets.zip(self.times).filter(|&(offsets, times)| offsets.max(times) <= self.max_index_len())
+    }
+
+    /// An entry is smaller than its batch, but Apache Kafka preallocates 10 MiB.
+    fn max_index_len(self) -> u64 {
+        self.log.unwrap_or(0).max(10 << 20)
+    }
+}
+
 #[derive(Clone, Debug)]
 enum Stage {
     /// Completing segment swaps of an interrupted compaction.

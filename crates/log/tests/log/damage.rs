@@ -1,8 +1,8 @@
 //! A flipped bit costs only its own batch.
 
 use bytes::Bytes;
-use shore_log::storage::{FileName, ReadRange, StoreOp};
-use shore_log::{CleanupPolicy, LogConfig, Lookup, Origin, ReadError};
+use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
+use shore_log::{CleanupPolicy, LogConfig, Lookup, Origin, ReadError, Recovery};
 use shore_wire::batch::{BATCH_HEADER, BatchBuilder, BatchOptions, batches};
 
 use crate::support::*;
@@ -129,6 +129,14 @@ fn a_clean_restart_does_not_forget_damage_within_a_transaction() {
     damaged.log.close();
     damaged.flush();
     assert!(damaged.reopen().0.log.may_lack_marker());
+}
+
+#[test]
+fn recovery_does_not_load_a_huge_index() {
+    let entry = |(suffix, len)| FileEntry { file: dir().join(&format!("{:020}.{suffix}", 0)), len };
+    let files = [("index", 3 << 33), ("log", 100), ("timeindex", 3 << 33), ("txnindex", 3 << 33)].map(entry);
+    let reads = Recovery::start(dir(), LogConfig::default(), 0, &files, NOW).next_reads();
+    assert!(reads.iter().all(|read| read.len <= 10 << 20), "{reads:?}");
 }
 
 /// Opens a damaged copy of the log. Each flip has the offset of a batch, a position in it, and the bits. Later batches
