@@ -228,7 +228,12 @@ impl FileStore {
         let buffers = self.buffers.clone();
         let Some(handle) = self.handle(&range.file)? else { return Err(StoreError::NotFound(range.file.clone())) };
         let len = range.len.min(handle.len.saturating_sub(range.position));
-        let len = usize::try_from(len).map_err(|_| StoreError::Failed("the range is too large".to_owned()))?;
+        // Recovery loads the damaged rest of a file at once. No valid segment is larger than this.
+        if len > i32::MAX as u64 {
+            let problem = "is damaged and larger than 2 GiB; stop the node, and restore or truncate the file";
+            return Err(StoreError::Failed(format!("{} {problem}", range.file)));
+        }
+        let len = len as usize;
         if len < buffers::MIN_BUFFER_SIZE {
             let mut bytes = vec![0; len];
             let read = read_available(&mut handle.file, &mut bytes, range.position).map_err(store_error)?;
@@ -495,6 +500,16 @@ mod tests {
             StoreReply::Stored { result, .. } => result,
             other => panic!("{other:?}"),
         }
+    }
+
+    #[test]
+    fn a_huge_file_is_not_loaded_at_once() {
+        let directory = TempDir::new();
+        fs::create_dir_all(&directory.0).unwrap();
+        File::create(directory.0.join("huge")).unwrap().set_len(1 << 31).unwrap();
+        let range = ReadRange { file: "huge".into(), position: 0, len: u64::MAX };
+        let error = FileStore::new(&directory.0, Buffers::default()).load(&range).map(drop).unwrap_err();
+        assert!(error.to_string().contains("huge is damaged and larger than 2 GiB"), "{error}");
     }
 
     #[test]

@@ -287,7 +287,10 @@ fn check_joining_directory(directory: &Directory, stored_id: Uuid, joined_id: Uu
     let problem = if stored_id != joined_id {
         format!("it belongs to the cluster {stored_id}, but --join names a controller of {joined_id}")
     } else if let Some(node) = directory.stored_nodes()?.iter().find(|node| node.is_controller()) {
-        format!("node {} has run as a controller, so it has its own metadata", node.id)
+        format!(
+            "node {} has run as a controller, so it can join only after you delete its __cluster_metadata-0",
+            node.id
+        )
     } else {
         return Ok(());
     };
