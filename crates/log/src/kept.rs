@@ -40,6 +40,7 @@ struct KeptFile {
 pub(crate) enum KeptKind {
     /// The value is the end of the log before its repair.
     Repair(EpochEnd),
+    /// The log has skipped offsets during its repair, so the file must not be deleted.
     IncompleteRepair,
     Damaged,
     Truncated,

@@ -18,7 +18,7 @@ impl Log {
         self.is_repairing = true;
         let mut failed_ops = std::mem::take(&mut self.in_flight_ops);
         failed_ops.append(&mut self.ops);
-        // A log has both kinds of unstored appends after its durability has changed.
+        // After a change of the durability, only some of the unstored appends may be durable.
         let is_durable = |undo: &Undo| matches!(undo, Undo::Append { stored_at, .. } if *stored_at <= self.durable_end);
         if self.durable_end == self.end_offset || self.undo.iter().any(is_durable) {
             self.ops = self.retry_ops(failed_ops);

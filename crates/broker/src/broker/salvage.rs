@@ -105,7 +105,8 @@ impl Broker {
         // Nothing distinguishes the gaps of compaction from a segment that the leader has lost.
         let hint = if log.config().cleanup_policy.compact { " (compaction may have removed them)" } else { "" };
         let directory = log.directory().clone();
-        let (first, last) = (skipped.start, skipped.end - 1);
+        let first = skipped.start;
+        let last = skipped.end - 1;
         self.log_line(format!(
             "{directory}: no replica has supplied intact records at offsets {first} to {last}{hint}"
         ));

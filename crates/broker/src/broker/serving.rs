@@ -100,7 +100,7 @@ impl Broker {
     }
 
     fn complete_append(&mut self, waiter: Waiter) {
-        // The ISR that has committed the records may be that of the other process.
+        // In the ISR that has committed the records, this broker's id may stand for its replacement.
         if self.is_replaced() {
             return self.fail_append(waiter, ErrorCode::NotLeaderOrFollower);
         }

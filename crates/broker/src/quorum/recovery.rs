@@ -113,7 +113,7 @@ impl MetadataRecovery {
                     if let Some(offset) = report.untrusted_from.or(report.corrected_epoch) {
                         return Err(damage(&log, offset));
                     }
-                    // Unlike the records of clients, metadata records do not contain batches.
+                    // Metadata records contain no batches, so later valid batches rule out an interrupted write.
                     if report.removed_later_batches {
                         return Err(damage(&log, log.end_offset()));
                     }

@@ -38,7 +38,7 @@ impl DamagedRead<'_> {
         }
         let read = if skip_limit.is_some() { self.read_after_damage() } else { self.read_from(offset) };
         let read = read.map_err(|error| error.code())?;
-        // In other logs, a damaged batch may have hidden a gap from recovery.
+        // Without compaction, skipped offsets are a gap, even if a damaged batch has hidden it from recovery.
         let may_be_compacted = log.config().cleanup_policy.compact && gap.is_none() && skip_limit.is_none();
         let Some(skipped) = self.skipped_offsets(&read).filter(|_| !may_be_compacted) else { return Ok(read) };
         if must_not_skip {

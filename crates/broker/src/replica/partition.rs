@@ -300,7 +300,7 @@ impl Partition {
     pub fn roll_back(&mut self) -> Vec<Waiter> {
         self.log.store_failed();
         if self.log.durable_end() < self.log.end_offset() {
-            // The records follow durable ones whose write is retried, so they wait for that.
+            // The log has kept its records and retries their write, so the requests continue to wait.
             return Vec::new();
         }
         if let Some(leadership) = &mut self.leadership {

@@ -410,7 +410,8 @@ impl Cleaning {
     fn check_offsets(&mut self, view: &BatchView<'_>, segment: &Segment, position: u64) -> Result<(), CleanError> {
         let earliest = if position == 0 { segment.base_offset } else { self.next_offset };
         let base_offset = view.base_offset();
-        if !(earliest..segment.end_offset).contains(&base_offset) || view.next_offset() > segment.end_offset {
+        let starts_in_order = (earliest..segment.end_offset).contains(&base_offset);
+        if !starts_in_order || view.next_offset() > segment.end_offset {
             let problem = format!("the base offset {base_offset} is out of order");
             return Err(CleanError { segment: segment.base_offset, position, problem, is_file_damaged: true });
         }

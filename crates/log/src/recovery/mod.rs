@@ -132,7 +132,7 @@ impl SegmentFiles {
         self.offsets.zip(self.times).filter(|&(offsets, times)| offsets.max(times) <= self.max_index_len())
     }
 
-    /// An entry is smaller than its batch, but Apache Kafka preallocates 10 MiB.
+    /// An index is smaller than its segment, unless Apache Kafka has preallocated 10 MiB for it.
     fn max_index_len(self) -> u64 {
         self.log.unwrap_or(0).max(10 << 20)
     }

@@ -89,7 +89,8 @@ pub(crate) fn check_leader_batch<'a>(
     let unknown = || unreadable_error(&BatchError::UnknownCodec { id: view.attributes() & 0x07 }, partition);
     let source = view.codec().ok_or_else(unknown)?;
     let (target, level) = target_codec(log.config.compression, source);
-    if source == Codec::None && target != Codec::None && view.payload().len() > MAX_DECOMPRESSED {
+    let is_newly_compressed = source == Codec::None && target != Codec::None;
+    if is_newly_compressed && view.payload().len() > MAX_DECOMPRESSED {
         // The cleaner could not decompress it again.
         return Err(too_large(view.size() as u32, partition, MAX_DECOMPRESSED as u32));
     }
