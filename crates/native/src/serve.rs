@@ -288,7 +288,8 @@ fn check_joining_directory(directory: &Directory, stored_id: Uuid, joined_id: Uu
         format!("it belongs to the cluster {stored_id}, but --join names a controller of {joined_id}")
     } else if let Some(node) = directory.stored_nodes()?.iter().find(|node| node.is_controller()) {
         format!(
-            "node {} has run as a controller, so it can join only after you delete its __cluster_metadata-0",
+            "node {} has run as a controller, so it can join only after you move its __cluster_metadata-0 away \
+             (keep it: it may be a copy that the quorum needs)",
             node.id
         )
     } else {

@@ -20,8 +20,11 @@ use crate::image::MetadataImage;
 use crate::quorum::{MetadataReplay, apply_batches};
 use crate::replica::{Partition, PartitionId, Waiter, directory_name};
 
-/// How many logs are recovered at a time. Each of them loads up to a megabyte.
+/// How many logs are recovered at a time. An intact log loads about a megabyte at once.
 const MAX_RECOVERIES: usize = 64;
+
+/// No more logs are added to a load of this size.
+const MAX_RECOVERY_BYTES: u64 = 64 << 20;
 
 impl Broker {
     /// Applies the next batches of the metadata log to the image, then updates the broker's partitions and configs.
@@ -213,7 +216,12 @@ impl Broker {
             // The number of reads of each partition, in the order of `reads`.
             let mut counts = Vec::new();
             let mut reads = Vec::new();
+            let mut bytes = 0;
             for id in self.opening.keys().copied().take(MAX_RECOVERIES).collect::<Vec<_>>() {
+                if bytes >= MAX_RECOVERY_BYTES {
+                    break;
+                }
+                bytes += self.opening[&id].next_batch_bytes();
                 let mut next_reads = self.opening[&id].next_reads();
                 if next_reads.is_empty() {
                     self.finish_recovery(id);
@@ -285,7 +293,7 @@ impl Broker {
             ));
         }
         if !is_new_directory && self.is_foreign_log(id, &name, &log) {
-            self.remove_foreign_log(id, &name, &log);
+            self.remove_foreign_log(id, &log);
             if !self.open(id, &name, log.config().clone()) {
                 return;
             }
@@ -328,7 +336,7 @@ impl Broker {
 
     /// Unless the log has the id of a deleted topic, `partition.metadata` may just be damaged, so the segments move to a
     /// directory that Apache Kafka would call stray.
-    fn remove_foreign_log(&mut self, id: PartitionId, topic: &str, log: &Log) {
+    fn remove_foreign_log(&mut self, id: PartitionId, log: &Log) {
         let directory = log.directory().clone();
         let is_deleted = log.topic_id().is_some_and(|found| self.deleted_topics.contains(&found));
         let may_be_current = log.topic_id().is_some() && !is_deleted;
@@ -343,7 +351,7 @@ impl Broker {
             };
             self.log_line(format!(
                 "{directory}/partition.metadata {problem}, so the segments are now in {stray}; \
-                 delete them, or stop the broker and move them back if they belong to the topic {topic}"
+                 delete them, or read their records with `dump-log --print-data-log`"
             ));
         }
         self.outputs.push_back(BrokerOutput::Store(StoreOp::DeleteDirectory { directory }));

@@ -133,10 +133,18 @@ impl Network {
     where
         M: KafkaRequest + RequestResponsePair<Response: KafkaResponse>,
     {
+        self.send(id, version, request);
+        self.wait_for_response(version)
+    }
+
+    pub fn send(&mut self, id: i32, version: i16, request: &impl KafkaRequest) {
         let conn = self.connect((CLIENT, ConnId(0)), id);
         let frame = frame::encode_request(0, Some("test"), version, request).unwrap().body();
         self.inputs.push_back((id, Input::Request { conn, frame }));
         self.deliver();
+    }
+
+    pub fn wait_for_response<R: KafkaResponse>(&mut self, version: i16) -> R {
         for _ in 0..30 {
             if self.response.is_none() {
                 self.advance(1);

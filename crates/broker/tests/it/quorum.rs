@@ -261,3 +261,31 @@ fn a_broker_that_another_process_has_replaced_accepts_no_records() {
     network.advance(20);
     assert_eq!(produced(&network.call(1, 9, &request)).1, ErrorCode::NotLeaderOrFollower.code());
 }
+
+#[test]
+fn a_replaced_broker_does_not_acknowledge_a_waiting_append() {
+    let mut network = Network::start(&[1, 2, 3], &[]);
+    network.kill(3);
+    network.advance(20);
+    let mut create = CreateTopicsRequest::default();
+    create.timeout_ms = 5_000;
+    create.topics.push_mut(new_topic("t")).assignments.push_mut(Default::default()).broker_ids = vec![1, 2];
+    network.call(1, 7, &create);
+    network.advance(1);
+
+    network.isolate(1);
+    let mut request = produce_request("t", 0, -1, batch(&["a"]));
+    request.timeout_ms = 120_000;
+    network.send(1, 9, &request);
+    network.advance(20);
+    network.member(3).config = network.members[&1].config.clone();
+    network.member(3).config.seed = 99;
+    network.member(3).store = Default::default();
+    network.restart(3);
+    network.advance(5);
+    // The replacement becomes the leader, and the only member of the ISR.
+    network.kill(2);
+    network.advance(20);
+    network.heal();
+    assert_eq!(produced(&network.wait_for_response(9)).1, ErrorCode::NotLeaderOrFollower.code());
+}

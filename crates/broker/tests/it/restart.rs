@@ -219,6 +219,30 @@ fn a_damaged_length_before_intact_metadata_is_no_interrupted_write() {
     assert!(reason.starts_with("n1/d0/__cluster_metadata-0 is damaged at offset"), "{reason}");
 }
 
+#[test]
+fn large_damaged_segments_are_loaded_one_at_a_time() {
+    const SEGMENT_BYTES: u64 = 64 << 20;
+    let mut server = Server::start();
+    server.create_topic("t", 3, &[]);
+    let zeros = Bytes::from(vec![0; SEGMENT_BYTES as usize]);
+    for partition in 0..3 {
+        replace_file(&mut server.store, &format!("n1/d0/t-{partition}/00000000000000000000.log"), zeros.clone());
+    }
+    let mut server = Server::boot(config(), server.store, Disk::Hangs);
+    let whole_segments = |server: &Server| {
+        server
+            .pending_reads()
+            .iter()
+            .filter(|read| read.len == SEGMENT_BYTES && read.file.as_str().contains("/t-"))
+            .count()
+    };
+    while whole_segments(&server) == 0 && !server.is_ready {
+        server.complete_store_call();
+        server.advance(Duration::from_millis(10));
+    }
+    assert_eq!(whole_segments(&server), 1);
+}
+
 /// Returns the level of `kraft.version` from ApiVersions.
 fn kraft_version(server: &mut Server) -> i16 {
     let mut request = ApiVersionsRequest::default();

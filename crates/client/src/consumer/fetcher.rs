@@ -1,5 +1,6 @@
 //! Fetches records, with one request at a time to each broker, and keeps them until the owner takes them.
 
+use core::cmp::Reverse;
 use core::ops::Bound::{Excluded, Included, Unbounded};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -131,7 +132,7 @@ impl Consumer {
         }
         session.advance(response.session_id);
         let mut is_outdated = false;
-        let mut room = self.buffer_room().min(MAX_RESPONSE_MEMORY);
+        let mut partitions = Vec::new();
         for topic in response.responses {
             let name = match version {
                 13.. => self.network.cluster.topic_name(topic.topic_id).map(str::to_owned),
@@ -144,9 +145,15 @@ impl Consumer {
             for data in topic.partitions {
                 let tp = TopicPartition::new(name.clone(), data.partition_index);
                 if let Some(fetch) = requested.get(&tp) {
-                    self.handle_partition(&tp, *fetch, data, &mut room);
+                    partitions.push((tp, *fetch, data));
                 }
             }
+        }
+        // Otherwise the same partitions could use up the memory of every response.
+        partitions.sort_by_key(|(tp, ..)| Reverse(self.partitions.get(tp).map(|state| state.skipped_responses)));
+        let mut room = self.buffer_room().min(MAX_RESPONSE_MEMORY);
+        for (tp, fetch, data) in partitions {
+            self.handle_partition(&tp, fetch, data, &mut room);
         }
         if is_outdated {
             // The session contains a topic whose id is no longer in the metadata. Without a backoff, the consumer would
@@ -201,8 +208,10 @@ impl Consumer {
         partition_state.high_watermark = Some(data.high_watermark);
         if has_batches && *room == 0 {
             *not_before = self.now + backoff;
+            partition_state.skipped_responses += 1;
             return;
         }
+        partition_state.skipped_responses = 0;
         match read_partition(data, requested, self.config.isolation, *room) {
             Ok((records, end)) => {
                 *room = room.saturating_sub(records.iter().map(|record| record.memory_bytes()).sum());

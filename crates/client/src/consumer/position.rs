@@ -37,11 +37,21 @@ pub(super) struct PartitionState {
     pub end: Option<i64>,
     pub high_watermark: Option<i64>,
     pub committed: Option<i64>,
+    /// How many responses in a row had records for which there was no memory.
+    pub skipped_responses: u32,
 }
 
 impl PartitionState {
     pub fn new(state: Position) -> Self {
-        Self { state, paused: false, buffer: VecDeque::new(), end: None, high_watermark: None, committed: None }
+        Self {
+            state,
+            paused: false,
+            buffer: VecDeque::new(),
+            end: None,
+            high_watermark: None,
+            committed: None,
+            skipped_responses: 0,
+        }
     }
 
     pub fn seek_to(&mut self, offset: i64) {

@@ -277,6 +277,14 @@ impl Recovery {
         reads
     }
 
+    /// How many bytes of batches the next reads load. After damage, that can be a whole segment.
+    pub fn next_batch_bytes(&self) -> u64 {
+        match self.stage {
+            Stage::Scan { len, .. } | Stage::Remainder { len, .. } | Stage::RemovedBatches { len, .. } => len,
+            Stage::Swaps(_) | Stage::SmallReads(_) | Stage::Tails(_) | Stage::Snapshot(_) | Stage::Done => 0,
+        }
+    }
+
     fn next_reads_by_final_name(&self) -> Vec<ReadRange> {
         match &self.stage {
             Stage::Swaps(swaps) => swaps.next_read().into_iter().collect(),

@@ -47,6 +47,19 @@ fn segments_before_the_start_offset_are_deleted_under_every_cleanup_policy() {
     }
 }
 
+#[test]
+fn retention_keeps_a_second_damaged_segment_as_long_as_its_successor() {
+    let mut disk = filled_log();
+    let bases: Vec<i64> = disk.log.segments().map(|segment| segment.base_offset).collect();
+    disk.log.mark_damaged(bases[0]);
+    disk.log.mark_damaged(bases[2]);
+    disk.log.set_config(LogConfig { retention_bytes: 0, ..small_segments() });
+    // The fourth segment stays, because it is not committed.
+    disk.log.set_high_watermark(bases[3]);
+    disk.log.maintain(at(0));
+    assert_eq!(disk.log.start_offset(), bases[2]);
+}
+
 fn compact_only() -> shore_log::CleanupPolicy {
     shore_log::CleanupPolicy { delete: false, compact: true }
 }

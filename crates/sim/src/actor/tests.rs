@@ -190,3 +190,38 @@ fn a_restarted_producer_never_repeats_a_record() {
     // The first record was sent before the subscription.
     assert_eq!(*new[0], format!("shop-{}", old.len() + 1));
 }
+
+#[test]
+fn partitions_take_turns_if_a_response_does_not_fit_in_the_consumers_memory() {
+    use shore_client::{AnyClient, Consumer, ConsumerConfig, OffsetReset, TopicPartition};
+
+    let mut world = orders();
+    world.act("create-topic name=backlog partitions=3".parse().unwrap()).unwrap();
+    for partition in (0..3).cycle().take(90) {
+        world.advance(world.now() + Duration::from_millis(200));
+        world.act(format!("send topic=backlog partition={partition} value=x").parse().unwrap()).unwrap();
+    }
+    let now = world.now();
+    let id = world.open_client("small", |client| {
+        let mut consumer = Consumer::new(ConsumerConfig {
+            client,
+            auto_offset_reset: OffsetReset::Earliest,
+            max_buffered_bytes: Some(1),
+            ..ConsumerConfig::default()
+        });
+        consumer.assign(now, &[0, 1, 2].map(|partition| TopicPartition::new("backlog", partition)));
+        AnyClient::Consumer(Box::new(consumer))
+    });
+    let mut polls = [0; 3];
+    for _ in 0..24 {
+        world.advance(world.now() + Duration::from_secs(1));
+        let polled = world.use_client(id, |client, clock| match client {
+            AnyClient::Consumer(consumer) => consumer.poll_records(clock.now),
+            _ => None,
+        });
+        for records in polled.flatten().unwrap_or_default() {
+            polls[records.tp.partition as usize] += 1;
+        }
+    }
+    assert!(polls.iter().all(|&count| count >= 3), "{polls:?}");
+}
