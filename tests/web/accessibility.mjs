@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
-  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, clock, dialog, fill, focusedName,
-  open, panel, partitions, recordedTexts, recordTexts, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic,
-  until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
+  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, clock, dialog, fill, focusedName, open,
+  panel, partitions, recordedTexts, recordTexts, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic,
+  until, waitForDialogClose, waitForFocus, waitForNewRecords, waitUntilCaughtUp,
 } from './page.mjs';
 
 export const accessibility = {
@@ -24,7 +24,7 @@ export const accessibility = {
     }
     await keyboard.press('Escape');
     await waitForDialogClose(page);
-    assert.equal(await focusedName(page), 'New topic');
+    await waitForFocus(page, 'New topic');
     await keyboard.press('Enter');
     await dialog(page).waitFor();
     await keyboard.type('letters');
@@ -33,7 +33,7 @@ export const accessibility = {
     await keyboard.type('1');
     await keyboard.press('Enter');
     await waitForDialogClose(page);
-    assert.equal(await focusedName(page), 'New topic');
+    await waitForFocus(page, 'New topic');
     await partitions(page, 'letters').waitFor();
 
     await tabTo(page, 'letters', topic(page, 'letters'));
@@ -45,7 +45,7 @@ export const accessibility = {
     await tabTo(page, 'Send', dialog(page));
     await keyboard.press('Enter');
     await waitForDialogClose(page);
-    assert.equal(await focusedName(page), 'Send a record');
+    await waitForFocus(page, 'Send a record');
     await keyboard.press('Escape');
     await batches(page, 'letters-0').waitFor();
 
@@ -65,7 +65,7 @@ export const accessibility = {
     const older = await focusedName(page);
     assert.notEqual(older, newest);
     await keyboard.press('End');
-    assert.equal(await focusedName(page), newest);
+    await waitForFocus(page, newest);
     await keyboard.press('ArrowLeft');
     await assertFocusVisible(page);
     await keyboard.press('Enter');
@@ -75,7 +75,7 @@ export const accessibility = {
     await tabTo(page, 'Close', panel(page));
     await keyboard.press('Escape');
     await page.getByRole('heading', { name: /^Batch at/ }).waitFor({ state: 'detached' });
-    assert.equal(await focusedName(page), older);
+    await waitForFocus(page, older);
 
     // Escape closes only the topmost of dialog, menu and panel.
     await tabTo(page, 'orders', topic(page, 'orders'));
@@ -85,7 +85,7 @@ export const accessibility = {
     await dialog(page).waitFor();
     await keyboard.press('Escape');
     await waitForDialogClose(page);
-    assert.equal(await focusedName(page), 'Edit configs');
+    await waitForFocus(page, 'Edit configs');
     await panel(page).getByRole('heading', { name: 'orders' }).waitFor();
     await keyboard.press('Escape');
     await tabTo(page, /^Storage/);
@@ -94,20 +94,20 @@ export const accessibility = {
     await keyboard.press('Tab');
     await keyboard.press('Escape');
     await page.getByRole('button', { name: 'Reset cluster' }).waitFor({ state: 'detached' });
-    assert.match(await focusedName(page), /^Storage/);
+    await waitForFocus(page, /^Storage/);
 
     // The arrow keys switch between tabs.
     await tabTo(page, 'Records');
     await keyboard.press('ArrowRight');
     await page.getByRole('tab', { name: 'Events', selected: true }).waitFor();
-    assert.equal(await focusedName(page), 'Events');
+    await waitForFocus(page, 'Events');
     await keyboard.press('ArrowRight');
     await keyboard.press('ArrowRight');
     await tabTo(page, /^Produce v/);
     await keyboard.press('Enter');
     await panel(page).getByText('TimeoutMs').waitFor();
     await keyboard.press('Escape');
-    assert.match(await focusedName(page), /^Produce v/);
+    await waitForFocus(page, /^Produce v/);
 
     await page.locator('main').focus();
     await keyboard.press('Space');

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, card, clock, EMPTY_CLUSTER, fill, focusedName, group, highWatermarks, lesson, open, panel, pause,
-  resume, rows, showTab, topic, until, untilEqual, waitForNewRecords,
+  addTopic, broker, card, clock, EMPTY_CLUSTER, fill, group, highWatermarks, lesson, open, panel, pause, resume, rows,
+  showTab, topic, until, untilEqual, waitForFocus, waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -95,7 +95,7 @@ export const code = {
     assert.deepEqual(loaded, []);
     await page.getByRole('tab', { name: 'Records' }).press('ArrowLeft');
     await editor(page).waitFor();
-    assert.equal(await focusedName(page), 'Code');
+    await waitForFocus(page, 'Code');
     assert.deepEqual(loaded, [`${assets}code/tab.js`]);
 
     await add(page, 'Empty program');

@@ -253,6 +253,12 @@ export const focusedName = (page) =>
     return label.trim();
   });
 
+/** Waits until the control with this name, a string or a pattern, has the focus. The focus moves only after a render. */
+export async function waitForFocus(page, name) {
+  if (name instanceof RegExp) await until(async () => name.test(await focusedName(page)));
+  else await untilEqual(() => focusedName(page), name);
+}
+
 /** Checks that the focus can be seen. */
 export async function assertFocusVisible(page) {
   const outline = await page.evaluate(() => {

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import {
-  batches, broker, fill, focusedName, group, open, panel, pause, rows, setSpeed, sharedRoute, showTab, showTopic,
-  topic, untilEqual, waitForClock, waitForDialogError,
+  batches, broker, fill, group, open, panel, pause, rows, setSpeed, sharedRoute, showTab, showTopic, topic, untilEqual,
+  waitForClock, waitForDialogError, waitForFocus,
 } from './page.mjs';
 
 const rack = (page, name) => page.getByRole('region', { name: `Rack ${name}`, exact: true });
@@ -49,7 +49,7 @@ export const stage = {
     await page.getByText('Rolling restart:').waitFor({ state: 'detached' });
     await setSpeed(page, 1);
     await broker(rack(page, 'north'), 2).getByRole('button', { name: 'Broker 2', exact: true }).press('ArrowDown');
-    assert.equal(await focusedName(page), 'Broker 3');
+    await waitForFocus(page, 'Broker 3');
 
     await page.getByRole('button', { name: 'Kill rack south' }).click();
     await rack(page, 'south').locator('header').getByText(/^down for/).waitFor();

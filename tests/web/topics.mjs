@@ -1,8 +1,8 @@
 // End-to-end tests of the Topics page: the list, and the records of a topic.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, clock, dialog, fill, focusedName, highWatermarks, open, panel, pause, setSpeed, tabTo, until,
-  untilEqual, waitForDialogClose, waitForNewRecords,
+  addTopic, broker, clock, dialog, fill, highWatermarks, open, panel, pause, setSpeed, tabTo, until, waitForDialogClose,
+  waitForFocus, waitForNewRecords,
 } from './page.mjs';
 
 const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
@@ -141,12 +141,12 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     await until(async () => Number(await position.inputValue()) > 500_200);
     await tabTo(page, /^Record/, records(page));
     await page.keyboard.press('Home');
-    await until(async () => (await focusedName(page)) === 'Record 0 of partition 0');
+    await waitForFocus(page, 'Record 0 of partition 0');
     await page.keyboard.press('ArrowDown');
     await page.keyboard.press('Enter');
     await panel(page).getByRole('heading', { name: 'Record at offset 1' }).waitFor();
     await page.keyboard.press('Escape');
-    await untilEqual(() => focusedName(page), 'Record 1 of partition 0');
+    await waitForFocus(page, 'Record 1 of partition 0');
   },
 
   'records of killed brokers and of the history can be read': async ({ browser, url, watch }) => {
