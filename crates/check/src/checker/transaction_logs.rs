@@ -14,6 +14,9 @@ const STATE_CHANGES: &str = "40: a transaction changes its state only as Apache 
 const ABORTED_LIST: &str = "44: fetch responses list the aborted transactions";
 const FENCED: &str = "45: fenced producers are rejected";
 
+/// The first version of EndTxn that bumps the epoch.
+const EPOCH_BUMP_VERSION: i16 = 5;
+
 /// A topic's id and a partition.
 type PartitionKey = (Uuid, i32);
 
@@ -21,6 +24,8 @@ type PartitionKey = (Uuid, i32);
 pub(crate) struct TransactionLogChecker {
     /// The newest epoch of each producer id.
     epochs: BTreeMap<i64, i16>,
+    /// The producer id, the epoch and `committed` of each EndTxn request whose version does not bump the epoch.
+    ends_without_bump: BTreeSet<(i64, i16, bool)>,
     /// All batches that were fetched, by base offset.
     logs: BTreeMap<PartitionKey, BTreeMap<i64, Batch>>,
     fetches: Vec<CommittedFetch>,
@@ -88,10 +93,21 @@ impl TransactionLogChecker {
         }
     }
 
-    /// The request's epoch and the newest one, if the request's is older.
-    pub fn fenced_epoch(&self, request: &EndTxnRequest) -> Option<(i16, i16)> {
+    pub fn record_end_request(&mut self, request: &EndTxnRequest, version: i16) {
+        if version < EPOCH_BUMP_VERSION {
+            self.ends_without_bump.insert((request.producer_id, request.producer_epoch, request.committed));
+        }
+    }
+
+    /// The request's epoch and the newest one, if the coordinator can tell that the request's is fenced.
+    pub fn fenced_epoch(&self, request: &EndTxnRequest, version: i16) -> Option<(i16, i16)> {
         let newest = *self.epochs.get(&request.producer_id)?;
-        (request.producer_epoch < newest).then_some((request.producer_epoch, newest))
+        // If the successor ends a transaction without a bump, the coordinator's state is the same as after this request.
+        // So Apache Kafka takes the request for a retry too.
+        let looks_like_retry = version >= EPOCH_BUMP_VERSION
+            && request.producer_epoch == newest - 1
+            && self.ends_without_bump.contains(&(request.producer_id, newest, request.committed));
+        (request.producer_epoch < newest && !looks_like_retry).then_some((request.producer_epoch, newest))
     }
 
     /// Rule 45: a fenced producer cannot end a transaction.

@@ -75,3 +75,9 @@ fn the_checker_notices_records_that_are_acknowledged_too_early() {
     });
     assert!(caught.count() > 0, "no run reported the lost records");
 }
+
+#[test]
+fn a_fenced_abort_may_pass_for_a_retry_if_the_successor_uses_an_old_version() {
+    let report = run(692, Settings::of_seed(692));
+    assert!(report.violations.is_empty(), "{report}");
+}

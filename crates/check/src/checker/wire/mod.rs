@@ -134,7 +134,8 @@ impl WireChecker {
             ApiKey::DeleteRecords => RequestDetails::DeleteRecords,
             ApiKey::EndTxn => {
                 let request = decode_request::<EndTxnRequest>(body, version).ok()?;
-                let fenced = self.transaction_logs.fenced_epoch(&request);
+                self.transaction_logs.record_end_request(&request, version);
+                let fenced = self.transaction_logs.fenced_epoch(&request, version);
                 RequestDetails::EndTxn { fenced: fenced.filter(|_| !self.is_deposed(node, TRANSACTIONS_TOPIC)) }
             }
             ApiKey::Fetch => RequestDetails::Fetch(self.read_fetch(node, decode_request(body, version).ok()?)),
