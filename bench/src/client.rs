@@ -28,7 +28,8 @@ impl Client {
         unsafe {
             let conf = raw::rd_kafka_conf_new();
             for (key, value) in settings {
-                let (name, text) = (c_string(key), c_string(value));
+                let name = c_string(key);
+                let text = c_string(value);
                 let set = raw::rd_kafka_conf_set(
                     conf,
                     name.as_ptr(),
@@ -189,7 +190,8 @@ pub fn create_topic(bootstrap: &str, topic: &str, (partitions, replicas): (i32, 
         let wanted =
             raw::rd_kafka_NewTopic_new(name.as_ptr(), partitions, replicas, error_text.as_mut_ptr(), error_text.len());
         for (key, value) in configs {
-            let (key, value) = (c_string(key), c_string(value));
+            let key = c_string(key);
+            let value = c_string(value);
             raw::rd_kafka_NewTopic_set_config(wanted, key.as_ptr(), value.as_ptr());
         }
         let queue = raw::rd_kafka_queue_new(client.0);

@@ -18,7 +18,9 @@ pub fn write_rate(megabytes: usize) -> f64 {
     settle();
     let begin = Instant::now();
     for _ in 0..megabytes.div_ceil(PARTITIONS as usize) {
-        files.iter_mut().for_each(|file| file.write_all(&block).expect("the disk has space"));
+        for file in files.iter_mut() {
+            file.write_all(&block).expect("the disk has space");
+        }
     }
     let rate = megabytes as f64 / begin.elapsed().as_secs_f64();
     fs::remove_dir_all(directory).expect("the directory is ours");

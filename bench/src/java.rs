@@ -40,7 +40,9 @@ pub fn bench(options: &Options) -> Result<(), String> {
 
 /// Returns the throughput after the warm-up, in MB/s.
 fn produce(broker: &Broker, topic: &str, record: usize, count: usize) -> Result<f64, String> {
-    let (number, warmup, size) = (count.to_string(), (count / WARMUP).to_string(), record.to_string());
+    let number = count.to_string();
+    let warmup = (count / WARMUP).to_string();
+    let size = record.to_string();
     let output = tool(&[
         "org.apache.kafka.tools.ProducerPerformance",
         "--bootstrap-server",

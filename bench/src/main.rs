@@ -38,7 +38,8 @@ fn main() {
         args.drain(at..(at + 2).min(args.len()));
         Some(value.unwrap_or_else(|| exit(&format!("{name} takes a number above 0"))))
     };
-    let (rounds, megabytes) = (number("--rounds"), number("--megabytes"));
+    let rounds = number("--rounds");
+    let megabytes = number("--megabytes");
     let options = Options { rounds: rounds.unwrap_or(7), megabytes: megabytes.unwrap_or(200) };
     for what in &args {
         match what.as_str() {
@@ -164,7 +165,9 @@ fn consume(options: &Options) {
                 }
             }
         }
-        brokers.iter().for_each(|broker| broker.delete_topic(&topic));
+        for broker in brokers.iter() {
+            broker.delete_topic(&topic);
+        }
         case.print(&[
             (Kind::Files, Kind::Kafka, "> 1x"),
             (Kind::Memory, Kind::Kafka, "> 1x"),

@@ -28,8 +28,12 @@ impl Case {
         let medians: Vec<(Kind, f64)> = self.brokers.iter_mut().map(|(kind, rates)| (*kind, median(rates))).collect();
         let of = |kind: Kind| medians.iter().find(|(other, _)| *other == kind).map(|&(_, rate)| rate);
         for &(ours, reference, goal) in pairs {
-            let (Some(our_rate), Some(reference_rate)) = (of(ours), of(reference)) else { continue };
-            let (name, unit, ours, reference) = (&self.name, self.unit, ours.name(), reference.name());
+            let Some(our_rate) = of(ours) else { continue };
+            let Some(reference_rate) = of(reference) else { continue };
+            let name = &self.name;
+            let unit = self.unit;
+            let ours = ours.name();
+            let reference = reference.name();
             let ratio = our_rate / reference_rate;
             println!(
                 "| {name}: {ours} to {reference} | {our_rate:.0} {unit} | {reference_rate:.0} {unit} | {ratio:.2}x | {goal} |"

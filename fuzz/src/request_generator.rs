@@ -155,8 +155,10 @@ impl Generator<'_> {
             250..253 => 3_000,
             253.. => 10_001,
         };
-        let (input, index) = (self.input, self.index);
-        let (mut entries, mut count) = (Writer::new(), 0);
+        let input = self.input;
+        let index = self.index;
+        let mut entries = Writer::new();
+        let mut count = 0;
         while count < wanted && self.bytes < MAX_BYTES && self.entries < MAX_ENTRIES {
             if wanted > 2 {
                 self.input = input;
@@ -296,7 +298,9 @@ impl Generator<'_> {
             transactional: self.byte() >= 192,
             ..BatchOptions::default()
         });
-        let (timestamp, key, value) = (self.usually(WALL, 64), self.string(NAMES), self.nullable_value());
+        let timestamp = self.usually(WALL, 64);
+        let key = self.string(NAMES);
+        let value = self.nullable_value();
         batch.append(timestamp, Some(key.as_bytes()), value.as_ref().map(String::as_bytes), []);
         batch.finish()
     }

@@ -73,7 +73,9 @@ pub fn Page(props: &PageProps) -> Html {
     };
 
     {
-        let (ui, motion, lesson) = (ui.clone(), (*motion).clone(), props.lesson.clone());
+        let ui = ui.clone();
+        let motion = (*motion).clone();
+        let lesson = props.lesson.clone();
         use_effect_with(props.start.clone(), move |start| {
             let link = ui.link.clone();
             start_worker(ui, motion, start.clone(), navigator, lesson);
@@ -97,7 +99,8 @@ pub fn Page(props: &PageProps) -> Html {
 
     use_selection_in_url(&ui, &state.0);
 
-    let (app, lesson) = (&state.0, &props.lesson);
+    let app = &state.0;
+    let lesson = &props.lesson;
     use_effect_with((app.show_internal, app.worker_state == WorkerState::Running), {
         let link = ui.link.clone();
         // A new worker starts with internal topics hidden, so send the setting again.
@@ -107,7 +110,8 @@ pub fn Page(props: &PageProps) -> Html {
         let link = ui.link.clone();
         move |&(shown, _)| link.send(&ToWorker::ShowNodeRequests(shown))
     });
-    let (screen, shared_app) = (&app.screen, Rc::new(app.clone()));
+    let screen = &app.screen;
+    let shared_app = Rc::new(app.clone());
     let welcome = html! {
         if props.start == Start::Stored && app.worker_state == WorkerState::Running {
             <Welcome is_hidden={app.selection.is_some() || app.tab != Tab::Records} leader={welcome::leader(screen)} />
@@ -179,7 +183,8 @@ const UPDATES_PER_LIST_REFRESH: u32 = 4;
 
 /// Starts the worker, and asks it for one update of the screen per frame.
 fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, lesson: Option<AttrValue>) {
-    let (link, dispatch) = (ui.link.clone(), ui.dispatch.clone());
+    let link = ui.link.clone();
+    let dispatch = ui.dispatch.clone();
     let pending_exchanges = Rc::new(RefCell::new(Vec::new()));
     let updates = Cell::new(0_u32);
     if !ui.link.is_suspended() && !browser::is_embedded() {
@@ -210,7 +215,9 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, less
                     false
                 }
                 Msg::FromWorker(FromWorker::LessonRun(run)) => {
-                    lesson.iter().for_each(|name| saved::set_run(name, Some(run)));
+                    if let Some(name) = &lesson {
+                        saved::set_run(name, Some(run));
+                    }
                     false
                 }
                 Msg::AddExchanges(_) => true,
@@ -218,7 +225,8 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, navigator: Navigator, less
             };
             dispatch.dispatch(message);
             if needs_next_frame {
-                let (link, pending_exchanges) = (link.clone(), pending_exchanges.clone());
+                let link = link.clone();
+                let pending_exchanges = pending_exchanges.clone();
                 browser::after_next_frame(move |frame_millis| {
                     if should_update_list {
                         return link.deliver(Msg::AddExchanges(pending_exchanges.take()));

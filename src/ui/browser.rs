@@ -117,7 +117,8 @@ pub fn from_base64(text: &str) -> Vec<u8> {
 pub fn on_file_chosen(then: impl Fn(Vec<u8>) + Clone + 'static) -> Callback<Event> {
     Callback::from(move |event: Event| {
         let input: HtmlInputElement = event.target_unchecked_into();
-        let (file, then) = (input.files().and_then(|files| files.get(0)), then.clone());
+        let file = input.files().and_then(|files| files.get(0));
+        let then = then.clone();
         // Otherwise choosing the same file again would fire no event.
         input.set_value("");
         wasm_bindgen_futures::spawn_local(async move {

@@ -90,7 +90,8 @@ impl Ui {
     }
 
     pub fn on_command(&self, command: impl Into<Command>) -> Callback<MouseEvent> {
-        let (ui, command) = (self.clone(), command.into());
+        let ui = self.clone();
+        let command = command.into();
         Callback::from(move |_| ui.command(command.clone()))
     }
 

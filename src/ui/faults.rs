@@ -48,7 +48,8 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
     let ui = use_ui();
     let FaultProps { id, name, faults, is_collapsed, .. } = props;
     let links = faults.links_text();
-    let (disk_title, links_title) = (format!("Disk of {name}"), format!("Links of {name}"));
+    let disk_title = format!("Disk of {name}");
+    let links_title = format!("Links of {name}");
     let menus = [
         ("disk", DISK_ICON, disk_title, faults.disk.text().to_owned(), disk(&ui, props)),
         (
@@ -88,10 +89,12 @@ pub fn FaultMenus(props: &FaultProps) -> Html {
 
 /// Cuts or heals the links to all other nodes.
 fn isolation(ui: &Ui, props: &FaultProps) -> Html {
-    let (of, is_isolated) = (LinkEnd::Node(NodeId(props.id)), props.faults.is_isolated);
+    let of = LinkEnd::Node(NodeId(props.id));
+    let is_isolated = props.faults.is_isolated;
     let (verb, action) =
         if is_isolated { ("Reconnect", LinkAction::Reconnect { of }) } else { ("Isolate", LinkAction::Isolate { of }) };
-    let (label, onclick) = (format!("{verb} {}", props.name), ui.on_command(Action::Link(action)));
+    let label = format!("{verb} {}", props.name);
+    let onclick = ui.on_command(Action::Link(action));
     let title =
         if is_isolated { label.clone() } else { format!("{label} from all other nodes. Clients can still reach it.") };
     match props.is_collapsed {
@@ -114,7 +117,8 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
     ];
     let group = format!("{}-disk-{}", if props.is_collapsed { "menu" } else { "panel" }, props.id);
     let choice = |(state, label, action): (DiskState, &'static str, NodeAction)| {
-        let (ui, action) = (ui.clone(), Action::Node(NodeId(props.id), action));
+        let ui = ui.clone();
+        let action = Action::Node(NodeId(props.id), action);
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
         html! { <label><input type="radio" name={group.clone()} checked={props.faults.disk == state} {onchange} />{ label }</label> }
     };
@@ -124,13 +128,15 @@ fn disk(ui: &Ui, props: &FaultProps) -> Html {
 fn links(ui: &Ui, props: &FaultProps) -> Html {
     let this_node = LinkEnd::Node(NodeId(props.id));
     let checkbox = |label: String, is_on: bool, action: LinkAction| {
-        let (ui, action) = (ui.clone(), Action::Link(action));
+        let ui = ui.clone();
+        let action = Action::Link(action);
         let onchange = Callback::from(move |_: Event| ui.command(action.clone()));
         html! { <label><input type="checkbox" checked={is_on} {onchange} />{ label }</label> }
     };
     let link = |(other, name): &(i32, AttrValue)| {
         let is_cut = props.faults.cut_off.contains(other);
-        let (from, to) = (this_node.clone(), LinkEnd::Node(NodeId(*other)));
+        let from = this_node.clone();
+        let to = LinkEnd::Node(NodeId(*other));
         let action = if is_cut { LinkAction::Heal { from, to } } else { LinkAction::Cut { from, to, oneway: false } };
         checkbox(format!("to {name}"), !is_cut, action)
     };

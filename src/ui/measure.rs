@@ -8,7 +8,8 @@ use yew::prelude::*;
 #[hook]
 pub fn use_size(node: &NodeRef) -> (f64, f64) {
     let size = use_state_eq(|| (0, 0));
-    let (node, set) = (node.clone(), size.setter());
+    let node = node.clone();
+    let set = size.setter();
     use_effect_with((), move |()| {
         let element = node.cast::<HtmlElement>();
         let measured = element.clone();

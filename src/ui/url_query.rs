@@ -29,7 +29,8 @@ pub enum HistoryEntry {
 
 /// Changes the query parameters of the current URL.
 pub fn update_params(entry: HistoryEntry, change: impl FnOnce(&mut QueryParams)) {
-    let (history, before) = (HashHistory::new(), current_params());
+    let history = HashHistory::new();
+    let before = current_params();
     let mut params = before.clone();
     change(&mut params);
     if params == before {

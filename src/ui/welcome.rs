@@ -31,7 +31,8 @@ pub fn leader(screen: &Screen) -> Option<i32> {
 
 #[component]
 pub fn Welcome(props: &WelcomeProps) -> Html {
-    let (ui, navigator) = (use_ui(), use_navigator().expect("the site has a router"));
+    let ui = use_ui();
+    let navigator = use_navigator().expect("the site has a router");
     let was_seen = use_state(|| browser::is_embedded() || browser::load(SEEN_KEY).is_some());
     // Without a leader, there is nothing to break yet.
     let Some(leader) = props.leader.filter(|_| !*was_seen && !props.is_hidden) else { return Html::default() };

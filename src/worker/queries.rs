@@ -60,7 +60,8 @@ pub fn respond(
         }
         Query::Share => {
             let screen = observer.capture(world, true).1;
-            let (brokers, script) = (screen.brokers().count() as i32, share::script(world, &screen));
+            let brokers = screen.brokers().count() as i32;
+            let script = share::script(world, &screen);
             let run = record().ok_or("it began from stored data".to_owned()).and_then(|recording| recording.encode());
             Details::Share(Share { run: run.map(Into::into).map_err(Into::into), brokers, script: script.into() })
         }

@@ -118,7 +118,8 @@ pub fn start(opened: &Opened, is_full: bool) -> Result<Started, String> {
     if mirror.store().bytes() > 0 || is_full {
         return start_stored(opened, is_full);
     }
-    let (nodes, script) = (configs(layout, mirror.store()), script.clone());
+    let nodes = configs(layout, mirror.store());
+    let script = script.clone();
     start_setup(Setup { seed: entropy(), wall: wall_time_now(), nodes, disk_capacity: Some(DISK_BYTES), script })
 }
 

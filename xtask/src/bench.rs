@@ -1,5 +1,5 @@
-//! `cargo xtask bench [--rounds N] [--megabytes N] [NAME]...` compares our speed with references that are measured in the
-//! same run, and prints a table. Each benchmark prints its rows, and its progress on stderr.
+//! `cargo xtask bench [--rounds N] [--megabytes N] [NAME]...` compares our speed with references that are measured in
+//! the same run, and prints a table. Each benchmark prints its rows, and its progress on stderr.
 
 use crate::runner::{Outcome, Profile, Run, target_directory};
 use crate::{package, page, setup};
@@ -93,7 +93,9 @@ pub fn run(arguments: &[String]) -> Outcome {
     let (options, names) = parse(arguments)?;
     if names.contains(&"help") {
         println!("cargo xtask bench [--rounds N] [--megabytes N] [NAME]...\n");
-        BENCHES.iter().for_each(|bench| println!("  {:<10} {}", bench.name, bench.about));
+        for bench in BENCHES {
+            println!("  {:<10} {}", bench.name, bench.about);
+        }
         return Ok(());
     }
     let mut rows = String::new();
@@ -107,7 +109,8 @@ pub fn run(arguments: &[String]) -> Outcome {
 }
 
 fn parse(arguments: &[String]) -> Outcome<(Options, Vec<&str>)> {
-    let (mut options, mut names) = (Options::default(), Vec::new());
+    let mut options = Options::default();
+    let mut names = Vec::new();
     let mut rest = arguments.iter().map(String::as_str);
     while let Some(argument) = rest.next() {
         match argument {

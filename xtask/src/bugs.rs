@@ -1,6 +1,7 @@
 //! `cargo xtask bugs [WORD]...` plants known bugs, and fails unless the simulated runs find each of them.
 //!
-//! All bugs of `crates/check/bugs.txt` are planted in one copy of the sources, each behind a switch. So one build is enough.
+//! All bugs of `crates/check/bugs.txt` are planted in one copy of the sources, each behind a switch. So one build is
+//! enough.
 
 use std::fs;
 use std::path::Path;
@@ -108,7 +109,8 @@ fn plant(bugs: &[Bug<'_>]) -> Outcome {
     let failed = |path: &Path, error: std::io::Error| format!("cannot copy {}: {error}", path.display());
     let workspace = "bench/wasm crates fuzz src xtask Cargo.toml Cargo.lock rust-toolchain.toml";
     for file in Run::line(&format!("git ls-files --cached --others --exclude-standard {workspace}")).output()?.lines() {
-        let (from, to) = (root().join(file), root().join(COPY).join(file));
+        let from = root().join(file);
+        let to = root().join(COPY).join(file);
         let Ok(mut content) = fs::read(&from) else { continue };
         for (number, bug) in bugs.iter().enumerate() {
             for edit in bug.edits.iter().filter(|edit| edit.file == file) {

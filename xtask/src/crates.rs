@@ -70,8 +70,8 @@ pub fn locked_version(name: &str) -> Outcome<String> {
         .ok_or_else(|| format!("Cargo.lock has no crate `{name}`"))
 }
 
-/// Returns the names of all direct and indirect dependencies of a crate, for all targets, without those of tests and build
-/// scripts.
+/// Returns the names of all direct and indirect dependencies of a crate, for all targets, without those of tests and
+/// build scripts.
 pub fn normal_tree(name: &str) -> Outcome<Vec<String>> {
     let tree =
         Run::line("cargo tree --locked --target all -e normal --prefix none --format {p} -p").args([name]).output()?;

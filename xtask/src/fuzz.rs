@@ -125,7 +125,8 @@ fn add_messages() -> Outcome {
             .and_then(|key| key.parse().ok())
             .ok_or("the file name must start with an API key")?;
         for (line, (version, direction, content, bytes)) in lines.iter().enumerate() {
-            // Only some versions have tagged fields in their header. Adding both forms is simpler than telling them apart.
+            // Only some versions have tagged fields in their header. Adding both forms is simpler than telling them
+            // apart.
             for (flexible, tags) in [&[][..], &[0]].into_iter().enumerate() {
                 let name = format!("{file}-{line}-{content}-{flexible}");
                 if direction == "request" {

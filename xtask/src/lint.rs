@@ -1,9 +1,9 @@
-//! `cargo xtask lint` checks formatting, clippy, and the licences, sources and versions of dependencies. If cargo-deny is
-//! installed, it checks security advisories too.
+//! `cargo xtask lint` checks formatting, clippy, and the licences, sources and versions of dependencies. If cargo-deny
+//! is installed, it checks security advisories too.
 
 use crate::crates::{Package, duplicates, packages};
 use crate::runner::{Outcome, Run, target_directory};
-use crate::{page, setup};
+use crate::{page, setup, style};
 
 /// The allowed licences.
 const LICENCES: &[&str] = &[
@@ -49,6 +49,7 @@ pub fn check_sources() -> Outcome {
     separate.go().map_err(|why| format!("{why}; run `cargo fmt` there"))?;
     dependencies()?;
     page::check_single_compilation()?;
+    style::check()?;
     clippy("--all-targets --workspace --exclude kafka-shore --exclude shore-js").go()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.

@@ -12,6 +12,7 @@ mod package;
 mod page;
 mod runner;
 mod setup;
+mod style;
 mod test;
 
 use std::process::ExitCode;

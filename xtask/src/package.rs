@@ -10,7 +10,8 @@ pub fn run(_: &[String]) -> Outcome {
         let name = Run::line(&format!("{npm} pack --silent --pack-destination target ./{directory}")).output()?;
         Ok(root().join("target").join(name.trim()))
     };
-    let (tarball, alias) = (pack("js")?, pack("js/alias")?);
+    let tarball = pack("js")?;
+    let alias = pack("js/alias")?;
     println!("\nInstall the package in your project with\n\n    npm install --save-dev {}", tarball.display());
     println!("\nTo replace kafkajs for all dependencies, also run\n\n    npm install kafkajs@file:{}", alias.display());
     Ok(())

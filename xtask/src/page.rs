@@ -1,5 +1,5 @@
-//! `cargo xtask serve` and `cargo xtask build`: install what Trunk needs, and run it. Trunk.toml and index.html describe
-//! the build.
+//! `cargo xtask serve` and `cargo xtask build`: install what Trunk needs, and run it. Trunk.toml and index.html
+//! describe the build.
 
 use std::fs;
 use std::net::TcpListener;

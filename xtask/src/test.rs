@@ -152,8 +152,12 @@ pub fn run(arguments: &[String]) -> Outcome {
     let start = Instant::now();
     let reports: Vec<Report> = parts.into_iter().map(run_part).collect();
     println!();
-    reports.iter().for_each(Report::print_failure_output);
-    reports.iter().for_each(Report::print_summary);
+    for report in &reports {
+        report.print_failure_output();
+    }
+    for report in &reports {
+        report.print_summary();
+    }
     println!("{:<10} {:>4} s", "total", start.elapsed().as_secs());
     let failed = reports.iter().filter(|report| report.verdict.is_failure(has("--strict")));
     let failed: Vec<&str> = failed.map(|report| report.name).collect();
@@ -166,7 +170,8 @@ fn choose_parts(parts: &'static [Part], arguments: &[String]) -> Outcome<Vec<&'s
     let names: Vec<&str> = arguments.iter().map(String::as_str).filter(|argument| !is_option(argument)).collect();
     if let Some(unknown) = names.iter().find(|name| !parts.iter().any(|part| part.name == **name)) {
         let list = |parts: &[Part]| parts.iter().map(|part| part.name).collect::<Vec<_>>().join(", ");
-        let (gate, long) = (list(GATE), list(LONG_RUN));
+        let gate = list(GATE);
+        let long = list(LONG_RUN);
         return Err(format!("unknown part or option `{unknown}`; the parts are {gate}, and with --long {long}"));
     }
     Ok(parts.iter().filter(|part| names.is_empty() || names.contains(&part.name)).collect())

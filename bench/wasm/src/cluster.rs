@@ -45,8 +45,10 @@ pub fn run(brokers: usize, rate: u64) -> Cost {
     }
     world.advance(world.now() + START);
     let seconds = if rate > 0 { 60 } else { 600 };
-    let (before, end) = (acknowledged(&world), world.now() + Duration::from_secs(seconds));
-    let (mut events, start) = (0, cpu_millis());
+    let before = acknowledged(&world);
+    let end = world.now() + Duration::from_secs(seconds);
+    let mut events = 0;
+    let start = cpu_millis();
     while world.next_due().is_some_and(|(due, _)| due <= end) {
         world.step();
         events += 1;

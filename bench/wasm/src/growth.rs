@@ -38,7 +38,8 @@ impl Growth {
     pub fn exponent(&self) -> f64 {
         let points: Vec<(f64, f64)> = self.costs.iter().map(|(count, cost)| (count.ln(), cost.ln())).collect();
         let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
-        let (x, y) = (mean(|point| point.0), mean(|point| point.1));
+        let x = mean(|point| point.0);
+        let y = mean(|point| point.1);
         let covariance: f64 = points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum();
         covariance / points.iter().map(|point| (point.0 - x).powi(2)).sum::<f64>()
     }
@@ -91,7 +92,10 @@ fn records(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
         let batches = count / records_in(&batch) + 1;
         let end = (batches * records_in(&batch)) as i64;
         let rounds = (1_000_000 / count).clamp(1, 200);
-        let (mut appending, mut reading, mut loading, mut copying) = (0.0, 0.0, 0.0, 0.0);
+        let mut appending = 0.0;
+        let mut reading = 0.0;
+        let mut loading = 0.0;
+        let mut copying = 0.0;
         for _ in 0..rounds {
             let mut node = Node::with_partitions(MemoryStore::new(), 1, u64::MAX).await;
             let start = now();
@@ -151,7 +155,9 @@ fn members(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
     const REQUESTS: usize = 20_000;
     run_ready(async {
         let rounds = (5_000 / count).clamp(1, 50);
-        let (mut forming, mut heartbeating, mut committing) = (0.0, 0.0, 0.0);
+        let mut forming = 0.0;
+        let mut heartbeating = 0.0;
+        let mut committing = 0.0;
         for _ in 0..rounds {
             let mut node = Node::boot(MemoryStore::new()).await;
             find_coordinator(&mut node).await;
@@ -171,7 +177,8 @@ fn members(count: usize, now: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
                 *total += now() - start;
             }
         }
-        let (members, requests) = ((rounds * count) as f64, (REQUESTS / rounds * rounds) as f64);
+        let members = (rounds * count) as f64;
+        let requests = (REQUESTS / rounds * rounds) as f64;
         vec![
             ("a member that joins a group", forming / members),
             ("a heartbeat", heartbeating / requests),

@@ -66,7 +66,8 @@ fn measure_growth(rounds: usize) {
     for mut kind in kinds {
         kind.sort_by(|one, other| one.exponent().total_cmp(&other.exponent()));
         let Growth { name, of, .. } = &kind[kind.len() / 2];
-        let (exponent, factor) = (kind[kind.len() / 2].exponent(), kind[kind.len() / 2].factor());
+        let exponent = kind[kind.len() / 2].exponent();
+        let factor = kind[kind.len() / 2].factor();
         let goal = if *name == growth::COPIED { "" } else { FLAT };
         println!("| cost of {name}, from {of}: exponent, last to first | {exponent:.2} | | {factor:.2}x | {goal} |");
     }
@@ -91,7 +92,8 @@ fn compare(bench: &str, rounds: usize) {
     let goals: &[&str] = if bench == "wasm" { &GOALS } else { &[] };
     let goals = goals.iter().copied().chain(std::iter::repeat(""));
     for ((name, mut wasm, mut native), goal) in cases.into_iter().zip(goals) {
-        let (wasm, native) = (median(&mut wasm), median(&mut native));
+        let wasm = median(&mut wasm);
+        let native = median(&mut native);
         let ratio = wasm / native;
         println!("| {name}: wasm in Node to native | {wasm:.0} MB/s | {native:.0} MB/s | {ratio:.2}x | {goal} |");
     }

@@ -257,7 +257,8 @@ impl StateFiles {
         if file == META_PROPERTIES {
             let property =
                 |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('=')).map(str::trim);
-            let (cluster, id) = (node.cluster_id.to_string(), node.node_id.to_string());
+            let cluster = node.cluster_id.to_string();
+            let id = node.node_id.to_string();
             for (name, expected) in [("cluster.id", &cluster), ("node.id", &id)] {
                 if let Some(found) = property(name).filter(|found| found != expected) {
                     let file = node.directory.join(META_PROPERTIES);

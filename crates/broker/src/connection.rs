@@ -88,7 +88,9 @@ impl Connection {
 impl Connections {
     /// Opens a connection. The requests of clients have to wait until the broker is ready.
     pub fn open(&mut self, conn: ConnId, role: Role, client_host: &str, is_client: bool) {
-        let (client_host, waiting, in_service) = (client_host.into(), VecDeque::new(), VecDeque::new());
+        let client_host = client_host.into();
+        let waiting = VecDeque::new();
+        let in_service = VecDeque::new();
         self.all.insert(conn, Connection { role, client_host, is_client, waiting, in_service });
     }
 
@@ -128,7 +130,8 @@ impl Connections {
             let is_produce = frame.starts_with(&PRODUCE_KEY);
             connection.in_service.push_back(InService { id, is_produce, is_blocking: false, ctx: None, end: None });
             self.owners.insert(id, conn);
-            let (role, client_host) = (connection.role, connection.client_host.clone());
+            let role = connection.role;
+            let client_host = connection.client_host.clone();
             self.queue(conn);
             return Some(Next { id, conn, role, client_host, frame });
         }

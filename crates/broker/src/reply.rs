@@ -63,7 +63,8 @@ impl Received {
     fn read_header(request: RequestId, frame: &Bytes, envelope: Option<Envelope>) -> Result<Self, DecodeError> {
         let (head, body) = frame::decode_request_head(frame)?;
         let api = ApiKey::from_key(head.api_key).ok_or(DecodeError::UnknownApiKey(head.api_key))?;
-        let (version, correlation_id) = (head.api_version, head.correlation_id);
+        let version = head.api_version;
+        let correlation_id = head.correlation_id;
         Ok(Self { api, body, reply_to: ReplyTo { request, version, correlation_id, envelope } })
     }
 }

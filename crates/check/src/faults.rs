@@ -72,7 +72,8 @@ fn random_client(plan: &mut Plan<'_>) -> LinkEnd {
 /// lost, so that clients retry what the disk may have stored.
 fn plan_disk_faults(plan: &mut Plan<'_>, node: NodeId) {
     if plan.percent(40) {
-        let (latency, at) = (plan.millis(1..50), plan.millis(1_000..10_000));
+        let latency = plan.millis(1..50);
+        let at = plan.millis(1_000..10_000);
         plan.at(at, Action::Node(node, NodeAction::SlowDisk { latency }));
         lose_responses(plan, node, at);
     }
@@ -94,7 +95,9 @@ fn plan_disk_faults(plan: &mut Plan<'_>, node: NodeId) {
 /// Breaks some connections during the seconds after a time, each with a response in flight.
 fn lose_responses(plan: &mut Plan<'_>, node: NodeId, after: Duration) {
     for _ in 0..plan.below(6) {
-        let (from, responses, at) = (random_client(plan), 1 + plan.below(4), after + plan.millis(0..4_000));
+        let from = random_client(plan);
+        let responses = 1 + plan.below(4);
+        let at = after + plan.millis(0..4_000);
         plan.at(at, Action::Link(LinkAction::DropConnections { from, to: Some(LinkEnd::Node(node)), responses }));
     }
 }

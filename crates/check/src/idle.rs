@@ -93,7 +93,9 @@ pub(crate) fn describe(world: &World, node: Option<&NodeView>) -> String {
     let actors = snapshot.actors.iter().map(|actor| format!("{}: {:?}", actor.name, actor.state));
     let open = |topic: &TopicView, partition: &PartitionView| {
         let log = partition.log.as_ref().filter(|log| log.last_stable_offset < log.high_watermark)?;
-        let (name, index, start) = (&topic.name, partition.partition, log.last_stable_offset);
+        let name = &topic.name;
+        let index = partition.partition;
+        let start = log.last_stable_offset;
         Some(format!("{name}-{index} has an open transaction from offset {start}"))
     };
     let topics = node.into_iter().flat_map(user_topics);

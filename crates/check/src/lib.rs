@@ -65,8 +65,8 @@
 //! # What the rules do not cover
 //!
 //! - All rules end with a loss that Apache Kafka's design allows in these runs: an unclean election after the last
-//!   leader has lost its files, or the loss of the disk with the last intact copy of a flipped batch. The run counts it,
-//!   and then only requires that the replicas become equal.
+//!   leader has lost its files, or the loss of the disk with the last intact copy of a flipped batch. The run counts
+//!   it, and then only requires that the replicas become equal.
 //! - Bits flip only in batches, and not in their leader epochs. `crates/sim/tests/it/damage.rs` has the rest.
 //! - Requests between nodes are not checked, only their effects.
 //! - 11 skips transactional requests, which may wait before they append.

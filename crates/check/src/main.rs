@@ -49,7 +49,9 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
         }
         ["cluster", seed] => {
             let report = run_cluster(number(seed)?);
-            report.log.iter().for_each(|line| println!("{line}"));
+            for line in &report.log {
+                println!("{line}");
+            }
             println!("{report}");
             if report.problem.is_some() {
                 print_script(&cluster::shortest_script(report.seed));
@@ -122,7 +124,9 @@ fn run_clusters(from: u64, to: u64) -> bool {
 
 fn print_script(script: &[String]) {
     println!("  The failure needs {} of the planned actions:", script.len());
-    script.iter().for_each(|line| println!("    {line}"));
+    for line in script {
+        println!("    {line}");
+    }
 }
 
 /// Runs seeds with one broker and with several until one fails. Returns the problem.
@@ -165,7 +169,9 @@ fn run_in_parallel<T: Send>(
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
-            let (next_seed, run, sender) = (&next_seed, &run, sender.clone());
+            let next_seed = &next_seed;
+            let run = &run;
+            let sender = sender.clone();
             scope.spawn(move || {
                 loop {
                     let seed = next_seed.fetch_add(1, Ordering::Relaxed);

@@ -318,7 +318,9 @@ impl Run {
         for event in self.world.events() {
             self.event_count += 1;
             self.checker.observe(&event);
-            self.auditors.iter_mut().for_each(|auditor| auditor.observe(&event));
+            for auditor in &mut self.auditors {
+                auditor.observe(&event);
+            }
             self.supervisor.observe(&mut self.world, &event);
             match &event.kind {
                 EventKind::Acted(Action::Add(ClientSpec::Producer(spec))) => {

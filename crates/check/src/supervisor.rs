@@ -26,7 +26,8 @@ pub(crate) enum TransactionalClient {
 
 impl Supervisor {
     pub fn new(random: Random) -> Self {
-        let (consumers, transactional) = (BTreeMap::new(), BTreeMap::new());
+        let consumers = BTreeMap::new();
+        let transactional = BTreeMap::new();
         Self { consumers, transactional, replacements: 0, random, busy_until: Instant::ZERO }
     }
 

@@ -127,7 +127,8 @@ impl Topic {
         for partition in response.partitions {
             let index = partition.partition_index as usize;
             let Some(slot) = self.partitions.get_mut(index) else { continue };
-            let (leader, leader_epoch) = (partition.leader_id, partition.leader_epoch);
+            let leader = partition.leader_id;
+            let leader_epoch = partition.leader_epoch;
             // A broker with old metadata must not overwrite a newer leader.
             let newer =
                 old.get(index).filter(|old| !is_recreated && leader_epoch >= 0 && old.leader_epoch > leader_epoch);

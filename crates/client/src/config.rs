@@ -60,7 +60,8 @@ pub struct Backoff {
 impl Backoff {
     /// Exponential backoff as in Kafka: the delay doubles with each attempt, with 20% jitter.
     pub const fn from_millis(initial: u64, max: u64) -> Self {
-        let (initial, max) = (Duration::from_millis(initial), Duration::from_millis(max));
+        let initial = Duration::from_millis(initial);
+        let max = Duration::from_millis(max);
         Self { initial, max, growth_percent: 200, jitter_percent: 20 }
     }
 

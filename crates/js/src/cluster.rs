@@ -115,10 +115,12 @@ impl Cluster {
     pub fn boot(&self, store: &Store, options: Ts<NodeOptions>, wall: f64) -> Result<(), String> {
         let store = store.share();
         let options: NodeOptions = from_js(options)?;
-        let (has_seed, is_sealed) = (options.seed.is_some(), options.is_sealed);
+        let has_seed = options.seed.is_some();
+        let is_sealed = options.is_sealed;
         let nodes = options.node_configs(&store)?;
         if is_sealed {
-            let (seed, wall) = (nodes[0].seed, WallTime::from_millis(wall as i64));
+            let seed = nodes[0].seed;
+            let wall = WallTime::from_millis(wall as i64);
             let mut state = self.state.borrow_mut();
             state.host = Some(Host::seal(Setup { seed, wall, nodes, disk_capacity: None, script: Vec::new() })?);
             state.outputs.push_back(Output::Booted { failure: None });
@@ -232,7 +234,8 @@ impl Cluster {
         self.state.take();
     }
 
-    /// Opens a connection to a broker. `address` is the client's address. The caller assigns connection ids and never reuses one.
+    /// Opens a connection to a broker. `address` is the client's address. The caller assigns connection ids and never
+    /// reuses one.
     pub fn connect(&self, connection: u32, broker: i32, address: String) {
         self.state.borrow_mut().inputs.push(Input::Connect { connection, broker: NodeId(broker), address });
     }
@@ -318,7 +321,9 @@ impl State {
 
     fn process_inputs(&mut self) {
         if self.is_ready {
-            std::mem::take(&mut self.inputs).into_iter().for_each(|input| self.process_input(input));
+            for input in std::mem::take(&mut self.inputs) {
+                self.process_input(input);
+            }
         }
     }
 
@@ -339,7 +344,8 @@ impl State {
 
     /// Applies `change` to a connection, and closes the connection if it fails.
     fn update(&mut self, connection: u32, change: impl FnOnce(&mut Connection, &mut Host) -> Result<(), String>) {
-        let (Some(client), Some(host)) = (self.connections.get_mut(&connection), &mut self.host) else { return };
+        let Some(client) = self.connections.get_mut(&connection) else { return };
+        let Some(host) = &mut self.host else { return };
         match change(client, host) {
             Ok(()) => {
                 if let Some(is_muted) = client.take_mute_change() {

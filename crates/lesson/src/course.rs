@@ -51,7 +51,8 @@ pub struct Term {
 impl Course {
     /// Reads the files of `lessons/`, each with its path in that folder.
     pub fn parse<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Self, String> {
-        let (mut course, mut entries) = (Self::default(), Vec::new());
+        let mut course = Self::default();
+        let mut entries = Vec::new();
         for (path, file) in files {
             let sections = sections(file);
             let result = match path {

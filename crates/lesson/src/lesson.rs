@@ -153,7 +153,8 @@ impl Lesson {
         ];
         let (directives, text) = section.split(&known)?;
         self.read_page(section, &directives, &text)?;
-        let (mut step, mut of_tasks) = (StepText::default(), Vec::<Vec<&Directive>>::new());
+        let mut step = StepText::default();
+        let mut of_tasks = Vec::<Vec<&Directive>>::new();
         for directive in &directives {
             match (directive.name, of_tasks.last_mut()) {
                 ("callout" | "tab", _) => {}
@@ -175,7 +176,8 @@ impl Lesson {
     }
 
     fn read_page(&mut self, section: &Section, directives: &[Directive], text: &[Line]) -> Result<(), LessonError> {
-        let (mut page, mut drawer) = (PageTemplate::default(), None);
+        let mut page = PageTemplate::default();
+        let mut drawer = None;
         for line in text {
             let template = Template::parse(line.text);
             page.text.append_line(template.map_err(|(column, message)| LessonError { column, ..line.error(message) })?);

@@ -90,7 +90,9 @@ impl Play {
     ) -> Result<Self, String> {
         let mut history = History::default();
         let world = setup.start(|world, events| {
-            events.iter().for_each(|event| history.observe(event));
+            for event in events {
+                history.observe(event);
+            }
             on_events(world, events);
         })?;
         history.forget_actions();
@@ -214,7 +216,8 @@ impl Progress {
         self.report.status.clear();
         self.report.highlights.clear();
         if self.report.task == 0 {
-            let (cluster, page) = (ClusterState::new(world, &self.history), &self.lesson.pages[self.report.step]);
+            let cluster = ClusterState::new(world, &self.history);
+            let page = &self.lesson.pages[self.report.step];
             let targets = page.callouts.iter().map(|callout| callout.fill(&cluster));
             let callouts = targets.map(|name| target::exists(&name, &cluster).then_some(name)).collect();
             self.report.pages.push(Rc::new(Page { text: page.text.fill(&cluster), callouts }));

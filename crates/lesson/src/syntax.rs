@@ -68,7 +68,8 @@ pub(crate) fn sections(text: &str) -> Vec<Section<'_>> {
 impl<'a> Section<'a> {
     /// Separates the directives from the CommonMark text. Fails on a directive that is not in `known`.
     pub fn split(&self, known: &[&str]) -> Result<(Vec<Directive<'a>>, Vec<Line<'a>>), LessonError> {
-        let (mut directives, mut text) = (Vec::new(), Vec::new());
+        let mut directives = Vec::new();
+        let mut text = Vec::new();
         let mut lines = self.lines.iter().copied().peekable();
         while let Some(line) = lines.next() {
             let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());

@@ -12,7 +12,8 @@ pub(crate) struct Template {
 impl Template {
     /// Braces are ordinary text, unless they begin with a name and a parenthesis.
     pub fn parse(text: &str) -> Result<Self, SyntaxError> {
-        let (mut parts, mut done) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut done = 0;
         for (open, _) in text.match_indices('{') {
             let rest = &text[open + 1..];
             let after_name = rest.trim_start_matches(|ch: char| ch.is_ascii_lowercase());
@@ -41,7 +42,8 @@ impl Template {
     }
 
     pub fn fill(&self, cluster: &ClusterState) -> String {
-        let (mut filled, mut value) = (String::new(), String::new());
+        let mut filled = String::new();
+        let mut value = String::new();
         for (text, query) in self.parts.iter().map(|(text, query)| (text, Some(query))).chain([(&self.end, None)]) {
             match (&*value, PLURALS.iter().find(|plural| text.starts_with(**plural))) {
                 ("0", Some(_)) => filled.extend(["no", text]),

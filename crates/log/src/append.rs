@@ -182,7 +182,8 @@ impl Log {
     /// Appends valid batches whose offsets are already assigned. `batches` are their headers. `bytes` must be an
     /// allocation of its own: a slice would keep memory that no limit counts.
     fn commit(&mut self, batches: &[(BatchHeader, Option<EndMarker>)], bytes: Bytes, now: WallTime) {
-        let (Some((first, _)), Some((last, _))) = (batches.first(), batches.last()) else { return };
+        let Some((first, _)) = batches.first() else { return };
+        let Some((last, _)) = batches.last() else { return };
         let size = batches.iter().map(|(batch, _)| u64::from(batch.size)).sum();
         let max_timestamp = batches.iter().map(|(batch, _)| batch.max_timestamp).max().unwrap_or(-1);
         if self.should_roll(size, last.last_offset, max_timestamp, now) {
@@ -195,10 +196,13 @@ impl Log {
         for (batch, _) in batches {
             self.assign_epoch(batch.leader_epoch, batch.base_offset);
         }
-        let (end_before, end_offset) = (self.end_offset, last.last_offset + 1);
+        let end_before = self.end_offset;
+        let end_offset = last.last_offset + 1;
         let interval = self.config.index_interval_bytes;
         let active = self.active_mut();
-        let (file, position, mark) = (active.log.clone(), active.size, active.mark());
+        let file = active.log.clone();
+        let position = active.size;
+        let mark = active.mark();
         active.cache.append(position, bytes.clone());
         for (batch, _) in batches {
             active.add_batch(batch, interval, now);
@@ -208,7 +212,9 @@ impl Log {
         for (batch, marker) in batches.iter().filter(|(batch, _)| batch.producer_id >= 0) {
             let (undo, aborted) = self.producers.append(batch, *marker);
             producers.push(undo);
-            aborted.into_iter().for_each(|aborted| self.add_aborted_transaction(aborted));
+            if let Some(aborted) = aborted {
+                self.add_aborted_transaction(aborted);
+            }
         }
         self.end_offset = end_offset;
         self.undo.push_back(Undo::Append { stored_at: end_offset, end_before, segment: mark, producers, epochs });
@@ -221,7 +227,8 @@ impl Log {
     /// Adds a transaction to the transaction index of the active segment.
     fn add_aborted_transaction(&mut self, aborted: AbortedTransaction) {
         let active = self.active_mut();
-        let (base, entries) = (active.base_offset, active.aborted.len());
+        let base = active.base_offset;
+        let entries = active.aborted.len();
         active.aborted.push(aborted);
         let bytes = active.aborted.encode_from(entries);
         let position = (entries * AbortedTransaction::LEN) as u64;

@@ -71,7 +71,9 @@ impl Cache {
         let position = self.chunks[first].position;
         let len = self.chunks.range(first..).map(|chunk| chunk.bytes.len()).sum();
         let mut merged = BytesMut::with_capacity(len);
-        self.chunks.drain(first..).for_each(|chunk| merged.extend_from_slice(&chunk.bytes));
+        for chunk in self.chunks.drain(first..) {
+            merged.extend_from_slice(&chunk.bytes);
+        }
         self.merged_bytes += len as u64;
         self.chunks.push_back(Chunk { position, bytes: merged.freeze(), is_loaded: false });
         self.small_chunks = 0;
@@ -174,7 +176,8 @@ impl Cache {
             (one.bytes.as_ptr(), one.bytes.len()) == (other.bytes.as_ptr(), other.bytes.len())
         };
         let shared = self.chunks.iter().zip(&other.chunks).take_while(is_shared).count();
-        let (rest, other_rest) = (self.chunks.range(shared..), other.chunks.range(shared..));
+        let rest = self.chunks.range(shared..);
+        let other_rest = other.chunks.range(shared..);
         let bytes = rest.flat_map(|chunk| &chunk.bytes).zip(other_rest.flat_map(|chunk| &chunk.bytes));
         let equal = bytes.take_while(|(one, other)| one == other).count();
         self.chunks.get(shared).map_or(self.bytes, |chunk| chunk.position) + equal as u64

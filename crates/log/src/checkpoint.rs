@@ -70,7 +70,8 @@ impl OffsetCheckpoint {
         let mut offsets = BTreeMap::new();
         for entry in &entries {
             let mut words = entry.split_whitespace();
-            let (topic, partition) = (words.next()?, words.next()?.parse::<i32>().ok()?);
+            let topic = words.next()?;
+            let partition = words.next()?.parse::<i32>().ok()?;
             let offset: i64 = words.next()?.parse().ok().filter(|offset| (0..=MAX_OFFSET).contains(offset))?;
             offsets.insert(format!("{topic}-{partition}"), offset);
         }

@@ -22,7 +22,8 @@ pub(crate) struct Damage {
     gaps: Vec<Range<i64>>,
     /// From this offset on, the offsets or the leader epochs of the batches may be wrong. No checksum covers them.
     untrusted_from: Option<i64>,
-    /// The offsets of missing or damaged batches at the end of a leader epoch, if the epochs were rebuilt from the batches.
+    /// The offsets of missing or damaged batches at the end of a leader epoch, if the epochs were rebuilt from the
+    /// batches.
     pub unknown_epochs: Vec<Range<i64>>,
     /// Whether reads must also correct the leader epochs of appended batches that are still cached.
     pub has_appended_wrong_epochs: bool,
@@ -30,8 +31,8 @@ pub(crate) struct Damage {
     pub may_lack_marker: bool,
 }
 
-/// An empty file whose name says where a log is damaged. The next recovery might not find the damage, or might attribute
-/// it to compaction.
+/// An empty file whose name says where a log is damaged. The next recovery might not find the damage, or might
+/// attribute it to compaction.
 #[derive(Clone, Debug)]
 pub(crate) struct DamageFile {
     pub name: FileName,
@@ -69,8 +70,8 @@ impl Log {
     }
 
     /// A batch without records that takes the place of lost offsets, like those that compaction leaves. Without it, a
-    /// follower's next recovery would find a gap. At the end of the log, consumers would also wait for these offsets for
-    /// ever, and a follower would use them again as a leader.
+    /// follower's next recovery would find a gap. At the end of the log, consumers would also wait for these offsets
+    /// for ever, and a follower would use them again as a leader.
     ///
     /// The log may have lost the epoch of these offsets too. So the batch gets at least `previous_epoch`, the epoch of
     /// the reader's last batch.

@@ -44,8 +44,8 @@ impl BatchHeader {
         })
     }
 
-    /// Offsets within a segment differ by less than 2^31. In a search for batches, this rules out most positions without
-    /// a checksum.
+    /// Offsets within a segment differ by less than 2^31. In a search for batches, this rules out most positions
+    /// without a checksum.
     pub(crate) fn fits_segment(&self, segment_offset: i64) -> bool {
         self.base_offset - segment_offset <= i32::MAX.into()
     }

@@ -141,7 +141,9 @@ impl<T: Entry> Index<T> {
     /// Encodes the entries starting at index `from`.
     pub fn encode_from(&self, from: usize) -> Bytes {
         let mut out = BytesMut::with_capacity(self.len().saturating_sub(from) * T::LEN);
-        (from..self.len()).filter_map(|index| self.get(index)).for_each(|entry| entry.encode(&mut out));
+        for entry in (from..self.len()).filter_map(|index| self.get(index)) {
+            entry.encode(&mut out);
+        }
         out.freeze()
     }
 
@@ -173,7 +175,9 @@ mod tests {
 
     fn filled(len: u32) -> Index<OffsetEntry> {
         let mut index = Index::default();
-        (0..len).for_each(|n| index.push(OffsetEntry { relative_offset: n * 10 + 9, position: n * 5000 }));
+        for n in 0..len {
+            index.push(OffsetEntry { relative_offset: n * 10 + 9, position: n * 5000 });
+        }
         index
     }
 

@@ -99,7 +99,8 @@ impl MemoryStore {
             .filter(|(name, _)| !self.files.contains_key(*name))
             .map(|(name, content)| (Arc::as_ptr(content), name))
             .collect();
-        let (mut renames, mut writes) = (Vec::new(), Vec::new());
+        let mut renames = Vec::new();
+        let mut writes = Vec::new();
         for (name, content) in self.files.iter() {
             let old = before.files.get(name);
             if old.is_some_and(|old| Arc::ptr_eq(old, content)) {
@@ -109,7 +110,8 @@ impl MemoryStore {
                 renames.push(StoreOp::Rename { from: from.clone(), to: name.clone() });
                 continue;
             }
-            let (file, kept) = (name.clone(), old.map_or(0, |old| old.common_prefix_len(content)));
+            let file = name.clone();
+            let kept = old.map_or(0, |old| old.common_prefix_len(content));
             if kept == 0 {
                 writes.push(StoreOp::Replace { file, bytes: read(content, 0, u64::MAX) });
                 continue;
@@ -176,7 +178,9 @@ fn read(content: &Cache, position: u64, len: u64) -> Bytes {
         return slices.remove(0);
     }
     let mut joined = BytesMut::with_capacity((end - position) as usize);
-    slices.iter().for_each(|slice| joined.extend_from_slice(slice));
+    for slice in &slices {
+        joined.extend_from_slice(slice);
+    }
     joined.freeze()
 }
 
@@ -196,9 +200,11 @@ mod tests {
         let file = |n: u64| FileName::new(format!("n1/{n}"));
         let mut random = shore_base::Random::stream(1, "changes");
         let mut store = MemoryStore::new();
-        let (mut before, mut kinds) = (store.clone(), std::collections::BTreeSet::new());
+        let mut before = store.clone();
+        let mut kinds = std::collections::BTreeSet::new();
         for _ in 0..20_000 {
-            let (one, other) = (file(random.below(5)), file(random.below(5)));
+            let one = file(random.below(5));
+            let other = file(random.below(5));
             let bytes: Bytes = (0..random.below(30)).map(|_| random.below(2) as u8).collect();
             let op = match random.below(12) {
                 0 => StoreOp::Rename { from: one, to: other },
@@ -211,7 +217,9 @@ mod tests {
             if random.percent(30) {
                 let changes = store.changes_since(&before);
                 kinds.extend(changes.iter().map(|op| format!("{op:?}")[..6].to_owned()));
-                changes.into_iter().for_each(|op| before.apply(op).expect("a valid change"));
+                for op in changes {
+                    before.apply(op).expect("a valid change");
+                }
                 let content = |store: &MemoryStore| {
                     store
                         .files

@@ -1,8 +1,8 @@
 //! Finds and checks the batches of a segment, also behind damaged ones.
 //!
 //! A search follows the batch headers from an index entry on. It trusts a header that begins where the previous one has
-//! ended. Where the offsets do not continue, the checksums show whether compaction or damage is the reason. So a damaged
-//! header costs only its own batch.
+//! ended. Where the offsets do not continue, the checksums show whether compaction or damage is the reason. So a
+//! damaged header costs only its own batch.
 
 use bytes::Bytes;
 use shore_wire::batch::{BATCH_HEADER, BatchView, batches, patch};

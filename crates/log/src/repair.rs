@@ -43,7 +43,9 @@ impl Log {
             match undo {
                 Undo::Append { end_before, segment, producers, epochs, .. } => {
                     self.active_mut().rewind(&segment);
-                    producers.into_iter().rev().for_each(|undo| self.producers.undo(undo));
+                    for undo in producers.into_iter().rev() {
+                        self.producers.undo(undo);
+                    }
                     self.epochs = epochs.unwrap_or_else(|| std::mem::take(&mut self.epochs));
                     self.end_offset = end_before;
                 }
@@ -73,7 +75,8 @@ impl Log {
         for offset in self.snapshots.split_off(&(self.end_offset + 1)) {
             self.ops.push(StoreOp::Delete { file: FileKind::Snapshot.file(&self.dir, offset) });
         }
-        let (file, len) = (self.active().log.clone(), self.active().size);
+        let file = self.active().log.clone();
+        let len = self.active().size;
         self.ops.push(StoreOp::Truncate { file: file.clone(), len });
         if len == 0 {
             // The file of an empty segment must exist, because its name holds the end offset of the log.

@@ -54,7 +54,8 @@ impl Log {
     }
 
     fn delete_segments_before_start(&mut self, now: WallTime) -> usize {
-        let (start, end) = (self.start_offset, self.active().base_offset);
+        let start = self.start_offset;
+        let end = self.active().base_offset;
         self.delete_oldest_while(now, |segment| segment.end_offset <= start && segment.base_offset < end)
     }
 
@@ -119,7 +120,8 @@ impl Log {
 
     /// Closes the active segment although it is not full, so that it can be compacted or deleted.
     pub fn roll_early(&mut self, now: WallTime) {
-        let (stored_at, segment) = (self.end_offset, self.active().mark());
+        let stored_at = self.end_offset;
+        let segment = self.active().mark();
         self.roll_empty(now);
         self.undo.push_back(Undo::Roll { stored_at, segment });
     }
@@ -142,7 +144,8 @@ impl Log {
             }
             count += 1;
         }
-        // The age and the size of missing records are unknown, and other replicas would adopt a start offset after them.
+        // The age and the size of missing records are unknown, and other replicas would adopt a start offset after
+        // them.
         while count > 0 && self.lacks_records_of_segment(count - 1) {
             count -= 1;
         }

@@ -20,7 +20,8 @@ impl Log {
     }
 
     pub(crate) fn should_roll(&self, size: u64, last_offset: i64, max_timestamp: i64, now: WallTime) -> bool {
-        let (config, active) = (&self.config, self.active());
+        let config = &self.config;
+        let active = self.active();
         if active.relative(last_offset).is_none() {
             return true;
         }
@@ -74,9 +75,10 @@ impl Log {
 
     /// Writes new entries of the active segment's indexes to their files.
     fn write_indexes(&mut self) {
-        let (base, lens) = (self.active().base_offset, self.active().index_lens());
-        let (offsets_file, times_file) =
-            (FileKind::Index.file(&self.dir, base), FileKind::TimeIndex.file(&self.dir, base));
+        let base = self.active().base_offset;
+        let lens = self.active().index_lens();
+        let offsets_file = FileKind::Index.file(&self.dir, base);
+        let times_file = FileKind::TimeIndex.file(&self.dir, base);
         let flushed = self.flushed_entries.replace(lens);
         let Indexes::InMemory { offsets, times } = &self.active().indexes else { return };
         let ops = [

@@ -96,7 +96,9 @@ mod tests {
     fn the_memory_of_free_buffers_is_limited() {
         let buffers = Buffers::default();
         let acquired: Vec<_> = (0..8).map(|_| buffers.acquire(MAX_REUSED_SIZE)).collect();
-        acquired.into_iter().for_each(|buffer| buffers.release(buffer));
+        for buffer in acquired {
+            buffers.release(buffer);
+        }
         assert!(buffers.free.lock().unwrap().bytes <= MAX_FREE_BYTES);
         buffers.release(buffers.acquire(MAX_REUSED_SIZE + 1));
         assert!(buffers.free.lock().unwrap().buffers.iter().all(|buffer| buffer.len() <= MAX_REUSED_SIZE));

@@ -125,7 +125,8 @@ impl Connection {
             && (self.in_flight.requests.is_empty() && self.outbound.bytes() == 0)
     }
 
-    /// The reason to close the connection, if the client has exceeded a time limit. Empty if it is not worth a log line.
+    /// The reason to close the connection, if the client has exceeded a time limit. Empty if it is not worth a log
+    /// line.
     pub fn timeout_reason(&self, now: Instant, max_idle: Option<Duration>) -> Option<String> {
         if let FirstRequest::Started(since) = self.first_request
             && now.duration_since(since) > FIRST_REQUEST_TIMEOUT
@@ -148,7 +149,8 @@ impl Connection {
     }
 
     pub fn request_bytes(&self) -> RequestBytes {
-        let (in_flight, incomplete) = (self.in_flight.bytes, self.inbound.incomplete_bytes());
+        let in_flight = self.in_flight.bytes;
+        let incomplete = self.inbound.incomplete_bytes();
         RequestBytes { in_flight, incomplete, unsent: self.outbound.bytes() }
     }
 
@@ -257,7 +259,8 @@ mod tests {
 
     #[test]
     fn an_acks_0_request_completes_with_the_previous_request() {
-        let (acks_1, acks_0) = (produce(1), produce(0));
+        let acks_1 = produce(1);
+        let acks_0 = produce(0);
         let mut in_flight = InFlight::default();
         in_flight.begin(&acks_0);
         assert!(in_flight.requests.is_empty());

@@ -66,7 +66,8 @@ impl Directory {
         if let Some(text) = self.read_meta_properties()? {
             return self.apache_kafka_owner(&text);
         }
-        let (root, directory) = (self.path.clone(), node_directory(node_id));
+        let root = self.path.clone();
+        let directory = node_directory(node_id);
         Ok(Owner { node_id, cluster_id: self.cluster_id(new_id)?, root, directory })
     }
 
@@ -131,7 +132,8 @@ impl Directory {
     }
 
     fn replace_file(&self, name: &str, text: &str) -> Result<(), Failure> {
-        let (file, temporary) = (self.path.join(name), self.path.join(format!("{name}.tmp")));
+        let file = self.path.join(name);
+        let temporary = self.path.join(format!("{name}.tmp"));
         let replace = || {
             let mut temporary_file = File::create(&temporary)?;
             temporary_file.write_all(text.as_bytes())?;

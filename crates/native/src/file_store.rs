@@ -148,7 +148,8 @@ impl FileStore {
     }
 
     fn rename(&mut self, from: &FileName, to: &FileName) -> Result<(), StoreError> {
-        let (old, new) = (self.path(from)?, self.path(to)?);
+        let old = self.path(from)?;
+        let new = self.path(to)?;
         if !old.is_file() {
             return Ok(());
         }
@@ -198,8 +199,12 @@ impl FileStore {
         let parents = path.ancestors().skip(1).filter(|parent| self.dirty_directories.contains(*parent));
         let directories = [self.dirty_directories_below(&path), parents.map(Path::to_owned).collect()].concat();
         if files.len() <= MAX_SINGLE_SYNCS || !sync_file_system(&self.root).map_err(store_error)? {
-            files.iter().try_for_each(|name| self.sync_file(name).or_else(ignore_missing))?;
-            directories.iter().try_for_each(|path| sync_directory(path).or_else(ignore_missing))?;
+            for name in &files {
+                self.sync_file(name).or_else(ignore_missing)?;
+            }
+            for path in &directories {
+                sync_directory(path).or_else(ignore_missing)?;
+            }
         }
         for name in files {
             self.dirty.remove(&name);
@@ -564,7 +569,8 @@ mod tests {
             for step in 0..300 {
                 let mut call = random_call(&mut random, &model);
                 if random.percent(5) {
-                    let (directory, file) = (random_directory(&mut random), random_file(&mut random));
+                    let directory = random_directory(&mut random);
+                    let file = random_file(&mut random);
                     match random.below(4) {
                         0 => files = FileStore::new(&dir.0, Buffers::default()),
                         1 => {
@@ -580,7 +586,8 @@ mod tests {
                     // The first call of every node.
                     call = StoreCall::List { token: Token(0), directory: "n".into() };
                 }
-                let (found, expected) = (files.execute(call.clone()), model.execute(call.clone()));
+                let found = files.execute(call.clone());
+                let expected = model.execute(call.clone());
                 match (found.error(), expected.error()) {
                     // The messages differ.
                     (Some(StoreError::Failed(_)), Some(StoreError::Failed(_))) => {}
@@ -603,9 +610,12 @@ mod tests {
     }
 
     fn random_call(random: &mut Random, model: &MemoryStore) -> StoreCall {
-        let (token, file, directory) = (Token(0), random_file(random), random_directory(random));
+        let token = Token(0);
+        let file = random_file(random);
+        let directory = random_directory(random);
         let bytes: Bytes = (0..random.below(20)).map(|_| random.next_u32() as u8).collect();
-        let (end, number) = (model.len_of(&file), random.below(40));
+        let end = model.len_of(&file);
+        let number = random.below(40);
         let ops = match random.below(40) {
             0..6 => return StoreCall::Load { token, reads: vec![ReadRange { file, position: number, len: 25 }] },
             6 => return StoreCall::List { token, directory },

@@ -50,7 +50,11 @@ impl Http {
         let port = listener.local_addr().map_err(failed)?.port();
         let (sender, requests) = channel();
         let server = Arc::new(Server { credentials, requests: sender, waker, anonymous: Mutex::default() });
-        std::thread::spawn(move || listener.incoming().for_each(|socket| accept(socket, &server)));
+        std::thread::spawn(move || {
+            for socket in listener.incoming() {
+                accept(socket, &server);
+            }
+        });
         Ok(Self { port, requests, pending: HashMap::new(), last_number: 0 })
     }
 
@@ -116,7 +120,9 @@ fn accept(socket: io::Result<TcpStream>, server: &Arc<Server>) {
 fn serve(socket: Arc<TcpStream>, server: &Server) -> io::Result<()> {
     socket.set_nodelay(true)?;
     socket.set_write_timeout(Some(TIMEOUT))?;
-    let (mut buffer, mut chunk, mut deadline) = (Vec::new(), vec![0; 64 << 10], Instant::now() + TIMEOUT);
+    let mut buffer = Vec::new();
+    let mut chunk = vec![0; 64 << 10];
+    let mut deadline = Instant::now() + TIMEOUT;
     let mut read = |mut socket: &TcpStream, buffer: &mut Vec<u8>, deadline: Instant| {
         // A timeout of zero is an error, which ends the connection too.
         socket.set_read_timeout(Some(deadline.saturating_duration_since(Instant::now())))?;

@@ -230,7 +230,8 @@ mod tests {
     }
 
     fn read_all(inbound: &mut Inbound, bytes: &[u8], chunk_size: usize) -> Result<Vec<Bytes>, ReadError> {
-        let (buffers, mut socket) = (Buffers::default(), ChunkedSocket { bytes, chunk_size });
+        let buffers = Buffers::default();
+        let mut socket = ChunkedSocket { bytes, chunk_size };
         let mut frames = Vec::new();
         while inbound.read(&mut socket, &buffers)? == Progress::Some {
             frames.extend(std::iter::from_fn(|| inbound.take()));

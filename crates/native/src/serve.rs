@@ -328,8 +328,12 @@ pub fn run_nodes(
     let mut attempt = 0;
     let result = supervisor::supervise(trace_directory, || {
         attempt += 1;
-        resources.actions.iter_mut().for_each(Actions::abandon);
-        resources.http.iter_mut().for_each(Http::abandon);
+        if let Some(actions) = &mut resources.actions {
+            actions.abandon();
+        }
+        if let Some(http) = &mut resources.http {
+            http.abandon();
+        }
         resources.store.abandon_calls();
         let mut world = World::new(nodes[0].seed.wrapping_add(attempt));
         world.set_wall(clock::wall());
@@ -342,7 +346,9 @@ pub fn run_nodes(
         let topics = topics.iter().map(|(name, partitions)| NewTopic::new(name, *partitions as i32)).collect();
         Host::new(resources, world, topics, ready.clone()).run()
     });
-    resources.actions.iter_mut().for_each(Actions::abandon);
+    if let Some(actions) = &mut resources.actions {
+        actions.abandon();
+    }
     result
 }
 

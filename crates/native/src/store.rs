@@ -124,7 +124,8 @@ pub mod tests {
     fn a_node_that_waits_for_its_disk_delays_no_other_node() {
         let mut poll = mio::Poll::new().unwrap();
         let waker = Arc::new(Waker::new(poll.registry(), mio::Token(0)).unwrap());
-        let (slow, fast) = (NodeId(1), NodeId(2));
+        let slow = NodeId(1);
+        let fast = NodeId(2);
         let (release, released) = channel::<()>();
         let wait = move |call| released.recv().map(|()| MemoryStore::new().execute(call)).unwrap();
         let mut store = Store::Files(BTreeMap::from([

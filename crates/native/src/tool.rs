@@ -39,7 +39,8 @@ pub fn run(tool: &'static Tool, arguments: &[String]) -> io::Result<u8> {
         controllers: Vec::new(),
         is_interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
     };
-    let (process, poll) = (Process::start(tool, arguments, environment, &RealFiles), Poll::new()?);
+    let process = Process::start(tool, arguments, environment, &RealFiles);
+    let poll = Poll::new()?;
     let waker = Arc::new(Waker::new(poll.registry(), WAKER)?);
     let write_steps = Arc::new(AtomicU32::new(0));
     let signals = count_signals(waker.clone(), write_steps.clone())?;
@@ -55,7 +56,8 @@ pub fn run(tool: &'static Tool, arguments: &[String]) -> io::Result<u8> {
         write_steps,
         has_io_error: false,
     };
-    let (mut events, mut is_interrupted) = (Events::with_capacity(64), false);
+    let mut events = Events::with_capacity(64);
+    let mut is_interrupted = false;
     loop {
         if let Some(status) = driver.handle_outputs() {
             return Ok(if driver.has_io_error { 1 } else { status });
@@ -161,7 +163,8 @@ impl Driver {
         let now = self.now();
         for event in &*events {
             let Some((client, conn, peer)) = self.peers.get_mut(&event.token()) else { continue };
-            let (conn, mut responses) = (*conn, Vec::new());
+            let conn = *conn;
+            let mut responses = Vec::new();
             let opened = peer.finish_connecting();
             let stays_open = opened.is_ok()
                 && peer.send().is_ok()

@@ -41,7 +41,8 @@ fn print_markdown() {
             FieldInfo { name, .. } => (*name).to_owned(),
         };
         let fields = action.fields.iter().map(name).collect::<Vec<_>>().join(", ");
-        let (verb, method) = (action.verb, camel_case(action.verb));
+        let verb = action.verb;
+        let method = camel_case(action.verb);
         println!("| `{verb}` | `{method}` | {} | {fields} | `{}` |", action.about, action.example);
     }
 }
@@ -53,7 +54,8 @@ fn print_typescript() {
     println!("export interface Actions {{");
     for action in actions() {
         let field = |field: &FieldInfo| {
-            let (mark, list) = (if field.is_required { "" } else { "?" }, if field.is_list { "[]" } else { "" });
+            let mark = if field.is_required { "" } else { "?" };
+            let list = if field.is_list { "[]" } else { "" };
             format!("{}{mark}: {}{list}", camel_case(field.name), typescript_type(field.kind))
         };
         let mark = if action.fields.iter().any(|field| field.is_required) { "" } else { "?" };
@@ -84,7 +86,9 @@ fn print_typescript() {
 
 fn print_names(constant: &str, type_name: &str, names: Vec<&str>) {
     println!("\nexport const {constant} = [");
-    names.chunks(4).for_each(|chunk| println!("  '{}',", chunk.join("', '")));
+    for chunk in names.chunks(4) {
+        println!("  '{}',", chunk.join("', '"));
+    }
     println!("] as const;\nexport type {type_name} = (typeof {constant})[number];");
 }
 

@@ -49,7 +49,8 @@ mod tests {
     #[test]
     fn a_node_wakes_neither_early_nor_late() {
         for (percent, micros) in [(1, 8), (70, 1_000), (100, 1_000), (133, 1_001), (100_000, 12_345)] {
-            let (mut clock, due) = (NodeClock::EXACT, Instant::from_micros(micros));
+            let mut clock = NodeClock::EXACT;
+            let due = Instant::from_micros(micros);
             clock.set_speed(Instant::from_micros(7), Speed(percent));
             let at = clock.to_world_time(due);
             assert!(clock.read(at) >= due && clock.read(at - Duration::from_micros(1)) < due, "{percent}%");

@@ -146,7 +146,9 @@ impl NodeSlot {
             Durability::Memory if has_fault => Durability::Written,
             configured => configured,
         };
-        self.node_mut().into_iter().for_each(|node| node.set_durability(durability));
+        if let Some(node) = self.node_mut() {
+            node.set_durability(durability);
+        }
     }
 
     pub fn is_down(&self) -> bool {

@@ -1,7 +1,7 @@
 //! A sealed cluster with one program in the same thread, for the npm package's `explore`.
 //!
-//! As in the Code tab, the program's clients live in a world without nodes, and their reports are inputs of the cluster's
-//! timeline. So the page can replay the run without the program.
+//! As in the Code tab, the program's clients live in a world without nodes, and their reports are inputs of the
+//! cluster's timeline. So the page can replay the run without the program.
 
 use shore_base::{Duration, Instant};
 
@@ -115,12 +115,14 @@ impl SealedCluster {
         let Some(records) = self.world().ledger().map(|ledger| ledger.records()) else { return Vec::new() };
         let describe = |(_, entry): (_, &RecordEntry)| {
             let stream = records.stream_of(entry);
-            let (producer, place) = (&stream.producer, format!("{}-{}", stream.topic, entry.partition?));
+            let producer = &stream.producer;
+            let place = format!("{}-{}", stream.topic, entry.partition?);
             let last =
                 |is_wanted: fn(&Step) -> bool| entry.details.as_ref()?.steps.iter().rfind(|(_, step)| is_wanted(step));
             let (at, text) = match entry.fate() {
                 Fate::Duplicated => {
-                    let ((first, _), (again, _)) = (entry.appends().next()?, entry.appends().next_back()?);
+                    let (first, _) = entry.appends().next()?;
+                    let (again, _) = entry.appends().next_back()?;
                     let text =
                         format!("the retry of {producer} wrote offset {first} of {place} again, at offset {again}");
                     (last(|step| matches!(step, Step::Appended { .. }))?.0, text)

@@ -51,7 +51,9 @@ impl<T: Clone> Shrinker<T> {
             None => self.start += self.chunk,
         }
         if self.start >= self.items.len() && (self.chunk > 1 || self.has_shrunk) {
-            (self.chunk, self.start, self.has_shrunk) = (self.chunk.div_ceil(2), 0, false);
+            self.chunk = self.chunk.div_ceil(2);
+            self.start = 0;
+            self.has_shrunk = false;
         }
     }
 }

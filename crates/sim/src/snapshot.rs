@@ -120,7 +120,8 @@ pub struct PartitionSnapshot {
 impl World {
     pub fn snapshot(&self) -> Snapshot {
         let actor = |(&id, actor): (&ActorId, &Actor)| {
-            let (name, state) = (actor.name.clone(), actor.state());
+            let name = actor.name.clone();
+            let state = actor.state();
             ActorSnapshot { id, name, spec: actor.spec(), state }
         };
         Snapshot {

@@ -1,4 +1,5 @@
-//! Spreads the replicas of existing partitions evenly over the racks and the brokers, for example after a broker was added.
+//! Spreads the replicas of existing partitions evenly over the racks and the brokers, for example after a broker was
+//! added.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

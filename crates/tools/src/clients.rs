@@ -122,7 +122,9 @@ impl Clients {
     }
 
     pub(crate) fn close_all(&mut self, now: Instant) {
-        self.open.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.close(now, id));
+        for id in self.open.keys().copied().collect::<Vec<_>>() {
+            self.close(now, id);
+        }
     }
 
     /// Drops a client without any further request.
@@ -131,7 +133,9 @@ impl Clients {
     }
 
     pub(crate) fn abort_all(&mut self) {
-        self.open.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.abort(id));
+        for id in self.open.keys().copied().collect::<Vec<_>>() {
+            self.abort(id);
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -145,7 +149,9 @@ impl Clients {
     }
 
     pub(crate) fn wake(&mut self, now: Instant) {
-        self.all().for_each(|client| client.handle(now, Input::Wake));
+        for client in self.all() {
+            client.handle(now, Input::Wake);
+        }
     }
 
     pub(crate) fn next_wake(&self) -> Option<Instant> {

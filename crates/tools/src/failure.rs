@@ -73,7 +73,9 @@ impl Stop {
             }
         };
         io.write_error(text);
-        hint.into_iter().for_each(|hint| io.print_error(&format!("Hint: {hint}")));
+        if let Some(hint) = hint {
+            io.print_error(&format!("Hint: {hint}"));
+        }
         status
     }
 }
@@ -133,7 +135,8 @@ impl Failure {
 
     /// Returns the text for the standard output, and that for the standard error.
     fn format(&self, style: ErrorStyle, words: &[String]) -> (String, String) {
-        let (exception, details) = (self.exception(), &self.details);
+        let exception = self.exception();
+        let details = &self.details;
         let (message, trace) = match self.is_wrapped {
             true => {
                 (&exception, format!("java.util.concurrent.ExecutionException: {exception}\nCaused by: {exception}\n"))

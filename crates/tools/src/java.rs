@@ -37,12 +37,15 @@ const DAY_MILLIS: i64 = 86_400_000;
 
 /// `2026-01-31 23:59:59,123` in UTC, with `separator` before the milliseconds.
 pub(crate) fn format_time(millis: i64, separator: char) -> String {
-    let (days, rest) = (millis.div_euclid(DAY_MILLIS), millis.rem_euclid(DAY_MILLIS));
+    let days = millis.div_euclid(DAY_MILLIS);
+    let rest = millis.rem_euclid(DAY_MILLIS);
     let year =
         (0..).map(|back| 1971 + days / 365 - back).find(|year| days_since_epoch(*year, 1, 1) <= days).unwrap_or(0);
     let month = (1..=12).rfind(|month| days_since_epoch(year, *month, 1) <= days).unwrap_or(1);
     let day = days - days_since_epoch(year, month, 1) + 1;
-    let (hours, minutes, seconds) = (rest / 3_600_000, rest / 60_000 % 60, rest / 1_000 % 60);
+    let hours = rest / 3_600_000;
+    let minutes = rest / 60_000 % 60;
+    let seconds = rest / 1_000 % 60;
     format!("{year}-{month:02}-{day:02} {hours:02}:{minutes:02}:{seconds:02}{separator}{:03}", rest % 1_000)
 }
 

@@ -130,7 +130,8 @@ impl Args {
             seed: io.environment.client.seed,
         };
         let mut rest = words.iter().peekable();
-        let (mut stray, mut old_names) = (None, Vec::new());
+        let mut stray = None;
+        let mut old_names = Vec::new();
         while let Some(word) = rest.next() {
             let Some(option) = word.strip_prefix("--").or_else(|| word.strip_prefix('-')) else {
                 match tool.specs().find(|spec| spec.name == word) {

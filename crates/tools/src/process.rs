@@ -132,8 +132,15 @@ impl Process {
     }
 
     fn without_job(environment: Environment) -> Self {
-        let (clients, outputs, stdin) = Default::default();
-        let io = Io { now: environment.now, environment, clients, outputs, stdin, scanned: 0, is_stdin_closed: false };
+        let io = Io {
+            now: environment.now,
+            environment,
+            clients: Clients::default(),
+            outputs: VecDeque::new(),
+            stdin: BytesMut::new(),
+            scanned: 0,
+            is_stdin_closed: false,
+        };
         Self { job: None, io, status: None, has_exited: false, next_warning: Instant::ZERO }
     }
 
@@ -206,7 +213,9 @@ impl Process {
 
     fn end_early(&mut self, now: Instant, status: u8) {
         self.io.now = now;
-        self.job.iter_mut().for_each(|job| job.interrupt(&mut self.io));
+        if let Some(job) = &mut self.job {
+            job.interrupt(&mut self.io);
+        }
         self.end(status);
     }
 
@@ -251,7 +260,9 @@ impl Process {
         self.io.clients.collect();
         let mut has_events = false;
         while let Some((_, event)) = self.io.clients.next_event() {
-            self.job.iter_mut().for_each(|job| job.handle_event(&mut self.io, event.clone()));
+            if let Some(job) = &mut self.job {
+                job.handle_event(&mut self.io, event.clone());
+            }
             has_events = true;
         }
         has_events
@@ -266,7 +277,8 @@ impl Process {
         let unreachable = reports.filter(|report| matches!(report.kind, ReportKind::Unreachable)).last();
         if let Some(report) = unreachable.filter(|_| self.io.now >= self.next_warning) {
             let is_first = core::mem::replace(&mut self.next_warning, self.io.now + WARNING_INTERVAL) == Instant::ZERO;
-            let (node, address) = (report.node.unwrap_or(-1), report.address);
+            let node = report.node.unwrap_or(-1);
+            let address = report.address;
             self.io.log(
                 "WARN",
                 &format!("Connection to node {node} ({address}) could not be established. Node may not be available."),

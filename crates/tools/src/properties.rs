@@ -209,7 +209,9 @@ fn invalid(key: &str, value: &str, reason: &str) -> Stop {
 }
 
 fn set<T>(field: &mut T, value: Option<T>) {
-    value.into_iter().for_each(|value| *field = value);
+    if let Some(value) = value {
+        *field = value;
+    }
 }
 
 /// Parses `HOST:PORT`. In a simulated cluster, the addresses of a tutorial's containers lead to the first broker.
@@ -231,7 +233,8 @@ fn resolve(address: &str, io: &mut Io) -> Result<(String, u16), Stop> {
 
 fn resolve_controller(address: &str, io: &mut Io) -> Result<(String, u16), Stop> {
     let (host, port) = parse_address(address)?;
-    let (given, known) = ((host.to_owned(), port), &io.environment.controllers);
+    let given = (host.to_owned(), port);
+    let known = &io.environment.controllers;
     let Some(first) = known.first().filter(|_| !known.contains(&given)).cloned() else { return Ok(given) };
     io.print_error(&format!(
         "Hint: This page has no controller at {host}:{port}, so the tool connects to {}:{}.",

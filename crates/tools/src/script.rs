@@ -115,8 +115,7 @@ impl<M> Reply<M> {
 
 impl Journal {
     pub fn new(wall_millis: i64, options: CallOptions) -> Self {
-        let (recorded, pending) = Default::default();
-        Self { options, started_millis: wall_millis, recorded, pending, written_pieces: 0 }
+        Self { options, started_millis: wall_millis, recorded: Vec::new(), pending: BTreeMap::new(), written_pieces: 0 }
     }
 
     /// Records a response if it belongs to this script.
@@ -135,8 +134,12 @@ impl Journal {
         if !self.pending.is_empty() {
             return Err(Vec::new());
         }
-        let (new_calls, output) = Default::default();
-        let mut execution = Script { recorded: &self.recorded, new_calls, wall_millis: self.started_millis, output };
+        let mut execution = Script {
+            recorded: &self.recorded,
+            new_calls: Vec::new(),
+            wall_millis: self.started_millis,
+            output: Vec::new(),
+        };
         let result = script(&mut execution);
         let written = core::mem::replace(&mut self.written_pieces, execution.output.len());
         for pieces in execution.output[written..].chunk_by(|one, next| one.0 == next.0) {

@@ -123,7 +123,8 @@ fn delivery_settings(producer: &ProducerSpec) -> [(&'static str, u128); 4] {
 }
 
 fn consume(consumer: &ConsumerSpec) -> String {
-    let (mut command, defaults) = (Tool::new("console-consumer"), ConsumerSpec::new("", "", ""));
+    let mut command = Tool::new("console-consumer");
+    let defaults = ConsumerSpec::new("", "", "");
     command = match &consumer.topics[..] {
         [topic] => command.option("topic", topic),
         topics => command.option("include", topics.join("|")),

@@ -300,7 +300,9 @@ mod tests {
 
     #[test]
     fn requests_show_topic_names_from_the_start() {
-        let (mut world, mut observer, mut log) = (test_node::world(), Observer::default(), SentExchanges::default());
+        let mut world = test_node::world();
+        let mut observer = Observer::default();
+        let mut log = SentExchanges::default();
         updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
         act(&mut world, "create-topic name=orders partitions=1 replication=1");
         act(&mut world, "add-producer name=shop topic=orders rate=5");
@@ -310,7 +312,8 @@ mod tests {
             let of_api = updates.iter().filter(move |exchange| exchange.api_key == api_key);
             of_api.map(|exchange| &*exchange.summary).collect::<Vec<_>>()
         };
-        let (produced, fetched) = (summary(0), summary(1));
+        let produced = summary(0);
+        let fetched = summary(1);
         assert!(produced.len() > 5 && produced.iter().all(|summary| summary.starts_with("orders-0: ")), "{produced:?}");
         let has_topic_name =
             |summary: &&str| summary.starts_with("orders-0") || *summary == "same partitions as before";
@@ -319,7 +322,9 @@ mod tests {
 
     #[test]
     fn every_request_on_the_page_gets_its_response() {
-        let (mut world, mut observer, mut log) = (test_node::world(), Observer::default(), SentExchanges::default());
+        let mut world = test_node::world();
+        let mut observer = Observer::default();
+        let mut log = SentExchanges::default();
         updates_after(&mut observer, &mut log, &mut world, Duration::from_secs(2));
         act(&mut world, "create-topic name=orders partitions=1 replication=1");
         act(&mut world, "add-producer name=shop topic=orders rate=100");

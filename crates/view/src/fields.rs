@@ -207,7 +207,9 @@ impl<'a> Parser<'a> {
 
     /// Reads a scalar up to the comma or bracket after it. Quoted text and nested brackets may contain these too.
     fn parse_scalar(&mut self) -> &'a str {
-        let (mut quoted, mut escaped, mut depth) = (false, false, 0);
+        let mut quoted = false;
+        let mut escaped = false;
+        let mut depth = 0;
         let end = self.rest.char_indices().find(|&(_, ch)| {
             if quoted {
                 quoted = escaped || ch != '"';

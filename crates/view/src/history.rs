@@ -102,8 +102,8 @@ impl Marks {
 /// The records per second from `begin` to `end`, in equal buckets.
 pub fn throughput(metrics: &Metrics, begin: Instant, end: Instant) -> Vec<u32> {
     let resolution = metrics.resolution_seconds();
-    let (first, last) =
-        (begin.since(Instant::ZERO).as_secs() / resolution, end.since(Instant::ZERO).as_secs() / resolution + 1);
+    let first = begin.since(Instant::ZERO).as_secs() / resolution;
+    let last = end.since(Instant::ZERO).as_secs() / resolution + 1;
     let buckets = (last - first).min(MAX_BUCKETS);
     let start = |bucket: u64| (first + (last - first) * bucket / buckets) * resolution;
     let average =
@@ -132,7 +132,9 @@ mod tests {
 
     #[test]
     fn a_branch_records_its_throughput_and_its_marks() {
-        let (mut world, mut observer, mut activity) = (test_node::world(), Observer::default(), Marks::default());
+        let mut world = test_node::world();
+        let mut observer = Observer::default();
+        let mut activity = Marks::default();
         let mut advance = |world: &mut shore_sim::World, activity: &mut Marks, seconds: u64| {
             for _ in 0..seconds * 4 {
                 world.advance(world.now() + Duration::from_millis(250));

@@ -84,7 +84,8 @@ impl App {
         page.map_or(&[], |page| &page.callouts)
     }
 
-    /// The targets that the current task highlights. A button of a panel counts only in the panel of the target before it.
+    /// The targets that the current task highlights. A button of a panel counts only in the panel of the target before
+    /// it.
     pub fn highlights(&self) -> Vec<String> {
         let mut targets = self.current_task().map(|_| self.progress.report.highlights.clone()).unwrap_or_default();
         let selected = match &self.selection {

@@ -808,7 +808,8 @@ mod tests {
         let screen = |logs: &[std::ops::Range<i64>]| {
             let batch = |base_offset| Batch { base_offset, last_offset: base_offset, ..Batch::default() };
             let partition = |(index, offsets): (usize, &std::ops::Range<i64>)| {
-                let (index, batches) = (index as i32, offsets.clone().map(batch).collect());
+                let index = index as i32;
+                let batches = offsets.clone().map(batch).collect();
                 Rc::new(Partition { index, log_end: offsets.end, batches, ..Partition::default() })
             };
             let partitions = logs.iter().enumerate().map(partition).collect();
@@ -816,7 +817,8 @@ mod tests {
         };
         // The log advances, is truncated, and becomes empty.
         for (next, sent) in [(12..16, 2), (10..12, 2), (20..22, 2), (0..0, 0)] {
-            let (old, new) = (screen(&[0..5, 10..14]), screen(&[0..5, next]));
+            let old = screen(&[0..5, 10..14]);
+            let new = screen(&[0..5, next]);
             let delta = old.delta_to(&new);
             let changes: Vec<_> = delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions).collect();
             let batches =
@@ -827,7 +829,8 @@ mod tests {
             assert_eq!(applied, new);
             assert!(Rc::ptr_eq(&applied.topics[0].partitions[0], &old.topics[0].partitions[0]));
         }
-        let (mut applied, fewer) = (screen(&[0..5, 10..14]), screen(&[]));
+        let mut applied = screen(&[0..5, 10..14]);
+        let fewer = screen(&[]);
         applied.apply(applied.delta_to(&fewer));
         assert_eq!(applied, fewer);
     }

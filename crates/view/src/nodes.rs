@@ -38,7 +38,8 @@ impl Nodes {
         self.add_changes_of_controller(world);
     }
 
-    /// While no broker runs, only the controller knows which of them it has fenced, and what became of their partitions.
+    /// While no broker runs, only the controller knows which of them it has fenced, and what became of their
+    /// partitions.
     fn add_changes_of_controller(&mut self, world: &World) -> Option<()> {
         let broker = self.newest_broker().filter(|broker| !broker.is_running())?;
         let controllers = self.0.values().filter(|entry| entry.is_running() && entry.is_active_controller());

@@ -54,7 +54,9 @@ impl Watcher for Observer {
     }
 
     fn observe(&mut self, world: &World, events: &[Event]) {
-        events.iter().for_each(|event| self.handle_event(event, world));
+        for event in events {
+            self.handle_event(event, world);
+        }
     }
 
     fn check(&mut self, world: &World) {
@@ -65,7 +67,9 @@ impl Watcher for Observer {
         }
         self.add_losses(world);
         self.repeats.report(world.now(), &screen.groups, &mut self.events);
-        self.truncations.drain(..).for_each(|entry| self.events.add(world.now(), entry));
+        for entry in self.truncations.drain(..) {
+            self.events.add(world.now(), entry);
+        }
         self.nodes = nodes;
         self.screen = screen;
     }

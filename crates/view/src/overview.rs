@@ -50,7 +50,8 @@ pub fn commits(screen: &Screen, topic: &str, partition: i32) -> Vec<(String, i64
 
 impl Overview {
     pub fn new(partition: &Partition, tape: &RecordTape, commits: &[(String, i64)], width: f64) -> Self {
-        let (start, end) = (partition.log_start, partition.log_end);
+        let start = partition.log_start;
+        let end = partition.log_end;
         // Deleted offsets take at most half of the width.
         let axis = if start == end { 0 } else { (start - (end - start)).max(0) };
         let mut overview = Self { axis: (axis, end.max(axis + 1)), labels: labels(partition, tape, commits, axis) };
@@ -69,7 +70,8 @@ impl Overview {
         let mut taken: Vec<(bool, f64, f64)> = Vec::new();
         for index in 0..self.labels.len() {
             let label = &self.labels[index];
-            let (x, is_above) = (self.fraction(label.offset) * width, label.kind == LabelKind::Commit);
+            let x = self.fraction(label.offset) * width;
+            let is_above = label.kind == LabelKind::Commit;
             let length = label.text.chars().count() as f64 * CHAR_WIDTH + PADDING;
             let is_free = |(_, from, to): &(Side, f64, f64)| {
                 let overlaps = |other: &(bool, f64, f64)| other.0 == is_above && other.1 < *to && *from < other.2;

@@ -144,7 +144,9 @@ impl Rebalances {
 
     /// Ends the rebalances that wait for partitions which no longer exist.
     pub fn end_timed_out(&mut self, now_micros: u64) {
-        self.groups.values_mut().for_each(|tracker| tracker.end_if_timed_out(now_micros));
+        for tracker in self.groups.values_mut() {
+            tracker.end_if_timed_out(now_micros);
+        }
     }
 
     fn add_to_group(&mut self, name: &str, group: &str) {
@@ -174,7 +176,9 @@ impl Rebalances {
         }
         if has_exited {
             let all: Vec<_> = tracker.lanes.keys().cloned().collect();
-            all.iter().for_each(|topic_partition| tracker.revoke(now, topic_partition, &consumer));
+            for topic_partition in &all {
+                tracker.revoke(now, topic_partition, &consumer);
+            }
             self.names.remove(&actor);
         }
         tracker.end_if_complete(now);
@@ -316,7 +320,8 @@ impl GroupTracker {
     /// Ends the previous rebalance when the next one begins. Only the second round of a cooperative rebalance continues
     /// it: that round assigns the partitions that members have revoked since the group became stable.
     fn end_unless_continued(&mut self) {
-        let (Some(current), Some(stable_since)) = (self.current(), self.stable_since) else { return };
+        let Some(current) = self.current() else { return };
+        let Some(stable_since) = self.stable_since else { return };
         let has_revoked =
             self.lanes.values().any(|spans| spans.last().is_some_and(|last| last.until_micros >= Some(stable_since)));
         if !(current.is_cooperative() && has_revoked) {
@@ -356,7 +361,9 @@ mod tests {
         let mut rebalances = Rebalances::default();
         let mut advance = |world: &mut World, seconds: u64| {
             world.advance(world.now() + Duration::from_secs(seconds));
-            world.events().iter().for_each(|event| rebalances.handle_event(event));
+            for event in &world.events() {
+                rebalances.handle_event(event);
+            }
             let clock = Clock { now_micros: world.now().as_micros(), ..Clock::default() };
             let mut screen = Screen { clock, ..Screen::default() };
             rebalances.end_timed_out(screen.clock.now_micros);
@@ -413,7 +420,8 @@ mod tests {
 
     #[test]
     fn each_restart_of_a_member_has_rebalances_of_its_own() {
-        let (mut world, mut rebalances) = (test_node::world(), Rebalances::default());
+        let mut world = test_node::world();
+        let mut rebalances = Rebalances::default();
         let member =
             |verb: &str, name: &str| format!("{verb}-consumer name={name} group=billing topics=orders assignors=range");
         let topic = "create-topic name=orders partitions=4 replication=1".to_owned();
@@ -422,7 +430,9 @@ mod tests {
             world.act(action.parse().expect("an action")).expect("a valid action");
         }
         world.advance(world.now() + Duration::from_secs(8));
-        world.events().iter().for_each(|event| rebalances.handle_event(event));
+        for event in &world.events() {
+            rebalances.handle_event(event);
+        }
         let recorded = &rebalances.groups["billing"].rebalances;
         let is_short = |rebalance: &Rc<Rebalance>| {
             rebalance.end_micros.is_some_and(|end| end - rebalance.start_micros < 4_000_000)

@@ -85,12 +85,16 @@ const KEPT_RESOLUTION: i64 = 200;
 
 pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> RecordTape {
     let mut tape = RecordTape { topic: query.topic.clone(), partition: query.partition, ..RecordTape::default() };
-    let (Some(ledger), Some((topic_id, broker, log))) = (world.ledger(), nodes.find(&query.topic, query.partition))
-    else {
+    let Some(ledger) = world.ledger() else {
+        return tape;
+    };
+    let Some((topic_id, broker, log)) = nodes.find(&query.topic, query.partition) else {
         return tape;
     };
     let mut read = |from, direction| {
-        let (topic, partition, filter) = (query.topic.clone(), Some(query.partition), RecordFilter::default());
+        let topic = query.topic.clone();
+        let partition = Some(query.partition);
+        let filter = RecordFilter::default();
         let query = RecordQuery { topic, partition, from, direction, limit: query.cells, filter };
         records::read_with_uncommitted(&query, world, nodes, recovered).unwrap_or_default().records
     };
@@ -128,7 +132,8 @@ pub fn read(query: &TapeQuery, world: &World, nodes: &Nodes, recovered: &mut Rec
 }
 
 fn describe_lookup(offset: i64, path: &SeekPath, segments: usize) -> Vec<(String, String)> {
-    let ((segment, base_offset), (position, batch)) = (path.segment, path.batch);
+    let (segment, base_offset) = path.segment;
+    let (position, batch) = path.batch;
     let (entry, from) = match path.entry {
         Some((number, offset, position)) => {
             let text = format!("offset {} is at byte {}", format_number(offset), format_number(position.into()));
@@ -136,8 +141,8 @@ fn describe_lookup(offset: i64, path: &SeekPath, segments: usize) -> Vec<(String
         }
         None => (("No index entry before it".to_owned(), "start at byte 0".to_owned()), 0),
     };
-    let (found, skipped) =
-        (text::offsets(batch.base_offset, batch.last_offset), text::size(position.saturating_sub(from)));
+    let found = text::offsets(batch.base_offset, batch.last_offset);
+    let skipped = text::size(position.saturating_sub(from));
     vec![
         (format!("Fetch from offset {}", format_number(offset)), String::new()),
         (format!("Segment {} of {segments}", segment + 1), format!("begins at offset {}", format_number(base_offset))),
@@ -213,7 +218,8 @@ fn insert_lost(cells: &mut Vec<Cell>, offsets: std::ops::Range<i64>, partition: 
 }
 
 fn add_kept(tape: &mut RecordTape, partition: &PartitionLedger, cleaned: std::ops::Range<i64>) {
-    let (mut next, min_gap) = (cleaned.start, (cleaned.end - cleaned.start) / KEPT_RESOLUTION);
+    let mut next = cleaned.start;
+    let min_gap = (cleaned.end - cleaned.start) / KEPT_RESOLUTION;
     for gap in partition.gaps.within(cleaned.clone()).chain(std::iter::once(cleaned.end..cleaned.end)) {
         tape.kept_records += (gap.start - next).max(0);
         match tape.kept.last_mut() {

@@ -88,8 +88,8 @@ impl Health {
 
 /// Returns the health of a partition, and a text that is empty if it is healthy.
 pub fn health(topic: &Topic, partition: &Partition) -> (Health, String) {
-    let (in_sync, total) =
-        (partition.replicas.iter().filter(|replica| replica.is_in_sync).count(), partition.replicas.len());
+    let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync).count();
+    let total = partition.replicas.len();
     let required = topic.min_isr.min(total);
     match () {
         () if partition.leader < 0 => (Health::Failing, "no leader".into()),
@@ -99,9 +99,12 @@ pub fn health(topic: &Topic, partition: &Partition) -> (Health, String) {
     }
 }
 
-/// Summarizes the unhealthy partitions of some topics: `2 without a leader, 3 under-replicated`. Empty if there are none.
+/// Summarizes the unhealthy partitions of some topics: `2 without a leader, 3 under-replicated`. Empty if there are
+/// none.
 pub fn health_summary<'a>(topics: impl IntoIterator<Item = &'a Rc<Topic>>) -> (Health, String) {
-    let (mut leaderless, mut below_minimum, mut under_replicated) = (0, 0, 0);
+    let mut leaderless = 0;
+    let mut below_minimum = 0;
+    let mut under_replicated = 0;
     for topic in topics {
         for partition in &topic.partitions {
             match health(topic, partition).0 {

@@ -32,8 +32,8 @@ pub fn actions(world: &World) -> Vec<Action> {
     [world.rack_actions(), faults, world.client_actions()].concat()
 }
 
-/// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of that
-/// world, and the errors of the actions. Fails if a node cannot start.
+/// Starts a world whose nodes have just booted on their old disks, and applies [`actions`]. Returns the observer of
+/// that world, and the errors of the actions. Fails if a node cannot start.
 pub fn resume(world: &mut World, actions: Vec<Action>) -> Result<(Observer, Vec<String>), String> {
     let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
     world.start(&[], |_, _| {})?;

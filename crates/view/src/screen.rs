@@ -141,7 +141,8 @@ fn partition(topic: &TopicView, view: &PartitionView, nodes: &Nodes, ledger: &Le
     // A restarted leader has not loaded its old batches yet, so take them from another replica.
     let first = log.batches.first().map_or(log.end_offset, |header| header.base_offset);
     let older = |broker: i32| {
-        let (replica, end) = (log_of(broker)?, diverges_at(broker).unwrap_or(first).min(first));
+        let replica = log_of(broker)?;
+        let end = diverges_at(broker).unwrap_or(first).min(first);
         let older = replica.batches.iter().filter(|header| (log.start_offset..end).contains(&header.last_offset));
         Some(older.map(|header| batch_state::batch(header, replica)).collect::<Vec<_>>())
     };
@@ -381,13 +382,14 @@ fn mark_changes(owned: &mut Vec<Assigned>, assigned: Vec<Assigned>, view: &Membe
     };
     match state {
         StateName::PreparingRebalance if !is_cooperative(view) && !view.awaits_join => {
-            owned.iter_mut().for_each(|entry| entry.ownership = Ownership::Revoking);
+            for entry in owned.iter_mut() {
+                entry.ownership = Ownership::Revoking;
+            }
         }
         StateName::Stable => {
-            owned
-                .iter_mut()
-                .filter(|entry| !is_in(entry, &assigned))
-                .for_each(|entry| entry.ownership = Ownership::Revoking);
+            for entry in owned.iter_mut().filter(|entry| !is_in(entry, &assigned)) {
+                entry.ownership = Ownership::Revoking;
+            }
             let pending: Vec<_> = assigned.into_iter().filter(|entry| !is_in(entry, owned)).collect();
             owned.extend(pending.into_iter().map(|entry| Assigned { ownership: Ownership::Pending, ..entry }));
         }
@@ -486,7 +488,8 @@ mod tests {
 
     fn groups_after(world: &mut World, millis: u64) -> Vec<Rc<Group>> {
         world.advance(world.now() + Duration::from_millis(millis));
-        let (snapshot, mut nodes) = (world.snapshot(), Nodes::default());
+        let snapshot = world.snapshot();
+        let mut nodes = Nodes::default();
         nodes.update(&snapshot, world, true);
         screen(&snapshot, &nodes, &Ledger::default(), &Errors::default()).groups
     }

@@ -393,7 +393,11 @@ impl App {
         let mut next = self.clone();
         match msg {
             Msg::FromWorker(message) => next.handle_message(message),
-            Msg::AddExchanges(exchanges) => exchanges.into_iter().for_each(|exchange| next.add_exchange(exchange)),
+            Msg::AddExchanges(exchanges) => {
+                for exchange in exchanges {
+                    next.add_exchange(exchange);
+                }
+            }
             Msg::Select(selection) => {
                 if selection != next.selection {
                     next.details = None;
@@ -629,8 +633,8 @@ impl App {
         }
     }
 
-    /// Changes when the worker's replies to repeated queries may be stale: a few times per second of real time while the
-    /// clock runs, and with each move of a paused clock.
+    /// Changes when the worker's replies to repeated queries may be stale: a few times per second of real time while
+    /// the clock runs, and with each move of a paused clock.
     pub fn refresh_key(&self, interval_millis: u64) -> (u32, u64) {
         let clock = self.screen.clock;
         let interval_micros =
@@ -758,7 +762,9 @@ mod tests {
         };
         let delta = |from: &Screen, to: &Screen| Msg::FromWorker(FromWorker::Delta(Box::new(from.delta_to(to))));
         let selection = Some(Selection::Member { group: "billing".into(), name: "a".into() });
-        let (empty, joining, joined) = (Screen::default(), groups(""), groups("a-1"));
+        let empty = Screen::default();
+        let joining = groups("");
+        let joined = groups("a-1");
         let app = App::default().reduce(delta(&empty, &joining)).reduce(Msg::Select(selection.clone()));
         let app = app.reduce(delta(&joining, &joined));
         assert_eq!(app.selection, selection);

@@ -96,14 +96,18 @@ impl StateDiagram {
 
     /// The line of a transition. The lines of two opposite transitions are side by side.
     pub fn line(&self, from: &str, to: &str) -> Option<Line> {
-        let (from, to) = (self.state_box(from)?, self.state_box(to)?);
+        let from = self.state_box(from)?;
+        let to = self.state_box(to)?;
         let has_reverse = self.transitions.contains(&(to.state, from.state));
-        let (dx, dy) = (to.x - from.x, to.y - from.y);
+        let dx = to.x - from.x;
+        let dy = to.y - from.y;
         let length = dx.hypot(dy).max(1.0);
         let offset = if has_reverse { 6.0 } else { 0.0 };
-        let (offset_x, offset_y) = (-dy / length * offset, dx / length * offset);
+        let offset_x = -dy / length * offset;
+        let offset_y = dx / length * offset;
         let edge = |state_box: &StateBox, direction: f64, gap: f64| {
-            let (width, height) = (HALF_BOX.0 + gap, HALF_BOX.1 + gap);
+            let width = HALF_BOX.0 + gap;
+            let height = HALF_BOX.1 + gap;
             let fraction = (width / dx.abs().max(0.001)).min(height / dy.abs().max(0.001));
             (state_box.x + dx * fraction * direction + offset_x, state_box.y + dy * fraction * direction + offset_y)
         };

@@ -110,7 +110,8 @@ mod tests {
     #[test]
     fn an_offset_is_positioned_inside_its_batch() {
         let tape = lay_out(&partition(&[(0, 3), (4, 7)], 8), 500.0, 1.0);
-        let (first, second) = (tape.blocks[0], tape.blocks[1]);
+        let first = tape.blocks[0];
+        let second = tape.blocks[1];
         assert_eq!(tape.x_of(0), 0.0);
         assert_eq!(tape.x_of(2), first.width / 2.0);
         assert!(tape.x_of(4) > first.width && tape.x_of(4) < second.x);

@@ -72,7 +72,8 @@ impl Terminals {
 
     pub fn update(&mut self, message: TerminalMsg, views: &[Rc<TerminalView>]) {
         let numbers = self.numbers(views);
-        let (current, menu) = (self.current(&numbers).unwrap_or(1), self.menu.take());
+        let current = self.current(&numbers).unwrap_or(1);
+        let menu = self.menu.take();
         match message {
             TerminalMsg::Select(number) => {
                 self.drafts.entry(current).or_default();
@@ -96,7 +97,9 @@ impl Terminals {
             }
             TerminalMsg::ChooseCompletion(chosen) => self.menu = menu.map(|menu| Menu { chosen, ..menu }),
             TerminalMsg::InsertCompletion(index) => {
-                menu.into_iter().for_each(|menu| self.insert(current, &menu.completion, index));
+                if let Some(menu) = menu {
+                    self.insert(current, &menu.completion, index);
+                }
             }
             TerminalMsg::CloseMenu => {}
         }

@@ -37,7 +37,8 @@ pub fn join_non_empty<const N: usize>(parts: [&str; N]) -> String {
 
 /// Removes the middle of a long text. Keys often differ only at their ends.
 pub fn shorten(text: &str, max_chars: usize) -> String {
-    let (chars, kept): (Vec<char>, _) = (text.chars().collect(), max_chars.saturating_sub(1) / 2);
+    let chars: Vec<char> = text.chars().collect();
+    let kept = max_chars.saturating_sub(1) / 2;
     match chars.len() <= max_chars {
         true => text.to_owned(),
         false => chars[..kept].iter().chain(&['…']).chain(&chars[chars.len() - kept..]).collect(),
@@ -111,7 +112,9 @@ pub fn duration(micros: u64) -> String {
 
 /// Virtual time since the cluster began: `00:12.345`, with hours once there are any.
 pub fn clock(micros: u64) -> String {
-    let (millis, seconds, minutes) = (micros / 1_000 % 1_000, micros / 1_000_000 % 60, micros / 60_000_000);
+    let millis = micros / 1_000 % 1_000;
+    let seconds = micros / 1_000_000 % 60;
+    let minutes = micros / 60_000_000;
     match minutes / 60 {
         0 => format!("{minutes:02}:{seconds:02}.{millis:03}"),
         hours => format!("{hours}:{:02}:{seconds:02}.{millis:03}", minutes % 60),
@@ -146,8 +149,9 @@ pub fn timestamp(millis: i64) -> String {
     let days = millis.div_euclid(86_400_000);
     let millis_of_day = millis.rem_euclid(86_400_000);
     let (year, month, day) = civil_from_days(days);
-    let (hours, minutes, seconds) =
-        (millis_of_day / 3_600_000, millis_of_day / 60_000 % 60, millis_of_day / 1_000 % 60);
+    let hours = millis_of_day / 3_600_000;
+    let minutes = millis_of_day / 60_000 % 60;
+    let seconds = millis_of_day / 1_000 % 60;
     format!("{year:04}-{month:02}-{day:02} {hours:02}:{minutes:02}:{seconds:02}.{:03} UTC", millis_of_day % 1_000)
 }
 

@@ -463,14 +463,16 @@ impl Cluster {
 
     /// The history of the newest record with this fate.
     fn history(&self, filter: FateFilter) -> Vec<String> {
-        let (ledger, nodes) = (ledger(self.0.world()), self.0.watcher().nodes(self.0.world()));
+        let ledger = ledger(self.0.world());
+        let nodes = self.0.watcher().nodes(self.0.world());
         let page = sent::page(&SentQuery { filter, limit: 1, ..SentQuery::default() }, ledger, &nodes);
         let history = sent::history(page.rows[0].id, ledger, &nodes).expect("a history");
         history.steps.iter().map(|(_, step)| step.to_string()).collect()
     }
 
     fn tape(&self, from: Option<i64>, cells: usize) -> String {
-        let (world, query) = (self.0.world(), TapeQuery { topic: "t".into(), partition: 0, from, cells, lookup: None });
+        let world = self.0.world();
+        let query = TapeQuery { topic: "t".into(), partition: 0, from, cells, lookup: None };
         let tape = record_tape::read(&query, world, &self.0.watcher().nodes(world), &mut RecoveredLogs::default());
         let describe = |cell: &Cell| match cell {
             Cell::Record(record) => match record.duplicate_of {

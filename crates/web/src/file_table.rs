@@ -167,7 +167,9 @@ impl FileTable {
         }
         if self.tail_bytes + bytes.len() > MAX_TAIL_BYTES {
             self.tail_bytes = 0;
-            self.by_name.values_mut().for_each(|file| file.tail = Tail::default());
+            for file in self.by_name.values_mut() {
+                file.tail = Tail::default();
+            }
         }
         self.tail_bytes += bytes.len();
         let file = self.create(&name, set);

@@ -95,7 +95,9 @@ pub struct Host {
 impl Host {
     /// Boots the nodes of a cluster in a new world. `on_reply` is called when the store has replied.
     pub fn boot(mut world: World, nodes: Vec<NodeConfig>, store: Rc<Store>, on_reply: Rc<dyn Fn()>) -> Self {
-        nodes.into_iter().for_each(|node| world.boot(node, Disk::External));
+        for node in nodes {
+            world.boot(node, Disk::External);
+        }
         Self {
             world,
             sealed: None,
@@ -326,7 +328,8 @@ impl Host {
         if self.in_flight_nodes.is_empty() && !self.calls.is_empty() {
             let (nodes, calls) = std::mem::take(&mut self.calls).into_iter().unzip();
             self.in_flight_nodes = nodes;
-            let (replies, on_reply) = (self.replies.clone(), self.on_reply.clone());
+            let replies = self.replies.clone();
+            let on_reply = self.on_reply.clone();
             self.store.start(calls, move |completed| {
                 replies.replace(completed);
                 on_reply();

@@ -511,12 +511,16 @@ impl Writer {
     /// Writes an array: `writer.array(&ids, |writer, id| writer.i32(*id))`.
     pub fn array<T>(&mut self, elements: &[T], mut element: impl FnMut(&mut Self, &T)) {
         self.array_len(elements.len());
-        elements.iter().for_each(|value| element(self, value));
+        for value in elements {
+            element(self, value);
+        }
     }
 
     pub fn compact_array<T>(&mut self, elements: &[T], mut element: impl FnMut(&mut Self, &T)) {
         self.compact_array_len(elements.len());
-        elements.iter().for_each(|value| element(self, value));
+        for value in elements {
+            element(self, value);
+        }
     }
 
     pub fn compact_nullable_array<T>(&mut self, elements: Option<&[T]>, element: impl FnMut(&mut Self, &T)) {

@@ -29,7 +29,8 @@ thread_local! {
 pub fn run(mut bytes: &[u8]) {
     let Some(&ending) = bytes.split_off_first() else { return };
     BOOTED.with(|booted| {
-        let (mut server, configs) = (booted.0.clone(), &booted.1);
+        let mut server = booted.0.clone();
+        let configs = &booted.1;
         for _ in 0..MAX_REQUESTS {
             let Some(&choice) = bytes.split_off_first() else { break };
             let (api, frame) = generate(&mut bytes, server.view(), configs);

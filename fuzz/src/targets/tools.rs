@@ -25,7 +25,8 @@ thread_local! {
 pub fn http_requests(mut bytes: &[u8]) {
     let mut world = CLUSTER.with(|world| World::clone(world));
     let credentials = Credentials { user: "u".to_owned(), password: "p".to_owned() };
-    let (mut requests, mut responses) = (0, 0);
+    let mut requests = 0;
+    let mut responses = 0;
     while let Ok(Some((request, size))) = parse_request(bytes, &credentials) {
         world.request_http(requests, request);
         requests += 1;

@@ -431,7 +431,8 @@ pub fn ResetOffsets(props: &ResetProps) -> Html {
         let group = props.group.to_string();
         OnSubmit::from(move |form: Form| {
             let offset = form.text("offset").parse().or(form.text("position").parse()).ok()?;
-            let (group, topic) = (group.clone(), form.text("topic"));
+            let group = group.clone();
+            let topic = form.text("topic");
             Some(Action::Admin(AdminAction::ResetOffsets { group, topic, offset }).into())
         })
     };

@@ -40,7 +40,8 @@ type Edit = Rc<dyn Fn(&mut Vec<Row>)>;
 pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
     let Some(configs) = &props.configs else { return html! { <p class="small muted">{ "Loading" }</p> } };
     let change = |edit: Edit| {
-        let (rows, onchange) = (props.rows.clone(), props.onchange.clone());
+        let rows = props.rows.clone();
+        let onchange = props.onchange.clone();
         move || {
             let mut rows = rows.clone();
             edit(&mut rows);
@@ -63,7 +64,9 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
             <legend>{ "Configs" }</legend>
             <>{ for props.rows.iter().enumerate().map(|(index, row)| {
                 let rename = {
-                    let (rows, onchange, configs) = (props.rows.clone(), props.onchange.clone(), configs.clone());
+                    let rows = props.rows.clone();
+                    let onchange = props.onchange.clone();
+                    let configs = configs.clone();
                     Callback::from(move |event: Event| {
                         let name: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
                         let default = configs.iter().find(|config| config.name == name).map(|config| config.value.clone());
@@ -74,7 +77,8 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
                     })
                 };
                 let set = {
-                    let (rows, onchange) = (props.rows.clone(), props.onchange.clone());
+                    let rows = props.rows.clone();
+                    let onchange = props.onchange.clone();
                     Callback::from(move |event: InputEvent| {
                         let mut rows = rows.clone();
                         rows[index].value = event.target_unchecked_into::<HtmlInputElement>().value().into();

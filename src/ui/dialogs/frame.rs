@@ -83,7 +83,9 @@ pub fn Frame(props: &FrameProps) -> Html {
             }
             // Restore the focus. The browser does so only if the dialog closes on its own.
             move || {
-                dialog.iter().filter(|dialog| dialog.open()).for_each(HtmlDialogElement::close);
+                if let Some(dialog) = dialog.filter(|dialog| dialog.open()) {
+                    dialog.close();
+                }
                 if let Some((opener, _)) = opener {
                     let _ = opener.focus();
                 }
@@ -92,7 +94,9 @@ pub fn Frame(props: &FrameProps) -> Html {
     }
     let equivalent = use_state_eq(|| None);
     let update_equivalent = {
-        let (node, onsubmit, equivalent) = (node.clone(), props.onsubmit.clone(), equivalent.setter());
+        let node = node.clone();
+        let onsubmit = props.onsubmit.clone();
+        let equivalent = equivalent.setter();
         Callback::from(move |()| {
             let command = onsubmit.as_ref().zip(node.cast()).and_then(|(onsubmit, dialog)| onsubmit.emit(Form(dialog)));
             let action = if let Some(Command::Act(text)) = command { text.parse().ok() } else { None };
@@ -112,7 +116,9 @@ pub fn Frame(props: &FrameProps) -> Html {
         Callback::from(move |_: Event| ui.send(Msg::SetDialog(None)))
     };
     let onsubmit = {
-        let (ui, onsubmit, next) = (ui.clone(), props.onsubmit.clone(), props.next.clone());
+        let ui = ui.clone();
+        let onsubmit = props.onsubmit.clone();
+        let next = props.next.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));

@@ -135,10 +135,12 @@ pub struct DeleteRecordsProps {
 #[component]
 pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
     let offset = use_state(|| props.offset);
-    let (topic, partition) = (props.topic.clone(), &props.partition);
+    let topic = props.topic.clone();
+    let partition = &props.partition;
     let index = partition.index;
     let onsubmit = {
-        let (topic, offset) = (topic.clone(), *offset);
+        let topic = topic.clone();
+        let offset = *offset;
         OnSubmit::from(move |_| {
             let topic = topic.to_string();
             Some(Action::Admin(AdminAction::DeleteRecords { topic, partition: index, offset }).into())

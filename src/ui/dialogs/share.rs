@@ -98,9 +98,11 @@ pub struct CopyProps {
 pub fn CopyField(props: &CopyProps) -> Html {
     let status = use_state(|| "");
     let copy = {
-        let (status, text) = (status.setter(), props.text.clone());
+        let status = status.setter();
+        let text = props.text.clone();
         Callback::from(move |_: MouseEvent| {
-            let (status, text) = (status.clone(), text.clone());
+            let status = status.clone();
+            let text = text.clone();
             wasm_bindgen_futures::spawn_local(async move {
                 let is_copied = browser::copy_to_clipboard(&text).await;
                 status.set(if is_copied {

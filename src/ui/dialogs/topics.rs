@@ -145,7 +145,8 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
         Callback::from(move |rows| overrides.set(rows))
     };
     let onsubmit = {
-        let (topic, overrides) = (props.topic.clone(), overrides.clone());
+        let topic = props.topic.clone();
+        let overrides = overrides.clone();
         OnSubmit::from(move |_| {
             let reset = initial.iter().filter(|(name, _)| !overrides.iter().any(|row| row.name == *name));
             let alter = AdminAction::AlterConfigs {
@@ -205,14 +206,17 @@ pub struct ReassignProps {
 pub fn Reassign(props: &ReassignProps) -> Html {
     let replicas = use_state(|| props.replicas.clone());
     let onsubmit = {
-        let (topic, partition, replicas) = (props.topic.clone(), props.partition, replicas.clone());
+        let topic = props.topic.clone();
+        let partition = props.partition;
+        let replicas = replicas.clone();
         OnSubmit::from(move |_| {
             let action = AdminAction::Reassign { topic: topic.to_string(), partition, replicas: (*replicas).clone() };
             (!replicas.is_empty()).then(|| Action::Admin(action).into())
         })
     };
     let checkbox = |&broker: &i32| {
-        let (replicas, checked) = (replicas.clone(), replicas.contains(&broker));
+        let checked = replicas.contains(&broker);
+        let replicas = replicas.clone();
         let onchange = Callback::from(move |_| {
             let others = replicas.iter().copied().filter(|other| *other != broker);
             replicas.set(others.chain((!checked).then_some(broker)).collect());

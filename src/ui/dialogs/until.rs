@@ -19,7 +19,8 @@ pub fn RunUntil(props: &UntilProps) -> Html {
     let choices = use_memo((), |()| props.choices.clone());
     let condition = use_state(|| choices.first().map(|(_, condition)| condition.clone()).unwrap_or_default());
     let onsubmit = OnSubmit::from(|form: Form| Some(Command::RunUntil(form.trimmed("condition").into())));
-    let (choose, edit) = (condition.setter(), condition.setter());
+    let choose = condition.setter();
+    let edit = condition.setter();
     let onchange =
         Callback::from(move |event: Event| choose.set(event.target_unchecked_into::<HtmlSelectElement>().value()));
     let oninput =
@@ -47,7 +48,8 @@ pub fn choices(screen: &Screen) -> Vec<(String, String)> {
     let now = screen.clock.now_micros / 1_000_000;
     let mut choices = vec![("30 seconds have passed".to_owned(), format!("time() >= {}", now + 30))];
     for topic in screen.topics.iter().filter(|topic| !topic.internal) {
-        let (name, end) = (&topic.name, topic.partitions.iter().map(|partition| partition.high_watermark).sum::<i64>());
+        let name = &topic.name;
+        let end = topic.partitions.iter().map(|partition| partition.high_watermark).sum::<i64>();
         choices.push((format!("{name} has 1,000 more records"), format!("end({name}) >= {}", end + 1_000)));
         let replicas = topic.partitions.first().map_or(0, |first| first.replicas.len());
         if replicas > 1 {

@@ -89,7 +89,8 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
 }
 
 fn search(ui: &Ui, filter: &Filter, placeholder: &'static str, label: &'static str) -> Html {
-    let (ui, old) = (ui.clone(), filter.clone());
+    let ui = ui.clone();
+    let old = filter.clone();
     let oninput = Callback::from(move |event: InputEvent| {
         let text = event.target_unchecked_into::<HtmlInputElement>().value().into();
         ui.send(Msg::SetFilter(Filter { text, ..old.clone() }));
@@ -115,7 +116,9 @@ fn range_choice(ui: &Ui, filter: &Filter) -> Html {
 }
 
 fn topic_choice(ui: &Ui, props: &HeadProps) -> Html {
-    let (ui, old, chosen) = (ui.clone(), props.filter.clone(), &props.filter.topic);
+    let ui = ui.clone();
+    let old = props.filter.clone();
+    let chosen = &props.filter.topic;
     let onchange = Callback::from(move |event: Event| {
         let topic: Rc<str> = event.target_unchecked_into::<HtmlSelectElement>().value().into();
         ui.send(Msg::SetFilter(Filter { topic: Some(topic).filter(|topic| !topic.is_empty()), ..old.clone() }));

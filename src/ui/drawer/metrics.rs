@@ -33,7 +33,8 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
     let ui = use_ui();
     let guide = ui.guide.clone();
     use_query(Query::Metrics(props.query.clone()), props.refresh);
-    let (overlay, hovered) = (use_node_ref(), use_state_eq(|| None::<u64>));
+    let overlay = use_node_ref();
+    let hovered = use_state_eq(|| None::<u64>);
     let history = &props.history;
     // A lesson cannot be rewound into its start script, but the charts show what has happened there.
     let lead = if guide.is_lesson { LESSON_LEAD_MICROS } else { 0 };
@@ -55,7 +56,8 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
         }
     };
     let onmousemove = {
-        let (hovered, time_at) = (hovered.setter(), time_at.clone());
+        let hovered = hovered.setter();
+        let time_at = time_at.clone();
         Callback::from(move |event: MouseEvent| hovered.set(time_at(&event)))
     };
     let onmouseleave = {
@@ -71,7 +73,8 @@ pub fn MetricCharts(props: &MetricsProps) -> Html {
     let cursor = hovered.or(props.shown_micros);
     let point = charts.point_at(cursor.unwrap_or(u64::MAX));
     // All charts scale with their box, so a growing axis does not redraw their lines.
-    let (left, right) = (percent(charts.start_micros(0)), percent(charts.start_micros(charts.point_count())));
+    let left = percent(charts.start_micros(0));
+    let right = percent(charts.start_micros(charts.point_count()));
     let placement: AttrValue = format!("--left:{left:.2}%;--width:{:.2}%", right - left).into();
     let at = |micros: u64| format!("left:{:.2}%", percent(micros));
     html! {

@@ -97,14 +97,16 @@ struct HeadProps {
     counts: Counts,
 }
 
-/// The tabs, and the filters of the current one. The Code tab is here too, because its buttons are in one row with the tabs.
+/// The tabs, and the filters of the current one. The Code tab is here too, because its buttons are in one row with the
+/// tabs.
 #[component]
 fn DrawerHead(props: &HeadProps) -> Html {
     let ui = use_ui();
     let code = use_code_tab(props.tab == Tab::Code && !props.is_closed, props.lesson.clone());
     // As usual for tabs: the Tab key focuses the current tab, and the arrow keys switch.
     let on_arrow = {
-        let (ui, tab) = (ui.clone(), props.tab);
+        let ui = ui.clone();
+        let tab = props.tab;
         Callback::from(move |event: KeyboardEvent| {
             if !matches!(event.key().as_str(), "ArrowRight" | "ArrowLeft") {
                 return;
@@ -122,7 +124,8 @@ fn DrawerHead(props: &HeadProps) -> Html {
         })
     };
     let toggle = {
-        let (ui, message) = (ui.clone(), if props.is_closed { Msg::ShowTab(props.tab) } else { Msg::CloseDrawer });
+        let ui = ui.clone();
+        let message = if props.is_closed { Msg::ShowTab(props.tab) } else { Msg::CloseDrawer };
         Callback::from(move |_| ui.send(message.clone()))
     };
     html! {

@@ -26,7 +26,8 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
     let button = use_node_ref();
     // The focus returns to the menu's button before a dialog opens, so that the dialog can return it there as well.
     let close = {
-        let (open, button) = (open.clone(), button.clone());
+        let open = open.clone();
+        let button = button.clone();
         move || {
             open.set(false);
             browser::focus(&button);
@@ -37,7 +38,8 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
         Callback::from(move |_| open.set(!*open))
     };
     let request_persistence = {
-        let (ui, close) = (ui.clone(), close.clone());
+        let ui = ui.clone();
+        let close = close.clone();
         Callback::from(move |_| {
             close();
             let ui = ui.clone();
@@ -54,14 +56,16 @@ pub fn StorageMenu(props: &StorageProps) -> Html {
         })
     };
     let export = {
-        let (ui, close) = (ui.clone(), close.clone());
+        let ui = ui.clone();
+        let close = close.clone();
         Callback::from(move |_| {
             close();
             ui.command(Command::Export);
         })
     };
     let reset = {
-        let (ui, close) = (ui.clone(), close.clone());
+        let ui = ui.clone();
+        let close = close.clone();
         Callback::from(move |_| {
             close();
             ui.open(Dialog::Reset);

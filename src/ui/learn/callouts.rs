@@ -17,7 +17,9 @@ const REFRESH_MILLIS: u32 = 150;
 #[hook]
 pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
     use_effect_with((callouts, highlights), |(callouts, highlights)| {
-        let (callouts, highlights, mut revealed) = (callouts.clone(), highlights.clone(), None);
+        let callouts = callouts.clone();
+        let highlights = highlights.clone();
+        let mut revealed = None;
         let interval = Interval::new(REFRESH_MILLIS, move || {
             let anchors = query_all(&document_element(), "[data-anchor]:not([hidden])");
             let find =
@@ -30,7 +32,9 @@ pub fn use_callouts(callouts: Vec<Option<String>>, highlights: Vec<String>) {
             let first = highlighted.or(numbered.first().map(|(element, _)| *element));
             if let Some(element) = first.filter(|element| revealed.as_ref() != Some(*element)) {
                 // The first one wins if they do not all fit.
-                numbered.iter().rev().for_each(|(other, _)| reveal(other));
+                for (other, _) in numbered.iter().rev() {
+                    reveal(other);
+                }
                 reveal(element);
                 revealed = Some(element.clone());
             }
@@ -57,7 +61,9 @@ fn mark(attribute: &str, elements: &[(&HtmlElement, u32)]) {
 }
 
 pub fn reveal_callout(number: u8) {
-    query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")).iter().for_each(reveal);
+    for element in query_all(&document_element(), &format!("[{CALLOUT}~='{number}']")).iter() {
+        reveal(element);
+    }
 }
 
 pub fn reveal(element: &HtmlElement) {

@@ -34,7 +34,8 @@ pub struct ColumnProps {
 /// Connects the column with the page. [`Column`] renders less often than the page.
 #[component]
 pub fn LessonColumn(props: &ColumnProps) -> Html {
-    let (ui, app) = (use_ui(), &props.app);
+    let ui = use_ui();
+    let app = &props.app;
     let task = app.current_task();
     use_callouts(app.callouts().to_vec(), app.highlights());
     use_effect_with((props.name.clone(), app.notes.clone()), |(name, notes)| saved::set_notes(name, notes));
@@ -72,16 +73,22 @@ struct Props {
 
 #[component]
 fn Column(props: &Props) -> Html {
-    let (ui, course) = (use_ui(), use_course(true).and_then(Result::ok));
-    let (lesson, index, report) = (&props.lesson, props.index, &props.progress.report);
-    let (step, heading) = (lesson.steps.get(index), use_node_ref());
+    let ui = use_ui();
+    let course = use_course(true).and_then(Result::ok);
+    let lesson = &props.lesson;
+    let index = props.index;
+    let report = &props.progress.report;
+    let step = lesson.steps.get(index);
+    let heading = use_node_ref();
     let furthest = use_mut_ref(|| index);
     furthest.replace_with(|furthest| index.max(*furthest).min(report.step));
     // On a phone, the column is a sheet that can be folded to its current task.
     let is_folded = use_state_eq(|| false);
     use_effect_with(index, {
-        let (is_folded, heading, name, is_end) =
-            (is_folded.setter(), heading.clone(), props.name.clone(), step.is_none());
+        let is_folded = is_folded.setter();
+        let heading = heading.clone();
+        let name = props.name.clone();
+        let is_end = step.is_none();
         let is_turned = props.notes.page > 0;
         move |_| {
             is_folded.set(false);
@@ -95,7 +102,9 @@ fn Column(props: &Props) -> Html {
     });
     // The tasks appear after the prediction, and must not cover it.
     use_effect_with(props.awaits_prediction, |_| {
-        browser::query_all(&document_element(), ".lesson .prediction:focus-within").iter().for_each(reveal);
+        for element in browser::query_all(&document_element(), ".lesson .prediction:focus-within").iter() {
+            reveal(element);
+        }
     });
     let toggle = {
         let is_folded = is_folded.clone();
@@ -144,7 +153,8 @@ fn Column(props: &Props) -> Html {
 
 /// A callback that changes the learner's notes.
 fn on_note<E>(ui: &Ui, notes: &Rc<Notes>, change: impl Fn(&mut Notes) + 'static) -> Callback<E> {
-    let (ui, notes) = (ui.clone(), notes.clone());
+    let ui = ui.clone();
+    let notes = notes.clone();
     Callback::from(move |_| {
         let mut notes = Notes::clone(&notes);
         change(&mut notes);
@@ -153,7 +163,8 @@ fn on_note<E>(ui: &Ui, notes: &Rc<Notes>, change: impl Fn(&mut Notes) + 'static)
 }
 
 fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
-    let (Some(prediction), index) = (&step.prediction, props.index) else { return Html::default() };
+    let Some(prediction) = &step.prediction else { return Html::default() };
+    let index = props.index;
     let answer = |(number, text): (usize, &String)| {
         let checked = props.notes.predictions.get(&index) == Some(&number);
         let onchange = on_note(ui, &props.notes, move |notes| {
@@ -220,7 +231,8 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
 }
 
 fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
-    let (index, notes) = (props.index, &props.notes);
+    let index = props.index;
+    let notes = &props.notes;
     let turn_to = |page: usize| on_note(ui, notes, move |notes| notes.page = page);
     let back = html! { <button class="button" disabled={index == 0} onclick={turn_to(index.saturating_sub(1))}>{ "Back" }</button> };
     let Some(step) = props.lesson.steps.get(index) else {
@@ -253,7 +265,9 @@ fn focus_prediction() {
 }
 
 fn start_over(ui: &Ui, props: &Props) -> Callback<MouseEvent> {
-    let (ui, name, start) = (ui.clone(), props.name.clone(), props.start.clone());
+    let ui = ui.clone();
+    let name = props.name.clone();
+    let start = props.start.clone();
     Callback::from(move |_| {
         let Start::Lesson { file, .. } = &start else { return };
         saved::set_run(&name, None);

@@ -36,7 +36,8 @@ pub fn Editor(props: &EditorProps) -> Html {
     let check = use_state_eq(|| Check::NotDone);
     use_check((*text).clone(), &check);
     let edit = {
-        let (text, check) = (text.setter(), check.setter());
+        let text = text.setter();
+        let check = check.setter();
         move |new: &str| {
             browser::store(DRAFT_KEY, Some(new));
             text.set(new.into());
@@ -102,7 +103,8 @@ pub fn Editor(props: &EditorProps) -> Html {
 /// Starts the lesson in a worker of its own. That also finds the mistakes that only show when its start script runs.
 #[hook]
 fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
-    let (is_running, check) = (**check == Check::Running, check.setter());
+    let is_running = **check == Check::Running;
+    let check = check.setter();
     use_effect_with(is_running.then_some(file), move |file| {
         let link = file.clone().map(|file| {
             let start = Start::Lesson { file, saved: None };
@@ -119,6 +121,10 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
             });
             link
         });
-        move || link.iter().for_each(|link| link.leave())
+        move || {
+            for link in link.iter() {
+                link.leave();
+            }
+        }
     });
 }

@@ -26,11 +26,14 @@ pub struct IndexProps {
 
 #[component]
 pub fn Index(props: &IndexProps) -> Html {
-    let (course, search, import_status) = (&props.course, use_state(String::new), use_state(String::new));
+    let course = &props.course;
+    let search = use_state(String::new);
+    let import_status = use_state(String::new);
     let finished = saved::finished();
     let save = Callback::from(|_: MouseEvent| browser::download(FILE, saved::finished().join("\n").as_bytes()));
     let load = browser::on_file_chosen({
-        let (course, import_status) = (course.clone(), import_status.setter());
+        let course = course.clone();
+        let import_status = import_status.setter();
         move |bytes| {
             let file = String::from_utf8_lossy(&bytes);
             let is_review = |name: &str| (0..course.chapters.len()).any(|chapter| review_name(chapter) == name);
@@ -90,8 +93,8 @@ fn next_lesson(entry: &Entry, has_finished_any: bool) -> Html {
 }
 
 fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
-    let (total, done) =
-        (chapter.lessons.len(), chapter.lessons.iter().filter(|it| finished.contains(&it.name)).count());
+    let total = chapter.lessons.len();
+    let done = chapter.lessons.iter().filter(|it| finished.contains(&it.name)).count();
     let questions = text::count(chapter.review.len(), "question");
     html! {
         <section class="chapter">
@@ -109,7 +112,8 @@ fn chapter(index: usize, chapter: &Chapter, finished: &[String]) -> Html {
 }
 
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
-    let (header, route) = (&entry.header, Route::Lesson { name: entry.name.clone() });
+    let header = &entry.header;
+    let route = Route::Lesson { name: entry.name.clone() };
     item(route, [&header.title, &header.question, &format!("{} min", header.minutes)], finished.contains(&entry.name))
 }
 

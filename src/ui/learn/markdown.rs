@@ -114,7 +114,10 @@ impl Renderer {
     /// Links the first use of each term that is not basic, and draws the numbers of callouts.
     fn prose(&mut self, text: &str) -> Html {
         let course = self.course.clone().unwrap_or_default();
-        let (mut nodes, mut done, mut next, mut is_in_word) = (Vec::new(), 0, 0, false);
+        let mut nodes = Vec::new();
+        let mut done = 0;
+        let mut next = 0;
+        let mut is_in_word = false;
         for (index, ch) in text.char_indices() {
             let is_word_start = !std::mem::replace(&mut is_in_word, ch.is_alphanumeric() || ch == '-');
             let (node, length) = match (&text.as_bytes()[index..], is_word_start && index >= next) {

@@ -51,7 +51,8 @@ pub fn Review(props: &ReviewProps) -> Html {
 
 fn question(index: usize, question: &Question, chosen: &UseStateHandle<Vec<Option<usize>>>) -> Html {
     let answer = |(number, text): (usize, &String)| {
-        let (chosen, checked) = (chosen.clone(), chosen[index] == Some(number));
+        let checked = chosen[index] == Some(number);
+        let chosen = chosen.clone();
         let onchange = Callback::from(move |_| {
             let mut all = (*chosen).clone();
             all[index] = Some(number);

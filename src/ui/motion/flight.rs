@@ -74,7 +74,8 @@ impl Path {
     /// Connects the facing edges of two elements.
     fn new(from: &Rect, to: &Rect, is_response: bool) -> Self {
         let lane = if is_response { LANE_OFFSET } else { -LANE_OFFSET };
-        let (a, b) = (from.middle(), to.middle());
+        let a = from.middle();
+        let b = to.middle();
         let is_horizontal = from.right <= to.left || to.right <= from.left;
         let (from, to) = if is_horizontal {
             let (start, end) = if from.right <= to.left { (from.right, to.left) } else { (from.left, to.right) };
@@ -112,7 +113,8 @@ impl Path {
     /// The points of a cubic Bézier curve.
     fn curve(&self) -> [Point; 4] {
         let Self { from, to, is_horizontal } = *self;
-        let (x, y) = (f64::midpoint(from.x, to.x), f64::midpoint(from.y, to.y));
+        let x = f64::midpoint(from.x, to.x);
+        let y = f64::midpoint(from.y, to.y);
         if is_horizontal {
             [from, Point { x, ..from }, Point { x, ..to }, to]
         } else {
@@ -138,7 +140,8 @@ impl Flight {
 
     /// Updates the path. Returns false if one of its ends no longer exists.
     pub fn update_path(&mut self, anchors: &Anchors) -> bool {
-        let (Some(from), Some(to)) = (anchors.get(&self.from), anchors.get(&self.to)) else { return false };
+        let Some(from) = anchors.get(&self.from) else { return false };
+        let Some(to) = anchors.get(&self.to) else { return false };
         self.path =
             if self.is_replication { Path::between_replicas(from, to) } else { Path::new(from, to, self.is_response) };
         true

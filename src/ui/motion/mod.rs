@@ -147,7 +147,9 @@ impl Motion {
         let observer = ResizeObserver::new(on_resize.as_ref().unchecked_ref()).ok();
         if let (Some(observer), Some(stage)) = (&observer, stage.cast::<Element>()) {
             observer.observe(&stage);
-            stage.parent_element().iter().for_each(|region| observer.observe(region));
+            if let Some(region) = stage.parent_element() {
+                observer.observe(&region);
+            }
         }
         *self.0.layout_watch.borrow_mut() =
             Some(LayoutWatch { observer, _on_resize: on_resize, _on_scroll: on_scroll });
@@ -158,7 +160,8 @@ impl Motion {
     /// Follows the cluster's clock, and starts flights for new requests, responses and replicated records.
     pub fn update(&self, delta: &Delta) {
         self.redraw();
-        let (clock, exchanges) = (&delta.clock, &delta.exchanges);
+        let clock = &delta.clock;
+        let exchanges = &delta.exchanges;
         let replications =
             self.new_replications(delta.topics.iter().flatten().filter_map(TopicChange::changed_partitions));
         let time = ClusterTime::new(clock);
@@ -170,7 +173,9 @@ impl Motion {
             && let Some(anchors) = self.update_layout()
         {
             let now = time.now();
-            exchanges.iter().for_each(|exchange| self.start_flights(exchange, &anchors, now));
+            for exchange in exchanges.iter() {
+                self.start_flights(exchange, &anchors, now);
+            }
             for (leader, follower) in replications {
                 let hues = self.0.newest_hues.borrow().get(&leader).copied().unwrap_or_default();
                 let flight = Flight { is_replication: true, hues, ..Flight::new(leader, follower, now, Kind::Fetch) };
@@ -228,7 +233,8 @@ impl Motion {
                     self.0.newest_hues.borrow_mut().insert(name(partition.leader), batch.hues);
                 }
                 for replica in partition.replicas.iter().filter(|replica| replica.broker != partition.leader) {
-                    let (follower, end) = (name(replica.broker), replica.log_end.unwrap_or(0));
+                    let follower = name(replica.broker);
+                    let end = replica.log_end.unwrap_or(0);
                     if follower_ends.insert(follower.clone(), end).is_some_and(|before| before < end) {
                         replications.push((name(partition.leader), follower));
                     }
@@ -346,7 +352,8 @@ fn scale() -> f64 {
 
 /// Moves the canvas over the visible part of the stage. Must not read any layout: that would slow down each frame.
 fn fit_canvas(canvas: &HtmlCanvasElement, visible: Rect) {
-    let (width, height) = (visible.right - visible.left, visible.bottom - visible.top);
+    let width = visible.right - visible.left;
+    let height = visible.bottom - visible.top;
     let pixels = ((width * scale()) as u32, (height * scale()) as u32);
     if (canvas.width(), canvas.height()) != pixels {
         canvas.set_width(pixels.0);

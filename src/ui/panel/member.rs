@@ -19,7 +19,8 @@ pub fn member(app: &App, group: &str, name: &str) -> Html {
 
 /// Sets the next offset of all assigned partitions to 0.
 fn seek_to_start(ui: &Ui, actor: &str, member: &Member) -> Callback<MouseEvent> {
-    let (ui, actor) = (ui.clone(), actor.to_owned());
+    let ui = ui.clone();
+    let actor = actor.to_owned();
     let partitions: Vec<_> =
         member.assignment.iter().map(|assigned| (assigned.topic.to_string(), assigned.partition)).collect();
     Callback::from(move |_| {

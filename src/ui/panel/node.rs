@@ -94,7 +94,8 @@ fn NodePanel(props: &NodeProps) -> Html {
 const RACKS: [&str; 3] = ["a", "b", "c"];
 
 fn rack(ui: &Ui, props: &NodeProps) -> Html {
-    let (id, current) = (NodeId(props.node.id), props.node.rack.as_deref());
+    let id = NodeId(props.node.id);
+    let current = props.node.rack.as_deref();
     let onchange = {
         let ui = ui.clone();
         Callback::from(move |event: Event| {

@@ -42,7 +42,8 @@ struct PartitionProps {
 #[component]
 fn PartitionPanel(props: &PartitionProps) -> Html {
     let ui = use_ui();
-    let (topic, partition) = (&props.topic, &props.partition);
+    let topic = &props.topic;
+    let partition = &props.partition;
     let index = partition.index;
     use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
     let rows = [

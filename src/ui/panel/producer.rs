@@ -57,7 +57,8 @@ fn settings(spec: &ProducerSpec) -> [(&'static str, String); 8] {
 fn ProducerPanel(props: &ProducerProps) -> Html {
     let ui = use_ui();
     let producer = &props.producer;
-    let (counts, number) = (&producer.counts, text::format_number);
+    let counts = &producer.counts;
+    let number = text::format_number;
     let mut rows = vec![
         ("Topic", producer.topic.to_string()),
         ("Records sent", number(counts.sent)),

@@ -14,7 +14,8 @@ use super::{Sheet, facts, history, placeholder};
 use crate::ui::context::{use_query, use_ui};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
-    let (details, format) = (app.details.as_deref(), app.format);
+    let details = app.details.as_deref();
+    let format = app.format;
     let history = |is_hidden: bool| {
         (!is_hidden).then(|| history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }))
     };

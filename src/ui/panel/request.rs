@@ -71,7 +71,8 @@ struct MakeFailProps {
 
 #[component]
 fn MakeFail(props: &MakeFailProps) -> Html {
-    let (ui, select) = (use_ui(), use_node_ref());
+    let ui = use_ui();
+    let select = use_node_ref();
     let choices = rules::choices(&props.exchange);
     if choices.is_empty() {
         return Html::default();
@@ -82,7 +83,8 @@ fn MakeFail(props: &MakeFailProps) -> Html {
         .map(|(index, (label, _))| html! { <option selected={index == 0}>{ label }</option> })
         .collect();
     let onclick = {
-        let (select, notice) = (select.clone(), format!("The {request} will fail. The Events tab shows when."));
+        let select = select.clone();
+        let notice = format!("The {request} will fail. The Events tab shows when.");
         Callback::from(move |_| {
             let index = select.cast::<HtmlSelectElement>().map_or(0, |select| select.selected_index());
             if let Some((_, rule)) = choices.get(index as usize) {

@@ -1,5 +1,5 @@
-//! The brokers as rows, and the partitions as columns. All replicas of a partition share one axis of offsets, so a replica
-//! that is behind is shorter.
+//! The brokers as rows, and the partitions as columns. All replicas of a partition share one axis of offsets, so a
+//! replica that is behind is shorter.
 
 use std::rc::Rc;
 
@@ -379,7 +379,9 @@ fn partition_row(
     width: f64,
     with_topic: bool,
 ) -> Html {
-    let (screen, name, index) = (&props.screen, &topic.name, partition.index);
+    let screen = &props.screen;
+    let name = &topic.name;
+    let index = partition.index;
     let mut consumers = consumers(name, &screen.groups);
     consumers.retain(|consumer| consumer.partition == index);
     let selection =
@@ -486,7 +488,8 @@ fn has_replicas(screen: &Screen, broker: i32) -> bool {
 
 /// The replicas of a topic on a broker.
 fn replicas(props: &ClusterProps, node: &Rc<Node>, layout: &TopicLayout<'_>, is_busy: bool) -> Html {
-    let (topic, detail) = (layout.topic, layout.columns.detail);
+    let topic = layout.topic;
+    let detail = layout.columns.detail;
     if detail == Detail::Counts {
         return counts(node, layout);
     }
@@ -557,8 +560,8 @@ fn lag_bars(props: &ClusterProps, layouts: &[TopicLayout<'_>]) -> Html {
         let assigned = group.members.iter().flat_map(|member| &member.assignment);
         let bar = |assigned: &Assigned| {
             let layout = layouts.iter().find(|layout| layout.topic.name == assigned.topic)?;
-            let (line, name) =
-                (layout.line + assigned.partition as usize, text::partition(&assigned.topic, assigned.partition));
+            let line = layout.line + assigned.partition as usize;
+            let name = text::partition(&assigned.topic, assigned.partition);
             (layout.columns.detail == Detail::Marks).then_some((line, name, assigned.lag?))
         };
         assigned.filter_map(bar).collect()
@@ -594,7 +597,8 @@ fn consumers(topic: &str, groups: &[Rc<Group>]) -> Vec<ConsumerPosition> {
         for (index, member) in group.members.iter().enumerate() {
             let assigned = member.assignment.iter().filter(|assigned| &*assigned.topic == topic);
             consumers.extend(assigned.filter_map(|assigned| {
-                let (partition, offset) = (assigned.partition, assigned.position?);
+                let partition = assigned.partition;
+                let offset = assigned.position?;
                 Some(ConsumerPosition { partition, offset, index, name: member.client_id.clone() })
             }));
         }
@@ -612,7 +616,8 @@ struct InternalProps {
 fn InternalTopics(props: &InternalProps) -> Html {
     let ui = use_ui();
     let toggle = {
-        let (ui, shown) = (ui.clone(), props.shown);
+        let ui = ui.clone();
+        let shown = props.shown;
         Callback::from(move |_| ui.send(Msg::ShowInternal(!shown)))
     };
     html! {

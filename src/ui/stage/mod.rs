@@ -41,9 +41,12 @@ const MAX_UNFOLDED_MEMBERS: usize = 6;
 #[component]
 pub fn Stage(props: &StageProps) -> Html {
     let ui = use_ui();
-    let (stage, canvas) = (use_node_ref(), use_node_ref());
+    let stage = use_node_ref();
+    let canvas = use_node_ref();
     {
-        let (motion, stage, canvas) = (props.motion.clone(), stage.clone(), canvas.clone());
+        let motion = props.motion.clone();
+        let stage = stage.clone();
+        let canvas = canvas.clone();
         use_effect_with((), move |()| motion.attach(stage, canvas));
     }
     let screen = &props.screen;

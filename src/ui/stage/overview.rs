@@ -23,10 +23,12 @@ pub struct OverviewProps {
 
 #[component]
 pub fn LogOverview(props: &OverviewProps) -> Html {
-    let (partition, tape) = (&props.partition, &props.tape);
+    let partition = &props.partition;
+    let tape = &props.tape;
     let overview = Overview::new(partition, tape, &props.commits, props.width);
     let span = |class: &'static str, from: i64, to: i64| {
-        let (left, right) = (overview.fraction(from) * 100.0, overview.fraction(to) * 100.0);
+        let left = overview.fraction(from) * 100.0;
+        let right = overview.fraction(to) * 100.0;
         html! { <i {class} style={format!("left:{left:.2}%;width:{:.2}%", right - left)}></i> }
     };
     let cleaned_to = partition.cleaning.map_or(0, |cleaning| cleaning.first_dirty);
@@ -57,7 +59,8 @@ pub fn LogOverview(props: &OverviewProps) -> Html {
         }
     };
     let shown = tape.offsets();
-    let (last, start) = (partition.log_end - tape.cells.len() as i64, partition.log_start);
+    let last = partition.log_end - tape.cells.len() as i64;
+    let start = partition.log_start;
     let oninput = props.on_move.reform(move |event: InputEvent| {
         let offset: i64 = event.target_unchecked_into::<HtmlInputElement>().value().parse().ok()?;
         (offset < last).then_some(offset.max(start))

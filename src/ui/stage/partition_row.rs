@@ -47,7 +47,8 @@ pub struct PartitionRowProps {
 #[component]
 pub fn PartitionRow(props: &PartitionRowProps) -> Html {
     let ui = use_ui();
-    let (partition, from) = (&props.partition, use_state_eq(|| None::<i64>));
+    let partition = &props.partition;
+    let from = use_state_eq(|| None::<i64>);
     let cells = (((props.width - PADDING) / CELL_WIDTH) as usize).max(1);
     let name = text::partition(&props.topic, partition.index);
     let committed = props.commits.first().map(|(_, offset)| *offset).filter(|_| ui.guide.shows(Control::Lookup));

@@ -62,7 +62,8 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
 
 /// One figure while all is well. Otherwise what was sent, what is stored, and each exception.
 fn fates(ui: &Ui, producer: &Producer) -> Html {
-    let (counts, number) = (&producer.counts, text::format_number);
+    let counts = &producer.counts;
+    let number = text::format_number;
     let (count, label) =
         if producer.expects_acks() { (counts.acknowledged, " acknowledged") } else { (counts.sent, " sent") };
     let mut outcomes = sent::outcomes(counts);
@@ -72,7 +73,8 @@ fn fates(ui: &Ui, producer: &Producer) -> Html {
     }
     let outcome = |(label, tone, fate): &(String, Tone, FateFilter)| {
         let topic = Some(producer.topic.clone()).filter(|topic| !topic.is_empty());
-        let (ui, message) = (ui.clone(), Msg::ShowRecords { fate: *fate, topic });
+        let ui = ui.clone();
+        let message = Msg::ShowRecords { fate: *fate, topic };
         html! {
             <button class={classes!("fate", "above", tone.slug())} title="Show these records"
                 onclick={Callback::from(move |_| ui.send(message.clone()))}>{ label }</button>

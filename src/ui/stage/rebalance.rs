@@ -122,7 +122,8 @@ impl Window {
     }
 
     fn span(&self, from: u64, until: u64) -> String {
-        let (left, right) = (self.x(from), self.x(until));
+        let left = self.x(from);
+        let right = self.x(until);
         format!("left:{left:.2}%;width:{:.2}%", right - left)
     }
 }

@@ -198,7 +198,8 @@ struct BatchesProps {
 fn Batches(props: &BatchesProps) -> Html {
     let ui = use_ui();
     let track = use_node_ref();
-    let (partition, tape) = (&props.partition, &props.tape);
+    let partition = &props.partition;
+    let tape = &props.tape;
     let last_seen_offset = use_slide(tape, &track, props.is_busy);
     let newest = newest_offset(tape);
     let is_lost = |block: &Block| partition.lost.is_some_and(|(_, end)| block.batch.base_offset < end);

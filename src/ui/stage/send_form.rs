@@ -22,12 +22,20 @@ pub struct SendFormProps {
 #[component]
 pub fn SendForm(props: &SendFormProps) -> Html {
     let ui = use_ui();
-    let (topic, key, value) = (use_node_ref(), use_node_ref(), use_node_ref());
+    let topic = use_node_ref();
+    let key = use_node_ref();
+    let value = use_node_ref();
     let onsubmit = {
-        let (topic, key, value, first_topic) = (topic.clone(), key.clone(), value.clone(), props.topics[0].0.clone());
+        let topic = topic.clone();
+        let key = key.clone();
+        let value = value.clone();
+        let first_topic = props.topics[0].0.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
-            let (Some(key), Some(value)) = (key.cast::<HtmlInputElement>(), value.cast::<HtmlInputElement>()) else {
+            let Some(key) = key.cast::<HtmlInputElement>() else {
+                return;
+            };
+            let Some(value) = value.cast::<HtmlInputElement>() else {
                 return;
             };
             ui.command(Action::Send(RecordSpec {

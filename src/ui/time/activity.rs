@@ -78,7 +78,8 @@ fn place_labels(marks: &[Rc<Mark>], position: impl Fn(&Mark) -> f64, width: f64)
     let positions: Vec<f64> = marks.iter().map(|mark| position(mark)).collect();
     let mut labels = Vec::new();
     for (index, mark) in marks.iter().enumerate() {
-        let (at, next) = (positions[index], positions.get(index + 1).copied().unwrap_or(width));
+        let at = positions[index];
+        let next = positions.get(index + 1).copied().unwrap_or(width);
         let length = mark.text.chars().count() as f64 * CHAR_WIDTH + GAP;
         let label = if at >= free_from && at + length <= next {
             free_from = at + length;

@@ -127,7 +127,8 @@ fn use_actual_speed(clock: Clock) -> Option<f64> {
     const MEASURED_MILLIS: f64 = 1_500.0;
     // The real time and the clock at the start of the measurement, and the result of the last one.
     let state = use_mut_ref(|| (browser::now_millis(), clock, None));
-    let (now, mut state) = (browser::now_millis(), state.borrow_mut());
+    let now = browser::now_millis();
+    let mut state = state.borrow_mut();
     let (since, old, _) = *state;
     if clock.paused || old.paused || clock.percent != old.percent || clock.now_micros < old.now_micros {
         *state = (now, clock, None);
@@ -172,25 +173,30 @@ fn Scrubber(props: &TimeProps) -> Html {
     let bar_end = history.bar_end(end);
     let fraction = |micros: u64| (micros.clamp(begin, bar_end) - begin) as f64 / (bar_end - begin) as f64;
     let go_to = {
-        let (ui, pending_seek) = (ui.clone(), pending_seek.clone());
+        let ui = ui.clone();
+        let pending_seek = pending_seek.clone();
         move |micros: u64, is_dragging: bool| {
             pending_seek.set(Some(SeekRequest { micros, is_dragging }));
             ui.command(if micros >= end { Command::GoToEnd } else { Command::GoTo { micros } });
         }
     };
     let go_to_pointer = {
-        let (node, go_to, history) = (node.clone(), go_to.clone(), history.clone());
+        let node = node.clone();
+        let go_to = go_to.clone();
+        let history = history.clone();
         move |event: &PointerEvent| {
             let Some(track) = node.cast::<Element>() else { return };
             let area = track.get_bounding_client_rect();
             let ratio = ((f64::from(event.client_x()) - area.left()) / area.width()).clamp(0.0, 1.0);
             let length = (bar_end - begin) as f64;
-            let (micros, reach) = (begin + (ratio * length) as u64, (SNAP_PIXELS / area.width() * length) as u64);
+            let micros = begin + (ratio * length) as u64;
+            let reach = (SNAP_PIXELS / area.width() * length) as u64;
             go_to(if micros < end { history.snap_to_mark(micros, reach) } else { end }, true);
         }
     };
     let on_down = {
-        let (node, go_to_pointer) = (node.clone(), go_to_pointer.clone());
+        let node = node.clone();
+        let go_to_pointer = go_to_pointer.clone();
         Callback::from(move |event: PointerEvent| {
             if event.button() == 0 {
                 // Keep `defer_during_clicks` from seeing the press: the page must update during a drag.

@@ -51,9 +51,14 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         loader.borrow_mut().receive(*id, page);
     }
     {
-        let (loader, scroll, view, topic, jumps) =
-            (loader.clone(), scroll.clone(), view.clone(), topic.clone(), *jumps);
-        let (position, first_row, row_height) = (position.setter(), first_row.clone(), row_height.clone());
+        let loader = loader.clone();
+        let scroll = scroll.clone();
+        let view = view.clone();
+        let topic = topic.clone();
+        let jumps = *jumps;
+        let position = position.setter();
+        let first_row = first_row.clone();
+        let row_height = row_height.clone();
         let removed = use_mut_ref(|| 0);
         let needs_refocus = needs_refocus.clone();
         let rendered_first_row = *first_row;
@@ -76,7 +81,8 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                 }
                 None => {}
             }
-            let (top, visible) = (f64::from(element.scroll_top()), f64::from(element.client_height().max(1)));
+            let top = f64::from(element.scroll_top());
+            let visible = f64::from(element.client_height().max(1));
             let first = (top / *row_height) as usize;
             first_row.set(first);
             let max_scroll = (f64::from(element.scroll_height()) - visible).max(0.0);
@@ -103,7 +109,9 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         })
     };
     let onscroll = {
-        let (view, first_row, row_height) = (view.clone(), first_row.clone(), *row_height);
+        let view = view.clone();
+        let first_row = first_row.clone();
+        let row_height = *row_height;
         Callback::from(move |event: Event| {
             let element: Element = event.target_unchecked_into();
             let below = element.scroll_height() - element.client_height() - element.scroll_top();
@@ -115,7 +123,8 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         })
     };
     let onkeydown = {
-        let (show, view) = (show.clone(), view.clone());
+        let show = show.clone();
+        let view = view.clone();
         Callback::from(move |event: KeyboardEvent| {
             needs_refocus.replace(matches!(event.key().as_str(), "Home" | "End"));
             match event.key().as_str() {
@@ -129,7 +138,9 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         })
     };
     let onposition = {
-        let (show, view, position) = (show.clone(), view.clone(), position.clone());
+        let show = show.clone();
+        let view = view.clone();
+        let position = position.clone();
         Callback::from(move |event: InputEvent| {
             let Ok(value) = event.target_unchecked_into::<HtmlInputElement>().value().parse() else { return };
             position.set(value);

@@ -27,7 +27,8 @@ pub fn TopicList(props: &ListProps) -> Html {
     let ListProps { screen, show_internal, defaults } = props;
     use_query(Query::Configs { topic: None }, screen.is_ready());
     let toggle = {
-        let (ui, shown) = (ui.clone(), *show_internal);
+        let ui = ui.clone();
+        let shown = *show_internal;
         Callback::from(move |_| ui.send(Msg::ShowInternal(!shown)))
     };
     let route = use_current_route();
@@ -68,8 +69,10 @@ pub fn TopicList(props: &ListProps) -> Html {
 #[component]
 pub fn Breadcrumbs() -> Html {
     let route = use_current_route();
-    let (cluster, topics) = (route.clone().cluster(), route.clone().topics());
-    let (is_temporary, is_topic) = (cluster != Route::Sandbox, route != topics);
+    let cluster = route.clone().cluster();
+    let topics = route.clone().topics();
+    let is_temporary = cluster != Route::Sandbox;
+    let is_topic = route != topics;
     html! {
         if is_temporary || is_topic {
             <nav class="small group" aria-label="Path">

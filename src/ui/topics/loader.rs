@@ -195,7 +195,9 @@ impl RecordLoader {
         };
         self.log_state = Some(log_state);
         self.pending_jumps = jumps;
-        let (topic, partition, filter) = (topic.name.clone(), view.partition, view.filter.clone());
+        let topic = topic.name.clone();
+        let partition = view.partition;
+        let filter = view.filter.clone();
         self.pending = Some((send(RecordQuery { topic, partition, from, direction, limit, filter }), pending));
     }
 }

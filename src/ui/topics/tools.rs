@@ -35,7 +35,8 @@ pub fn Tools(props: &ToolsProps) -> Html {
     let ToolsProps { topic, view, show, format } = props;
     let error = use_state_eq(|| None::<String>);
     let change = |change: fn(&mut View, String)| {
-        let (show, view) = (show.clone(), view.clone());
+        let show = show.clone();
+        let view = view.clone();
         Callback::from(move |value: String| {
             let mut next = view.clone();
             change(&mut next, value);
@@ -45,14 +46,19 @@ pub fn Tools(props: &ToolsProps) -> Html {
     let select_value = |event: Event| event.target_unchecked_into::<HtmlSelectElement>().value();
     let input_value = |event: InputEvent| event.target_unchecked_into::<HtmlInputElement>().value();
     let seek_to = |target: SeekTarget| {
-        let (show, view, error) = (show.clone(), view.clone(), error.clone());
+        let show = show.clone();
+        let view = view.clone();
+        let error = error.clone();
         Callback::from(move |_: MouseEvent| {
             error.set(None);
             show.emit(View { from: target.clone(), follow: false, ..view.clone() });
         })
     };
     let on_seek_submit = {
-        let (show, view, topic, error) = (show.clone(), view.clone(), topic.clone(), error.clone());
+        let show = show.clone();
+        let view = view.clone();
+        let topic = topic.clone();
+        let error = error.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
             let field = event.target_unchecked_into::<Element>().query_selector("input").ok().flatten();
@@ -67,7 +73,8 @@ pub fn Tools(props: &ToolsProps) -> Html {
         })
     };
     let follow = {
-        let (show, view) = (show.clone(), view.clone());
+        let show = show.clone();
+        let view = view.clone();
         Callback::from(move |_| show.emit(View { follow: !view.follow, from: SeekTarget::End, ..view.clone() }))
     };
     html! {
@@ -122,11 +129,13 @@ fn parse_seek_target(text: &str, topic: &Topic, partition: Option<i32>) -> Resul
             return Err(match (end - start, partition) {
                 (0, _) => format!("There is no offset {offset}: the log is empty"),
                 (_, Some(partition)) => {
-                    let (start, last) = (text::format_number(start), text::format_number(end - 1));
+                    let start = text::format_number(start);
+                    let last = text::format_number(end - 1);
                     format!("There is no offset {offset}: partition {partition} has {start} to {last}")
                 }
                 (_, None) => {
-                    let (start, last) = (text::format_number(start), text::format_number(end - 1));
+                    let start = text::format_number(start);
+                    let last = text::format_number(end - 1);
                     format!("There is no offset {offset}: the partitions have {start} to {last}")
                 }
             });

@@ -133,7 +133,8 @@ impl Inner {
     /// Handles a switch to another branch: stops the programs of the old branch, and notifies the page if the branch is
     /// new.
     pub(super) fn handle_branch_change(&mut self) {
-        let (branch, now) = (self.timeline.branch_number(), self.timeline.world().now());
+        let branch = self.timeline.branch_number();
+        let now = self.timeline.world().now();
         let old_branch = std::mem::replace(&mut self.branch, branch);
         let programs = if self.programs.end_programs_of_other_branches(branch) {
             ". The running programs have stopped"

@@ -58,7 +58,8 @@ impl Inner {
     /// Sets the clock for the current task, and takes the due actions of "Show me".
     pub(super) fn follow_lesson(&mut self) {
         let Some(progress) = &self.timeline.watcher().progress else { return };
-        let (report, run) = (progress.report(), &mut self.lesson);
+        let report = progress.report();
+        let run = &mut self.lesson;
         let (old_step, _, had_failed) = run.task;
         let task = (report.step, report.task, report.failure.is_some());
         run.has_unsaved_changes |= std::mem::replace(&mut run.task, task) != task;
@@ -120,7 +121,8 @@ impl Inner {
         let Some(progress) = self.timeline.watcher().progress.as_ref().filter(|_| self.replay.is_none()) else {
             return;
         };
-        let (report, run) = (progress.report().clone(), &mut self.lesson);
+        let report = progress.report().clone();
+        let run = &mut self.lesson;
         let progress = Rc::new(LessonProgress { report, is_pausing: run.is_pausing, is_solving: run.solver.is_some() });
         if run.sent.replace(progress.clone()).as_ref() != Some(&progress) {
             self.messages.push(FromWorker::Progress(progress));

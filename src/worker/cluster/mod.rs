@@ -131,13 +131,16 @@ impl Cluster {
         }
         // Starting has taken more virtual time than real time.
         let _ = cluster.0.borrow_mut().timeline.input(Input::SetWall(start::wall_time_now()));
-        write_error.iter().for_each(|error| cluster.0.borrow_mut().mark_store_full(error));
+        if let Some(error) = &write_error {
+            cluster.0.borrow_mut().mark_store_full(error);
+        }
         Ok(cluster)
     }
 
     fn new(Opened { mirror, layout, memory_only, .. }: Opened, started: Started) -> Self {
         let Started { mut world, observer, progress, setup } = started;
-        let (speed, is_paused) = (world.speed(), world.is_paused());
+        let speed = world.speed();
+        let is_paused = world.is_paused();
         if is_paused {
             // Pausing is handled by `is_paused`. The world's own clock must keep running.
             let _ = world.act(Action::Clock(ClockAction::Resume));
@@ -214,7 +217,8 @@ impl Cluster {
             return self.finish_iteration(inner);
         };
         inner.is_writing = true;
-        let (cluster, store) = (self.clone(), inner.mirror.store().clone());
+        let cluster = self.clone();
+        let store = inner.mirror.store().clone();
         drop(inner);
         spawn_local(async move {
             let result = changes.write(&store).await;
@@ -236,7 +240,9 @@ impl Cluster {
         inner.persisted = inner.timeline.position();
         inner.send_progress();
         inner.send_ticks();
-        std::mem::take(&mut inner.messages).iter().for_each(port::post);
+        for message in std::mem::take(&mut inner.messages).iter() {
+            port::post(message);
+        }
         let sleep = if inner.commands.is_empty() && !inner.has_missed_iteration && inner.replay.is_none() {
             inner.next_delay()
         } else {
@@ -252,7 +258,8 @@ impl Cluster {
 
     fn schedule_iteration(&self, mut inner: RefMut<'_, Inner>, sleep: Duration) {
         inner.timer_generation += 1;
-        let (cluster, timer_generation) = (self.clone(), inner.timer_generation);
+        let cluster = self.clone();
+        let timer_generation = inner.timer_generation;
         port::after(sleep, move || {
             if cluster.0.borrow().timer_generation == timer_generation {
                 cluster.run_iteration();
@@ -340,7 +347,9 @@ impl Cluster {
     pub fn handle_query(&self, id: u32, query: &Query) {
         let mut inner = self.0.borrow_mut();
         let Inner { timeline, setup, recovered, .. } = &mut *inner;
-        let (world, last_world, observer) = (timeline.world(), timeline.last_world(), &timeline.watcher().observer);
+        let world = timeline.world();
+        let last_world = timeline.last_world();
+        let observer = &timeline.watcher().observer;
         let record = &|| Some(Recording::new(setup.clone()?, timeline));
         let message = queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record });
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
@@ -446,8 +455,10 @@ impl Inner {
     }
 
     fn summarize_history(&self) -> History {
-        let (timeline, branch) = (&self.timeline, self.timeline.branch_number());
-        let (begin, end) = (timeline.beginning(), timeline.end().at);
+        let timeline = &self.timeline;
+        let branch = self.timeline.branch_number();
+        let begin = timeline.beginning();
+        let end = timeline.end().at;
         let summary = |branch: shore_sim::timeline::BranchSummary| Branch {
             number: branch.number,
             parent: branch.forked_from.map(|(branch, at)| (branch, at.as_micros())),

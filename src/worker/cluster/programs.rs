@@ -70,7 +70,8 @@ impl Cluster {
         let replayed = inner.timeline.world().programs().map(|id| id.0).max().unwrap_or(0);
         let programs = &mut inner.programs;
         programs.last_id = programs.last_id.max(replayed) + 1;
-        let (id, cluster) = (ProgramId(programs.last_id), self.clone());
+        let id = ProgramId(programs.last_id);
+        let cluster = self.clone();
         let on_message =
             Closure::<dyn Fn(MessageEvent)>::new(move |event: MessageEvent| cluster.receive(id, event.data()));
         port.set_onmessage(Some(on_message.as_ref().unchecked_ref()));
@@ -209,7 +210,9 @@ impl Programs {
     /// Discards the arrivals of an iteration that is rolled back. The programs' responses stay in the world, because
     /// they were applied before the rollback point.
     pub fn roll_back(&mut self) {
-        self.running.iter_mut().for_each(|program| program.arrivals.truncate(program.persisted_arrivals));
+        for program in self.running.iter_mut() {
+            program.arrivals.truncate(program.persisted_arrivals);
+        }
     }
 
     /// Ends the programs of other branches. Returns whether there were any.

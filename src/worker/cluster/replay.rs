@@ -34,7 +34,8 @@ impl Cluster {
 impl Inner {
     pub(super) fn continue_replay(&mut self) {
         let Some(recording) = &mut self.replay else { return };
-        let (begin, pause) = (now_micros(), Command::from(Action::Clock(ClockAction::Pause)));
+        let begin = now_micros();
+        let pause = Command::from(Action::Clock(ClockAction::Pause));
         // A long replay can be cut short.
         let mut has_more = !self.commands.iter().any(|(_, command)| *command == pause);
         while has_more && now_micros() - begin < SLICE_MICROS {

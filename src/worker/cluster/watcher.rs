@@ -20,11 +20,15 @@ impl Watcher for PageWatcher {
 
     fn observe(&mut self, world: &World, events: &[Event]) {
         self.observer.observe(world, events);
-        self.progress.iter_mut().for_each(|progress| progress.observe(world, events));
+        if let Some(progress) = &mut self.progress {
+            progress.observe(world, events);
+        }
     }
 
     fn check(&mut self, world: &World) {
         self.observer.check(world);
-        self.progress.iter_mut().for_each(|progress| progress.check(world));
+        if let Some(progress) = &mut self.progress {
+            progress.check(world);
+        }
     }
 }

@@ -166,7 +166,8 @@ fn append(
 ) -> Result<AppendResult, Refusal> {
     let id = PartitionId { topic, partition: data.index };
     let records = data.records.as_deref().ok_or(Refusal::of(ErrorCode::InvalidRecord))?;
-    let (wall, observed) = (broker.wall, broker.observed);
+    let wall = broker.wall;
+    let observed = broker.observed;
     let partition = broker.leader_partition_mut(id).map_err(Refusal::of)?;
     check_batch(ctx, records)?;
     let guard = match verified.get(&id) {
@@ -191,7 +192,8 @@ fn append(
     let appended = partition.append_produced(records, guard, wall);
     let log_start_offset = partition.log.start_offset();
     let name = observed.then(|| partition.topic.clone());
-    let (topic, partition) = (name.unwrap_or_default(), id.partition);
+    let topic = name.unwrap_or_default();
+    let partition = id.partition;
     match appended {
         Ok(appended) => {
             broker.emit(|| Event::Appended {
@@ -211,7 +213,8 @@ fn append(
             })
         }
         Err(error) => {
-            let (code, message) = (error.code, &error.message);
+            let code = error.code;
+            let message = &error.message;
             broker.emit(|| Event::AppendRefused { topic, partition, error: code, message: message.clone() });
             Err(Refusal::from_log(error, log_start_offset))
         }

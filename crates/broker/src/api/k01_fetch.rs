@@ -361,8 +361,9 @@ impl Broker {
 
     fn node_endpoint(&self, node_id: i32) -> Option<NodeEndpoint> {
         let end_point = self.image.end_point(node_id)?;
-        let (host, port, rack) =
-            (end_point.host.clone(), end_point.port.into(), self.image.brokers[&node_id].rack.clone());
+        let host = end_point.host.clone();
+        let port = end_point.port.into();
+        let rack = self.image.brokers[&node_id].rack.clone();
         Some(NodeEndpoint { node_id, host, port, rack })
     }
 

@@ -248,7 +248,9 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
         let partitions = reader.array_len()?;
         writer.array_len(partitions);
         for _ in 0..partitions {
-            let (partition, timestamp, max_offsets) = (reader.i32()?, reader.i64()?, reader.i32()?);
+            let partition = reader.i32()?;
+            let timestamp = reader.i64()?;
+            let max_offsets = reader.i32()?;
             let topic_id = if timestamp < EARLIEST { Err(ErrorCode::UnsupportedVersion) } else { topic };
             let found = topic_id.and_then(|topic| {
                 let log = &broker.leader_partition(PartitionId { topic, partition })?.log;

@@ -54,7 +54,8 @@ impl GroupRequest for OffsetCommitRequest {
                     None => Some(ErrorCode::UnknownTopicOrPartition),
                 }
             };
-            let (name, id) = (topic.name.clone(), topic.topic_id);
+            let name = topic.name.clone();
+            let id = topic.topic_id;
             if topic_error.is_some() && topic.partitions.is_empty() {
                 // The response has the topic even without partitions.
                 let mut result = OffsetCommitResponseTopic::default();

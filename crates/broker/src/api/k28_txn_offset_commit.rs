@@ -59,7 +59,8 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
 
 impl Broker {
     fn verify_offsets(&mut self, mut parked: UnverifiedOffsets) -> Served {
-        let (request, version) = (&parked.request, parked.ctx.api_version);
+        let request = &parked.request;
+        let version = parked.ctx.api_version;
         let support = match version {
             5.. => TransactionSupport::AddsPartitions,
             4 => TransactionSupport::Abortable,
@@ -69,7 +70,8 @@ impl Broker {
             return self.commit_offsets_in_transaction(parked);
         }
         let partition = partition_for(&request.group_id, self.partition_count(Coordinator::Groups));
-        let (producer_id, producer_epoch) = (request.producer_id, request.producer_epoch);
+        let producer_id = request.producer_id;
+        let producer_epoch = request.producer_epoch;
         let guard = self
             .internal_partition(Coordinator::Groups, partition)
             .ok_or(ErrorCode::UnknownTopicOrPartition)
@@ -80,7 +82,8 @@ impl Broker {
             Ok(None) => self.commit_offsets_in_transaction(parked),
             Ok(guard) => {
                 parked.guard = guard;
-                let (request, transactional_id) = (parked.ctx.id, parked.request.transactional_id.clone());
+                let request = parked.ctx.id;
+                let transactional_id = parked.request.transactional_id.clone();
                 let partitions = vec![(Coordinator::Groups.topic().into(), partition)];
                 self.parked.insert(request, Parked::UnverifiedOffsets(parked));
                 self.verify(Verification {
@@ -108,7 +111,8 @@ impl Broker {
 
     fn commit_offsets_in_transaction(&mut self, parked: UnverifiedOffsets) -> Served {
         let UnverifiedOffsets { ctx, request, response, guard } = parked;
-        let (now, wall) = (self.now, self.wall);
+        let now = self.now;
+        let wall = self.wall;
         let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard };
         self.call_group_coordinator(ctx, |groups, caller, image| {
             groups.commit_offsets_in_transaction(now, wall, caller, (&request, producer), image, response);

@@ -21,7 +21,8 @@ pub(crate) fn refuse_endpoint_type(requested: i8, actual: i8) -> Option<Describe
     let (error, message) = match requested {
         _ if requested == actual => return None,
         BROKER_ENDPOINT | CONTROLLER_ENDPOINT => {
-            let (actual, requested) = (name(actual), name(requested));
+            let actual = name(actual);
+            let requested = name(requested);
             (
                 ErrorCode::MismatchedEndpointType,
                 format!(

@@ -32,9 +32,21 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             response.config_resources.push(resource);
         };
         match kind {
-            TOPIC => broker.image.named_topics().for_each(|(name, ..)| list(name)),
-            BROKER | BROKER_LOGGER => broker.image.live_brokers().for_each(|(id, _)| list(&id.to_string())),
-            _ => broker.image.configured_resources(kind).for_each(list),
+            TOPIC => {
+                for (name, ..) in broker.image.named_topics() {
+                    list(name);
+                }
+            }
+            BROKER | BROKER_LOGGER => {
+                for (id, _) in broker.image.live_brokers() {
+                    list(&id.to_string());
+                }
+            }
+            _ => {
+                for name in broker.image.configured_resources(kind) {
+                    list(name);
+                }
+            }
         }
     }
     Ok(Served::Response(ctx.encode_response(&response)))

@@ -208,7 +208,8 @@ fn find(key: i16) -> Option<&'static Api> {
 
 impl Api {
     fn run(&self, broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Served {
-        let (api, version) = (ctx.api, ctx.api_version);
+        let api = ctx.api;
+        let version = ctx.api_version;
         (self.handler)(broker, ctx, body)
             .unwrap_or_else(|error| Served::Close(format!("{api} version {version} cannot be read: {error}")))
     }
@@ -245,7 +246,8 @@ fn call_group_coordinator<M: GroupRequest>(
 ) -> Result<Served, DecodeError> {
     let request: M = ctx.decode_detached(&body)?;
     request.check_limits()?;
-    let (now, wall) = (broker.now, broker.wall);
+    let now = broker.now;
+    let wall = broker.wall;
     broker.call_group_coordinator(ctx, |groups, caller, topics| request.handle(groups, now, wall, caller, topics));
     Ok(Served::Parked)
 }

@@ -164,7 +164,8 @@ impl Broker {
 
     fn finish_cleaning(&mut self, id: PartitionId, cleaned: Cleaned) {
         let Some(partition) = self.replicas.get(id) else { return self.schedule_cleaner_tick(0) };
-        let (topic, name) = (partition.topic.clone(), partition.log.directory().base_name().to_owned());
+        let topic = partition.topic.clone();
+        let name = partition.log.directory().base_name().to_owned();
         if self.cleaner.checkpoint.set(&name, Some(cleaned.to)) {
             self.write_cleaner_checkpoint();
         }

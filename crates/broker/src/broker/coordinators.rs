@@ -65,7 +65,9 @@ impl Broker {
     pub(super) fn start_leading(&mut self, id: PartitionId, was_leader: bool) {
         let Some(coordinator) = self.coordinator_of(id) else { return };
         let Some(replica) = self.replicas.get(id) else { return };
-        let (next_offset, end, epoch) = (replica.log.start_offset(), replica.log.end_offset(), replica.leader_epoch);
+        let next_offset = replica.log.start_offset();
+        let end = replica.log.end_offset();
+        let epoch = replica.leader_epoch;
         // The groups stay as they are. A load of the previous epoch is dropped, so it has to begin again.
         if was_leader && coordinator == Coordinator::Groups && !self.groups.is_loading(id.partition) {
             return;
@@ -113,7 +115,8 @@ impl Broker {
 
     /// Replays the records in memory, and loads the others.
     pub fn load_coordinator(&mut self, mut load: CoordinatorLoad) {
-        let (coordinator, partition) = (load.coordinator, load.id.partition);
+        let coordinator = load.coordinator;
+        let partition = load.id.partition;
         let is_still_leader =
             |partition: &&Partition| partition.leadership().is_some() && partition.leader_epoch == load.epoch;
         let Some(Partition { log, .. }) = self.replicas.get(load.id).filter(is_still_leader) else { return };

@@ -29,7 +29,8 @@ impl Broker {
     /// Returns the end of the records that all in-sync replicas have stored. `None` if the high watermark must not
     /// move.
     pub(super) fn next_high_watermark(&self, partition: &Partition) -> Option<i64> {
-        let (leadership, end) = (partition.leadership()?, partition.log.durable_end());
+        let leadership = partition.leadership()?;
+        let end = partition.log.durable_end();
         if leadership.has_followers() {
             leadership.next_high_watermark(end, partition.min_isr, &self.conditions(&self.image))
         } else {
@@ -39,9 +40,11 @@ impl Broker {
 
     /// Records the offset of a follower's fetch, which is the follower's log end offset, and its log start offset.
     pub(crate) fn record_follower_fetch(&mut self, id: PartitionId, replica: (i32, i64), offset: i64, log_start: i64) {
-        let (now, conditions) = (self.now, self.conditions(&self.image));
+        let now = self.now;
+        let conditions = self.conditions(&self.image);
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
-        let (end, high_watermark) = (partition.log.durable_end(), partition.log.high_watermark());
+        let end = partition.log.durable_end();
+        let high_watermark = partition.log.high_watermark();
         let Some(leadership) = partition.leadership_mut() else { return };
         if leadership.record_fetch(replica, offset, end, now) {
             let has_log_start_changed = leadership.record_log_start(replica.0, log_start);
@@ -181,7 +184,8 @@ impl Broker {
 
 /// Whether a follower's fetch of a partition would tell neither side anything new.
 fn is_idle(partition: &Partition, Followed { follower, requested, sent, .. }: &Followed<'_>) -> bool {
-    let (log, offset) = (&partition.log, requested.fetch_offset);
+    let log = &partition.log;
+    let offset = requested.fetch_offset;
     requested.current_leader_epoch == partition.leader_epoch
         && (log.durable_end(), log.high_watermark()) == (offset, offset)
         && *sent == (offset, log.start_offset())

@@ -141,8 +141,8 @@ impl Broker {
             .push_back(BrokerOutput::Fail(format!("the controller refuses to register broker {id}: {problem}")));
     }
 
-    /// Whether the other process with this broker's id must be alive. After a kill, it is this broker's own predecessor,
-    /// whose session will expire.
+    /// Whether the other process with this broker's id must be alive. After a kill, it is this broker's own
+    /// predecessor, whose session will expire.
     fn has_waited_for_other_process(&mut self) -> bool {
         let timeout = self.settings.millis("initial.broker.registration.timeout.ms");
         let timeout = timeout.max(self.settings.interval("broker.session.timeout.ms").saturating_mul(2));

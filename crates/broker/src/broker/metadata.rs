@@ -64,7 +64,9 @@ impl Broker {
         if changes.all_configs {
             self.apply_image();
         } else {
-            changes.topics.into_iter().for_each(|topic| self.reconcile(topic));
+            for topic in changes.topics {
+                self.reconcile(topic);
+            }
         }
         if !changes.created.is_empty() {
             self.creating.retain(|name| !changes.created.contains(name));
@@ -113,14 +115,17 @@ impl Broker {
             self.wake_cleaner();
         }
         if is_new && self.is_running() {
-            let (name, partitions) = (topic.name.clone(), topic.partitions.len() as i32);
+            let name = topic.name.clone();
+            let partitions = topic.partitions.len() as i32;
             self.emit(|| Event::TopicCreated { topic: name, id: topic_id, partitions });
         }
     }
 
     /// Leads or follows a partition according to the metadata image. `min_isr` is the topic's `min.insync.replicas`.
     fn lead_or_follow(&mut self, id: PartitionId, min_isr: usize) {
-        let (image, now, broker_id) = (self.image.clone(), self.now, self.id());
+        let image = self.image.clone();
+        let now = self.now;
+        let broker_id = self.id();
         let Some(record) = image.partition(id.topic, id.partition) else { return };
         let Some(partition) = self.replicas.get(id) else { return };
         let was_leader = partition.leadership().is_some();
@@ -137,8 +142,11 @@ impl Broker {
         if record.leader == broker_id {
             partition.lead(record, now);
             if is_new_epoch {
-                let (start_offset, high_watermark) = (partition.log.start_offset(), partition.log.high_watermark());
-                let (topic, partition, leader_epoch) = (partition.topic.clone(), id.partition, record.leader_epoch);
+                let start_offset = partition.log.start_offset();
+                let high_watermark = partition.log.high_watermark();
+                let topic = partition.topic.clone();
+                let partition = id.partition;
+                let leader_epoch = record.leader_epoch;
                 self.emit(|| Event::BecameLeader { topic, partition, leader_epoch, start_offset, high_watermark });
                 self.stop_following(id);
                 self.start_leading(id, was_leader);
@@ -267,7 +275,8 @@ impl Broker {
         let is_new_directory = recovery.has_vanished();
         let (mut log, report) = recovery.finish();
         if report.kept_damaged_bytes || (report.truncated_bytes > 0 && !is_truncation) {
-            let (directory, bytes) = (log.directory(), report.truncated_bytes);
+            let directory = log.directory();
+            let bytes = report.truncated_bytes;
             let kept = report.kept_damaged_bytes.then_some("; the files that end with .damaged have these bytes");
             self.log_line(format!(
                 "{directory}: removed {bytes} bytes of an incomplete or damaged write{}",
@@ -334,8 +343,8 @@ impl Broker {
         }
     }
 
-    /// Unless the log has the id of a deleted topic, `partition.metadata` may just be damaged, so the segments move to a
-    /// directory that Apache Kafka would call stray.
+    /// Unless the log has the id of a deleted topic, `partition.metadata` may just be damaged, so the segments move to
+    /// a directory that Apache Kafka would call stray.
     fn remove_foreign_log(&mut self, id: PartitionId, log: &Log) {
         let directory = log.directory().clone();
         let is_deleted = log.topic_id().is_some_and(|found| self.deleted_topics.contains(&found));

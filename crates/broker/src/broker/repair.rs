@@ -3,8 +3,8 @@
 //! A damaged replica fetches its records again. It must not be elected while it lacks them, so it takes four steps:
 //! 1. It assigns itself to the directory [`LOST_DIRECTORY`]. The controller removes it from the ISR and from the
 //!    eligible leader replicas, and elects another leader if necessary.
-//! 2. Once the metadata log shows that and the leader responds, it sets its segments aside as kept files, from the first
-//!    damaged one on. The leader may be damaged too, and then `salvage` takes the batches from these files.
+//! 2. Once the metadata log shows that and the leader responds, it sets its segments aside as kept files, from the
+//!    first damaged one on. The leader may be damaged too, and then `salvage` takes the batches from these files.
 //! 3. It assigns itself to its real directory, and joins the ISR when it has caught up.
 //! 4. It deletes the kept files if it has their records again. Otherwise it keeps them for good, and says so.
 //!
@@ -181,8 +181,8 @@ impl Broker {
         }
         let eligible = record.eligible_leader_replicas.as_deref().unwrap_or_default();
         let candidates = if record.isr.is_empty() { eligible } else { &record.isr };
-        // Replicas that have left the ISR may still have the lost records, and would delete them as followers. Without a
-        // candidate, the controller compares the logs.
+        // Replicas that have left the ISR may still have the lost records, and would delete them as followers. Without
+        // a candidate, the controller compares the logs.
         let would_truncate_followers = log.has_lost_end() || log.may_lack_epochs();
         let needs_election = would_truncate_followers && record.replicas.len() > 1 && !self.is_running();
         let may_lead = candidates.iter().all(|&replica| replica == self.id() && !needs_election);
@@ -288,7 +288,8 @@ pub(super) fn untrusted_batches(offset: i64) -> String {
 
 /// Adds a partition to the request. The partitions of a topic must be added one after the other.
 fn add_assignment(request: &mut AssignReplicasToDirsRequest, directory: Uuid, id: PartitionId) {
-    let (directory, topic_id) = (to_wire(directory), to_wire(id.topic));
+    let directory = to_wire(directory);
+    let topic_id = to_wire(id.topic);
     let index = request.directories.iter().position(|known| known.id == directory).unwrap_or_else(|| {
         request.directories.push_mut(DirectoryData::default()).id = directory;
         request.directories.len() - 1

@@ -200,7 +200,8 @@ impl Broker {
         if followed.any(|&id| self.replicas.get(id).is_some_and(is_storing)) {
             return;
         }
-        let (now, config) = (self.now, self.replication);
+        let now = self.now;
+        let config = self.replication;
         let is_salvaging = |id: PartitionId| self.salvages.get(&id).is_some_and(|salvage| salvage.is_running);
         // A fetch could bring a damaged replica into the ISR, until the controller knows of the damage.
         let is_paused = |id: PartitionId, from: Instant| {
@@ -271,7 +272,9 @@ impl Broker {
             fetcher.reset_session();
             if !has_lost_session {
                 let from = self.now + self.replication.backoff;
-                fetcher.partitions.values_mut().for_each(|at| *at = from);
+                for at in fetcher.partitions.values_mut() {
+                    *at = from;
+                }
             }
             return self.fetch_from(leader);
         };
@@ -347,7 +350,8 @@ impl Broker {
     }
 
     fn append_fetched(&mut self, leader: i32, id: PartitionId, fetched: &PartitionData) {
-        let (wall, records) = (self.wall, fetched.records.as_deref().unwrap_or_default());
+        let wall = self.wall;
+        let records = fetched.records.as_deref().unwrap_or_default();
         self.check_for_skipped_batches(id, records);
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
         let from = partition.log.high_watermark();
@@ -417,7 +421,8 @@ impl Broker {
         // Back off until the response arrives. If the response is lost, the fetch is retried.
         self.delay_fetch(leader, id, self.replication.backoff);
         let Some(partition) = self.replicas.get(id) else { return };
-        let (name, epoch) = (partition.topic.clone(), partition.leader_epoch);
+        let name = partition.topic.clone();
+        let epoch = partition.leader_epoch;
         let mut requested = ListOffsetsPartition::default();
         requested.partition_index = id.partition;
         requested.current_leader_epoch = epoch;

@@ -95,13 +95,15 @@ impl Broker {
         while let Some((_, id)) = oldest.pop_first().filter(|_| total > ceiling) {
             let wall = self.wall;
             let Some(partition) = self.replicas.get_mut(id) else { continue };
-            let (from, before) = (partition.log.start_offset(), partition.log.memory_bytes());
+            let from = partition.log.start_offset();
+            let before = partition.log.memory_bytes();
             let Some(deleted) = partition.log.delete_oldest_segment(wall) else {
                 kept.push(id);
                 continue;
             };
             total -= before - partition.log.memory_bytes();
-            let (topic, to) = (partition.topic.clone(), partition.log.start_offset());
+            let topic = partition.topic.clone();
+            let to = partition.log.start_offset();
             oldest.extend(oldest_segment_timestamp(partition).map(|at| (at, id)));
             self.log_line(format!(
                 "the logs exceed the memory ceiling of {ceiling} bytes: {topic}-{} now starts at offset {to}, \
@@ -146,7 +148,8 @@ impl Broker {
         let Some(partition) = self.replicas.get_mut(id) else { return };
         let from = partition.log.start_offset();
         let dropped = partition.log.maintain(wall);
-        let (topic, to) = (partition.topic.clone(), partition.log.start_offset());
+        let topic = partition.topic.clone();
+        let to = partition.log.start_offset();
         if dropped > 0 {
             self.emit(|| Event::LogStartMoved { topic, partition: id.partition, from, to });
             self.schedule_deletion(id);
@@ -166,7 +169,9 @@ impl Broker {
         let Some(due) = self.replicas.get(id).and_then(|partition| partition.log.next_deletion()) else { return };
         if self.node.memory_ceiling_bytes.is_some() {
             // The ceiling does not count these files, so they must not wait.
-            self.replicas.get_mut(id).into_iter().for_each(|partition| partition.log.delete_pending_files());
+            if let Some(partition) = self.replicas.get_mut(id) {
+                partition.log.delete_pending_files();
+            }
             return;
         }
         let wait = u64::try_from(due.as_millis() - self.wall.as_millis()).unwrap_or(0);

@@ -53,7 +53,8 @@ impl Broker {
             return;
         };
         let Some(partition) = self.replicas.get_mut_in_memory(id) else { return };
-        let (topic, from) = (partition.topic.clone(), partition.log.high_watermark());
+        let topic = partition.topic.clone();
+        let from = partition.log.high_watermark();
         let previous_lso = partition.log.last_stable_offset();
         let waiters = partition.commit(next_high_watermark);
         let to = partition.log.high_watermark();
@@ -61,7 +62,8 @@ impl Broker {
         // As in Kafka, a fetch no longer waits for `min_bytes` once the log has a new segment.
         let is_rolled = partition.log.rolls_between(from - 1, to);
         let readable_bytes = if is_rolled { u64::MAX } else { new_bytes };
-        let (has_min_isr, is_replicated) = (partition.has_min_isr(), partition.is_replicated);
+        let has_min_isr = partition.has_min_isr();
+        let is_replicated = partition.is_replicated;
         let fetches: Vec<RequestId> = if to > from { partition.fetches.iter().copied().collect() } else { Vec::new() };
         if to > from {
             self.emit(|| Event::HighWatermarkMoved { topic, partition: id.partition, from, to });

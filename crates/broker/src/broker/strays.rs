@@ -51,7 +51,10 @@ impl Broker {
 
     fn handle_stray_directory(&mut self, name: &str, topic_id: Option<Uuid>) {
         // A reassignment may have brought the partition back meanwhile.
-        let (Some(files), Some((topic, number))) = (self.unopened.get(name), parse_directory_name(name)) else {
+        let Some(files) = self.unopened.get(name) else {
+            return;
+        };
+        let Some((topic, number)) = parse_directory_name(name) else {
             return;
         };
         let is_deleted = topic_id.is_some_and(|id| self.deleted_topics.contains(&id));

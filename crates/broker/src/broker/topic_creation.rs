@@ -55,7 +55,8 @@ impl Broker {
     /// Creates the missing topics of a request. The request runs again, with [`RequestContext::has_waited`], once the
     /// topics exist, their creation has failed, or the wait times out.
     pub fn create_and_wait(&mut self, ctx: RequestContext, body: &[u8], names: Vec<String>) -> Served {
-        let (id, deadline) = (ctx.id, self.now + MAX_WAIT);
+        let id = ctx.id;
+        let deadline = self.now + MAX_WAIT;
         self.create_topics(names.clone());
         let body = Bytes::copy_from_slice(body);
         if self.recent_deletions.contains_any(&names, self.now) {

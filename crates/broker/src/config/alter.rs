@@ -146,7 +146,9 @@ fn alter_list(current: &str, operation: Operation, operand: &str) -> String {
         items.extend(operand.split(',').filter(|item| known.insert(item)));
     } else {
         let mut removals: BTreeMap<&str, usize> = BTreeMap::new();
-        operand.split(',').for_each(|item| *removals.entry(item).or_default() += 1);
+        for item in operand.split(',') {
+            *removals.entry(item).or_default() += 1;
+        }
         items.retain(|item| removals.get_mut(item).filter(|left| **left > 0).map(|left| *left -= 1).is_none());
     }
     items.join(",")

@@ -9,7 +9,8 @@ const MIN_DEDUPE_BYTES: i64 = 1 << 20;
 
 /// Checks one value independently of the other configs.
 pub(super) fn check_config(config: &BrokerConfig, value: &str) -> Result<(), String> {
-    let (name, text) = (config.name, value.trim());
+    let name = config.name;
+    let text = value.trim();
     check_kind(config.kind, name, value)?;
     // Topics without an override use this value, so it must be valid for them.
     let topic_config = TOPIC_CONFIGS.iter().find(|topic| topic.synonym == Some(name));
@@ -48,7 +49,9 @@ fn check_groups(settings: &Settings) -> Result<(), String> {
     for kind in ["consumer", "share", "streams"] {
         let name = |bound: &str, what: &str| format!("group.{kind}.{bound}{what}");
         for what in ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"] {
-            let (own, min, max) = (name("", what), name("min.", what), name("max.", what));
+            let own = name("", what);
+            let min = name("min.", what);
+            let max = name("max.", what);
             at_least(&max, &min)?;
             at_least(&own, &min)?;
             at_most(&own, &max)?;
@@ -146,8 +149,8 @@ fn check_connections(settings: &Settings) -> Result<(), String> {
             "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set.",
         );
     }
-    let (delay, idle) =
-        (settings.long("connection.failed.authentication.delay.ms"), settings.long("connections.max.idle.ms"));
+    let delay = settings.long("connection.failed.authentication.delay.ms");
+    let idle = settings.long("connections.max.idle.ms");
     if idle >= 0 && delay >= idle {
         return requirement_failed(&format!(
             "connection.failed.authentication.delay.ms={delay} should always be less than \

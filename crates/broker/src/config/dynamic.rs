@@ -68,7 +68,8 @@ pub(crate) fn check_reconfiguration(current: &Settings, new: &Settings, dynamic:
 /// Checks that only apply to changes: thread pools, connections and local retention.
 fn check_changes(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result<(), String> {
     for name in THREAD_POOLS {
-        let (old_size, new_size) = (current.long(name), new.long(name));
+        let old_size = current.long(name);
+        let new_size = new.long(name);
         let message = if new_size < old_size / 2 {
             format!("value should be at least half the current value {old_size}")
         } else if new_size > old_size * 2 {
@@ -78,7 +79,8 @@ fn check_changes(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result
         };
         return Err(format!("Dynamic thread count update validation failed for {name}={new_size}, {message}"));
     }
-    let (old_size, new_size) = (current.long("log.cleaner.threads"), new.long("log.cleaner.threads"));
+    let old_size = current.long("log.cleaner.threads");
+    let new_size = new.long("log.cleaner.threads");
     if new_size < old_size / 2 {
         return Err(format!("Log cleaner threads cannot be reduced to less than half the current value {old_size}"));
     }
@@ -93,7 +95,8 @@ fn check_changes(current: &Settings, new: &Settings, dynamic: Dynamic) -> Result
         }
     }
     for unit in ["ms", "bytes"] {
-        let (local, total) = (format!("log.local.retention.{unit}"), format!("log.retention.{unit}"));
+        let local = format!("log.local.retention.{unit}");
+        let total = format!("log.retention.{unit}");
         let topic_config = topic_config(&format!("retention.{unit}")).expect("a topic config");
         let retention: i64 = topic_value(topic_config, None, dynamic, new).0.trim().parse().unwrap_or(-1);
         let value = new.long(&local);

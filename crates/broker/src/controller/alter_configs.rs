@@ -51,7 +51,9 @@ impl Controller {
             altered.push(Altered { alteration, result });
         }
         if let Err(error) = self.propose_atomically(&records, validate_only) {
-            altered.iter_mut().for_each(|altered| altered.result = Err(error.clone()));
+            for altered in &mut altered {
+                altered.result = Err(error.clone());
+            }
         }
         let response = respond(&altered);
         for altered in &mut altered {
@@ -65,7 +67,8 @@ impl Controller {
 
     /// Returns the records that change the configs of a resource.
     fn config_records(&self, alteration: &Alteration) -> Result<Vec<MetadataRecord>, ApiError> {
-        let (resource_type, resource_name) = (alteration.resource_type, alteration.resource_name.as_str());
+        let resource_type = alteration.resource_type;
+        let resource_name = alteration.resource_name.as_str();
         let invalid = |message: String| (ErrorCode::InvalidConfig, message);
         if alteration.changes.iter().any(|change| change.operation.is_err()) {
             return Err((ErrorCode::UnknownServerError, String::new()));

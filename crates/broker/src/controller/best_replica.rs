@@ -56,8 +56,9 @@ fn baseline<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a
     }
 }
 
-/// Prefers the log with the later leader epoch, as Raft does. But unlike a leader of Raft, a partition's leader can commit
-/// records of earlier epochs without writing one of its own. So a log that diverges from the last leader's does not count.
+/// Prefers the log with the later leader epoch, as Raft does. But unlike a leader of Raft, a partition's leader can
+/// commit records of earlier epochs without writing one of its own. So a log that diverges from the last leader's does
+/// not count.
 fn longest_log<'a>(candidates: &'a [Candidate<'a>], last_leader: i32) -> Option<&'a Candidate<'a>> {
     let reported = candidates.iter().enumerate().filter_map(|(index, candidate)| match candidate.report {
         Report::Known(end) => Some((index, end)),

@@ -160,12 +160,14 @@ impl Controller {
 
     pub(super) fn broker_heartbeat(&mut self, to: ReplyTo, request: BrokerHeartbeatRequest) {
         let mut response = BrokerHeartbeatResponse::default();
-        let (id, now) = (request.broker_id, self.now);
+        let id = request.broker_id;
+        let now = self.now;
         let Some(broker) = self.image.brokers.get(&id).filter(|broker| broker.epoch == request.broker_epoch) else {
             response.error_code = ErrorCode::StaleBrokerEpoch.code();
             return self.respond(to, &response);
         };
-        let (epoch, is_fenced) = (broker.epoch, broker.fenced);
+        let epoch = broker.epoch;
+        let is_fenced = broker.fenced;
         let session = self.sessions.entry(id).or_insert_with(|| Session::new(now));
         session.last_contact = now;
         session.is_confirmed = true;
@@ -235,7 +237,8 @@ impl Controller {
 
     fn fence(&mut self, id: i32, epoch: i64) {
         let mut records = self.leadership_records(Change::Leaves(id));
-        let (broker_id, broker_epoch) = (id, epoch);
+        let broker_id = id;
+        let broker_epoch = epoch;
         let change = BrokerRegistrationChangeRecord { broker_id, broker_epoch, fenced: 1, in_controlled_shutdown: 0 };
         records.push(MetadataRecord::BrokerRegistrationChange(change));
         self.propose(&records);
@@ -245,7 +248,8 @@ impl Controller {
     }
 
     fn unfence(&mut self, id: i32, epoch: i64) {
-        let (broker_id, broker_epoch) = (id, epoch);
+        let broker_id = id;
+        let broker_epoch = epoch;
         let change = BrokerRegistrationChangeRecord { broker_id, broker_epoch, fenced: -1, in_controlled_shutdown: 0 };
         let mut records = vec![MetadataRecord::BrokerRegistrationChange(change)];
         records.extend(self.leadership_records(Change::Joins(Some(id))));
@@ -260,7 +264,8 @@ impl Controller {
 
     /// Begins a controlled shutdown, which moves the broker's leaderships to other brokers.
     fn begin_shutdown(&mut self, id: i32, epoch: i64) {
-        let (broker_id, broker_epoch) = (id, epoch);
+        let broker_id = id;
+        let broker_epoch = epoch;
         let change = BrokerRegistrationChangeRecord { broker_id, broker_epoch, fenced: 0, in_controlled_shutdown: 1 };
         let mut records = vec![MetadataRecord::BrokerRegistrationChange(change)];
         records.extend(self.leadership_records(Change::Leaves(id)));
@@ -331,7 +336,8 @@ impl Controller {
         mut change: PartitionChange<'_>,
         is_live: &dyn Fn(i32) -> bool,
     ) -> Option<MetadataRecord> {
-        let (old, new_directory) = (change.old, change.new_directory);
+        let old = change.old;
+        let new_directory = change.new_directory;
         let directory = |id: i32| match new_directory {
             Some((replica, directory)) if replica == id => Some(directory),
             _ => assigned_directory(old, id),

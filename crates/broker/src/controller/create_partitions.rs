@@ -62,7 +62,8 @@ impl Controller {
             );
             return Err((ErrorCode::InvalidPartitions, message));
         }
-        let (added, factor) = (target - current, existing.partitions[0].replicas.len());
+        let added = target - current;
+        let factor = existing.partitions[0].replicas.len();
         let placement = match &topic.assignments {
             Some(assignments) if assignments.len() != added => {
                 let message = format!(

@@ -132,7 +132,8 @@ impl Controller {
         let mut placement: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
         let mut factor = None;
         for assignment in &topic.assignments {
-            let (index, replicas) = (assignment.partition_index, &assignment.broker_ids);
+            let index = assignment.partition_index;
+            let replicas = &assignment.broker_ids;
             if placement.contains_key(&index) {
                 return invalid(format!("Found multiple manual partition assignments for partition {index}"));
             }

@@ -23,7 +23,8 @@ impl Controller {
                 let topic_result = directory_result.topics.push_mut(TopicData::default());
                 topic_result.topic_id = topic.topic_id;
                 for partition in topic.partitions {
-                    let (topic_id, index) = (from_wire(topic.topic_id), partition.partition_index);
+                    let topic_id = from_wire(topic.topic_id);
+                    let index = partition.partition_index;
                     let assigned = self.assign_replica(request.broker_id, topic_id, index, from_wire(directory.id));
                     let result = topic_result.partitions.push_mut(PartitionData::default());
                     result.partition_index = index;

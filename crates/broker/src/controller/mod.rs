@@ -167,7 +167,9 @@ impl Controller {
 
     /// Sends `committed` once all proposed records are committed, or `failed` if they cannot be stored.
     fn respond_when_committed<M: KafkaResponse>(&mut self, to: ReplyTo, committed: &M, failed: &M) {
-        let (request, committed, failed) = (to.request, to.frame(committed), to.frame(failed));
+        let request = to.request;
+        let committed = to.frame(committed);
+        let failed = to.frame(failed);
         if self.committed >= self.end {
             self.outputs.push_back(ControllerOutput::Respond { request, frame: committed });
         } else {

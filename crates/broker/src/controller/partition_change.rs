@@ -121,7 +121,8 @@ impl<'a> PartitionChange<'a> {
         if self.adding.is_empty() && self.removing.is_empty() {
             return;
         }
-        let (isr, replicas) = (without(&self.isr, &self.removing), without(&self.replicas, &self.removing));
+        let isr = without(&self.isr, &self.removing);
+        let replicas = without(&self.replicas, &self.removing);
         let are_in_sync = |required: &[i32]| required.iter().all(|replica| isr.contains(replica));
         // If the replication factor falls, all remaining replicas must be in sync. Otherwise the change would make the
         // ISR smaller than necessary.

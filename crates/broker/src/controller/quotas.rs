@@ -28,7 +28,9 @@ impl Controller {
             results.insert(entity, result);
         }
         if let Err(error) = self.propose_atomically(&records, request.validate_only) {
-            results.values_mut().for_each(|result| *result = Err(error.clone()));
+            for result in results.values_mut() {
+                *result = Err(error.clone());
+            }
         }
         let response = response(&results);
         let failed = response_of(results.iter().map(|(entity, result)| {

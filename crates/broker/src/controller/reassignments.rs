@@ -93,13 +93,15 @@ impl Controller {
         let Some(target) = &requested.replicas else { return self.cancel_reassignment(topic, old) };
         self.check_replicas(target, None)?;
         // During a reassignment, the target replication factor counts.
-        let (before, after) = (without(&old.replicas, &old.removing_replicas).len(), target.len());
+        let before = without(&old.replicas, &old.removing_replicas).len();
+        let after = target.len();
         if !may_change_factor && before != after {
             let message = format!("The replication factor is changed from {before} to {after}");
             return Err((ErrorCode::InvalidReplicationFactor, message));
         }
         let mut change = self.partition_change(topic, old);
-        let (mut adding, mut removing) = (without(target, &old.replicas), without(&old.replicas, target));
+        let mut adding = without(target, &old.replicas);
+        let mut removing = without(&old.replicas, target);
         adding.sort();
         removing.sort();
         change.replicas = [&target[..], &removing].concat();

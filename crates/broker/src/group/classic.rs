@@ -87,7 +87,8 @@ impl Group {
 
     /// Changes the state, cancels the timers of the old state, and emits an event.
     pub fn transition_to(&mut self, fx: &mut Effects, to: GroupState, reason: impl FnOnce() -> String) {
-        let (from, entered) = (self.state.name(), to.name());
+        let from = self.state.name();
+        let entered = to.name();
         match self.state.transition(to) {
             GroupState::PreparingRebalance { mut timer, .. } => fx.timers.cancel(&mut timer),
             GroupState::CompletingRebalance(mut pending_syncs) | GroupState::Stable(mut pending_syncs) => {

@@ -81,7 +81,8 @@ impl Group {
     /// Checks that the client may commit: members of the current generation may, once the assignment is available, and
     /// anyone while the group is empty. A commit keeps the member's session alive.
     fn check_commit(&mut self, fx: &mut Effects, request: &OffsetCommitRequest) -> Result<(), ErrorCode> {
-        let (generation, instance) = (request.generation_id_or_member_epoch, request.group_instance_id.as_deref());
+        let generation = request.generation_id_or_member_epoch;
+        let instance = request.group_instance_id.as_deref();
         if generation < 0 && self.is(StateName::Empty) {
             return Ok(());
         }
@@ -139,7 +140,8 @@ pub(super) fn add_record(
     if value.metadata.encode_utf16().count() > fx.config.offset_metadata_max_bytes {
         return ErrorCode::OffsetMetadataTooLarge;
     }
-    let (group, topic) = (group.clone(), topic.clone());
+    let group = group.clone();
+    let topic = topic.clone();
     records.push(GroupRecord::OffsetCommit { group, topic, partition, value: Some(value) });
     ErrorCode::None
 }

@@ -106,7 +106,8 @@ impl Shard {
         };
         let mut records = Vec::new();
         // As in Kafka, topics with missing partitions come first.
-        let (mut topics, mut complete) = (Vec::new(), Vec::new());
+        let mut topics = Vec::new();
+        let mut complete = Vec::new();
         for requested in &request.topics {
             let (topic, all_exist) = self.add_offset_tombstones(group, requested, metadata, &mut records);
             if !all_exist {
@@ -141,7 +142,8 @@ impl Shard {
     ) -> (OffsetDeleteResponseTopic, bool) {
         let name = requested.name.as_str();
         let subscribed = group.is_subscribed_to(name);
-        let (mut missing, mut existing) = (Vec::new(), Vec::new());
+        let mut missing = Vec::new();
+        let mut existing = Vec::new();
         for partition in &requested.partitions {
             let index = partition.partition_index;
             if !metadata.has_partition(name, index) {

@@ -50,7 +50,8 @@ impl GroupCoordinator {
 
     pub fn list_groups(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &ListGroupsRequest) {
         self.set_time(now, wall);
-        let (states, types) = (&request.states_filter, &request.types_filter);
+        let states = &request.states_filter;
+        let types = &request.types_filter;
         let has_state =
             |group: &Group, state: &StrBytes| state.trim().eq_ignore_ascii_case(group.state.name().as_str());
         let is_listed = |group: &&Group| {

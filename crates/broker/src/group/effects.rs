@@ -81,7 +81,9 @@ impl Effects {
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
         bytes[8] = (bytes[8] & 0x3f) | 0x80;
         let uuid = format!("{:032x}", u128::from_be_bytes(bytes));
-        let (first, second, third) = (&uuid[..8], &uuid[8..12], &uuid[12..16]);
+        let first = &uuid[..8];
+        let second = &uuid[8..12];
+        let third = &uuid[12..16];
         // The id must fit into a string of the protocol, with the UUID and its five dashes.
         let prefix = truncate(prefix, MAX_STRING_BYTES - uuid.len() - 5);
         Arc::from(format!("{prefix}-{first}-{second}-{third}-{}-{}", &uuid[16..20], &uuid[20..]))

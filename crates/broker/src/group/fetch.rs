@@ -106,7 +106,8 @@ impl VisibleOffsets<'_> {
     /// The offsets of the requested partitions. As in Kafka, topics with unknown ids come last.
     fn of_topics(&self, requested: &[OffsetFetchRequestTopics], uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
         let stored = self.shard.offsets.of_group(self.group);
-        let (mut topics, mut unknown_topics) = (Vec::new(), Vec::new());
+        let mut topics = Vec::new();
+        let mut unknown_topics = Vec::new();
         for requested in requested {
             let mut topic = OffsetFetchResponseTopics::default();
             topic.name = requested.name.clone();

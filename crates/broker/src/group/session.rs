@@ -63,7 +63,8 @@ impl Group {
     /// Restarts the session timer of a member.
     pub fn reset_session(&mut self, fx: &mut Effects, id: &str) {
         let Some(member) = self.members.get(id) else { return };
-        let (id, timeout) = (member.id.clone(), millis(member.session_timeout_ms));
+        let id = member.id.clone();
+        let timeout = millis(member.session_timeout_ms);
         self.reset_session_to(fx, id, timeout);
     }
 

@@ -151,7 +151,8 @@ impl Shard {
     pub fn apply(&mut self, fx: &mut Effects, record: GroupRecord, producer_id: Option<i64>, write: Option<WriteId>) {
         match record {
             GroupRecord::OffsetCommit { group, topic, partition, value } => {
-                let (group, topic) = (copy_string(&group), copy_string(&topic));
+                let group = copy_string(&group);
+                let topic = copy_string(&topic);
                 if value.is_some() {
                     self.ensure_group(fx, &group, write);
                 }
@@ -320,8 +321,8 @@ impl Shard {
     }
 }
 
-/// Encodes the records of a batch, unless a string is too long or they exceed any sensible `max.message.bytes`. Each key
-/// repeats the group id, so the records can be a thousand times as large as their request.
+/// Encodes the records of a batch, unless a string is too long or they exceed any sensible `max.message.bytes`. Each
+/// key repeats the group id, so the records can be a thousand times as large as their request.
 fn encode(records: &[GroupRecord]) -> Option<Records> {
     const MAX_KEY_BYTES: usize = 16 << 20;
     let mut key_bytes = 0;

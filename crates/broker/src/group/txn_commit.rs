@@ -104,7 +104,8 @@ impl Group {
     /// Checks that the client may commit: members of the current generation may, in any state of the group, and clients
     /// that send no member information, as before version 3.
     fn check_txn_commit(&self, request: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
-        let (generation, instance) = (request.generation_id_or_member_epoch, request.group_instance_id.as_deref());
+        let generation = request.generation_id_or_member_epoch;
+        let instance = request.group_instance_id.as_deref();
         if generation < 0 && self.is(StateName::Empty) {
             return Ok(());
         }

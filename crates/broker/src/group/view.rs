@@ -100,7 +100,8 @@ impl Shard {
 
 impl Member {
     fn view(&self, group: &Group) -> MemberView {
-        let (mut subscribed, mut assignment) = (Vec::new(), Vec::new());
+        let mut subscribed = Vec::new();
+        let mut assignment = Vec::new();
         if group.uses_consumer_protocol() {
             // Before the first generation, show the metadata for the member's preferred assignor.
             let offered = self.protocols.first().map(|protocol| &*protocol.name);

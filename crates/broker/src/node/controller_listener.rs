@@ -76,7 +76,8 @@ fn serve_received(
             return Err(DecodeError::UnsupportedVersion { api: api.name(), version: to.version });
         }
         (ApiKey::ApiVersions, _) => {
-            let (features, end) = (&quorum.committed().image.features, quorum.committed().next_offset);
+            let features = &quorum.committed().image.features;
+            let end = quorum.committed().next_offset;
             let request = frame::decode_request(body, to.version)?;
             let response = api_versions(&request, to.version, APIS.iter().copied(), features, end - 1);
             return Ok(Some(End::Response(to.frame(&response))));

@@ -183,7 +183,8 @@ impl Node {
     pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, String> {
         config::refuse_host_configs(&config.static_configs)?;
         let settings = Arc::new(Settings::new(config.server_properties())?);
-        let (id, configured) = (config.node_id, settings.int("node.id"));
+        let id = config.node_id;
+        let configured = settings.int("node.id");
         if configured != id.0 {
             return Err(format!("node.id cannot be {configured}: this node's id is {id}"));
         }
@@ -244,7 +245,9 @@ impl Node {
                 self.update_clocks();
             }
             Input::Rebalance { group } => {
-                self.phase.broker_mut().into_iter().for_each(|broker| broker.rebalance_group(&group))
+                if let Some(broker) = self.phase.broker_mut() {
+                    broker.rebalance_group(&group);
+                }
             }
             Input::Stop => self.stop(),
             Input::Wake => {}
@@ -356,7 +359,9 @@ impl Node {
     }
 
     fn update_clocks(&mut self) {
-        let (now, wall, observed) = (self.now, self.wall(), self.observed);
+        let now = self.now;
+        let wall = self.wall();
+        let observed = self.observed;
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
         quorum.now = now;
         quorum.wall = wall;
@@ -387,8 +392,12 @@ impl Node {
         self.channels.wake(self.now);
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
         quorum.wake();
-        controller.iter_mut().for_each(Controller::wake);
-        broker.iter_mut().for_each(Broker::wake);
+        if let Some(controller) = controller {
+            controller.wake();
+        }
+        if let Some(broker) = broker {
+            broker.wake();
+        }
     }
 
     fn report_slow_start(&mut self) {
@@ -502,7 +511,8 @@ impl Node {
         *known_election = (quorum.epoch(), leader);
         let pending = controller.take().map(Controller::into_requests).unwrap_or_default();
         if quorum.is_leader() {
-            let (config, settings) = (self.config.clone(), self.settings.clone());
+            let config = self.config.clone();
+            let settings = self.settings.clone();
             *controller = Some(Controller::new(config, settings, quorum.image(), quorum));
             if self.observed {
                 self.outputs.push_back(Output::Event(Event::ControllerElected { epoch: quorum.epoch() }));
@@ -558,7 +568,9 @@ impl Node {
         match std::mem::replace(&mut self.phase, Phase::Stopped) {
             Phase::Running(mut machines) => {
                 let has_broker = machines.broker.is_some();
-                machines.broker.iter_mut().for_each(Broker::shut_down);
+                if let Some(broker) = &mut machines.broker {
+                    broker.shut_down();
+                }
                 self.phase = Phase::Stopping { machines, is_fenced: false };
                 if !has_broker {
                     self.close_logs(None);
@@ -578,7 +590,9 @@ impl Node {
             let clean_epoch = clean_epoch.filter(|_| !machines.broker.iter().any(Broker::has_unrecovered_logs));
             let file = clean_epoch.map(|epoch| clean_shutdown_file(&self.config.directory, epoch));
             self.store.final_ops = [sync.clone()].into_iter().chain(file).chain([sync]).collect();
-            machines.broker.iter_mut().for_each(Broker::close_logs);
+            if let Some(broker) = &mut machines.broker {
+                broker.close_logs();
+            }
             machines.quorum.resign();
             machines.quorum.log.close();
         }
@@ -613,7 +627,10 @@ impl Node {
 
     /// Starts the quorum, the controller and the broker.
     fn run(&mut self, Booted { metadata, image, election, disk, ops }: Booted) {
-        let (now, wall, config, settings) = (self.now, self.wall(), self.config.clone(), self.settings.clone());
+        let now = self.now;
+        let wall = self.wall();
+        let config = self.config.clone();
+        let settings = self.settings.clone();
         let base = metadata.base.clone();
         let node = (config.clone(), settings.clone(), disk.directory_id);
         let quorum = Quorum::new(node, metadata, election, (now, wall));

@@ -133,8 +133,12 @@ impl Node {
     pub(super) fn drop_connection(&mut self, conn: ConnId) {
         for request in self.connections.close(conn) {
             if let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() {
-                broker.iter_mut().for_each(|broker| broker.drop_request(request));
-                controller.iter_mut().for_each(|controller| controller.drop_request(request));
+                if let Some(broker) = broker {
+                    broker.drop_request(request);
+                }
+                if let Some(controller) = controller {
+                    controller.drop_request(request);
+                }
                 quorum.drop_request(request);
             }
         }

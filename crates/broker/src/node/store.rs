@@ -123,13 +123,16 @@ impl Node {
         ops.append(&mut self.store.final_ops);
         if ops.is_empty() {
             // There is nothing to write if all batches were duplicates.
-            broker.iter_mut().for_each(|broker| broker.mark_stored(&extents));
+            if let Some(broker) = broker {
+                broker.mark_stored(&extents);
+            }
             return made_progress || !extents.is_empty();
         }
         if self.config.durability == Durability::Synced {
             ops.push(StoreOp::Sync { directory: self.config.directory.clone() });
         }
-        let (token, cleaner_call) = (self.store.new_token(), self.store.cleaner_call.take());
+        let token = self.store.new_token();
+        let cleaner_call = self.store.cleaner_call.take();
         self.store.in_flight = Some(Write { election, token, metadata_end, extents, other_ops, cleaner_call });
         self.outputs.push_back(Output::Store(StoreCall::Store { token, ops }));
         made_progress
@@ -178,12 +181,16 @@ impl Node {
             }
         }
         if let Some(Machines { quorum, broker, .. }) = self.phase.machines_mut() {
-            write.election.into_iter().for_each(|election| quorum.mark_election_stored(election));
+            if let Some(election) = write.election {
+                quorum.mark_election_stored(election);
+            }
             quorum.mark_stored(write.metadata_end);
             if let Some(broker) = broker {
                 broker.set_store_failing(false);
                 broker.mark_stored(&write.extents);
-                write.cleaner_call.into_iter().for_each(|call| broker.handle_cleaner_write(call));
+                if let Some(call) = write.cleaner_call {
+                    broker.handle_cleaner_write(call);
+                }
             }
         }
         self.limit_memory();
@@ -198,7 +205,9 @@ impl Node {
         self.store.retry_at = Some(self.now + BACKOFF);
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines_mut() else { return };
         quorum.roll_back();
-        controller.iter_mut().for_each(|controller| controller.roll_back(quorum));
+        if let Some(controller) = controller {
+            controller.roll_back(quorum);
+        }
         if let Some(broker) = broker {
             let mut extents: Vec<PartitionId> = write.extents.iter().map(|stored| stored.id).collect();
             extents.extend(broker.replicas.dirty_ids());
@@ -223,7 +232,8 @@ impl Node {
     }
 
     fn continue_truncation(&mut self, reply: StoreReply) {
-        let (Some(truncation), wall) = (self.store.truncation.take(), self.wall()) else { return };
+        let Some(truncation) = self.store.truncation.take() else { return };
+        let wall = self.wall();
         let Some(Machines { quorum, .. }) = self.phase.machines_mut() else { return };
         let Some(end) = quorum.truncation() else { return };
         let directory = quorum.log.directory().clone();

@@ -315,7 +315,8 @@ impl Quorum {
 
     /// Handles a vote request. Returns whether the vote is granted.
     fn vote(&mut self, voter_id: i32, requested: &vote_request::PartitionData) -> Result<bool, ErrorCode> {
-        let (candidate, epoch) = (requested.replica_id, requested.replica_epoch);
+        let candidate = requested.replica_id;
+        let epoch = requested.replica_epoch;
         let is_epoch_valid =
             requested.last_offset_epoch < epoch || (requested.pre_vote && requested.last_offset_epoch == epoch);
         if requested.last_offset < 0 || requested.last_offset_epoch < 0 || !is_epoch_valid {

@@ -96,7 +96,8 @@ impl Quorum {
     /// Checks the epochs in a fetch. Returns the response if the fetching node has to find another leader, to
     /// fetch a snapshot or to truncate its log.
     fn fetch_error(&self, max_wait_ms: i32, requested: &FetchPartition) -> Option<FetchedPartition> {
-        let (leader_epoch, last_epoch) = (requested.current_leader_epoch, requested.last_fetched_epoch);
+        let leader_epoch = requested.current_leader_epoch;
+        let last_epoch = requested.last_fetched_epoch;
         let refuse = |error| Some(FetchedPartition { error, high_watermark: -1, ..self.empty_partition() });
         if max_wait_ms < 0 || requested.fetch_offset < 0 || last_epoch < 0 || last_epoch > leader_epoch {
             return refuse(ErrorCode::InvalidRequest);

@@ -116,8 +116,8 @@ impl Quorum {
         request
     }
 
-    /// Adds a chunk to the download. `None` if the request was lost. After any problem, the download is dropped, and the
-    /// next Fetch finds the leader and its snapshot again. Fails if this node cannot read the snapshot.
+    /// Adds a chunk to the download. `None` if the request was lost. After any problem, the download is dropped, and
+    /// the next Fetch finds the leader and its snapshot again. Fails if this node cannot read the snapshot.
     pub(super) fn handle_fetch_snapshot_response(
         &mut self,
         mut download: Download,

@@ -217,7 +217,9 @@ impl Quorum {
         &mut self,
         RecoveredMetadata { mut log, snapshots, ops, .. }: RecoveredMetadata,
     ) -> String {
-        let (directory, from, to) = (log.directory().clone(), self.log.end_offset(), log.end_offset());
+        let directory = log.directory().clone();
+        let from = self.log.end_offset();
+        let to = log.end_offset();
         self.snapshots = Snapshots::new(snapshots, ops, &self.settings, self.now);
         log.set_high_watermark(self.high_watermark().max(self.snapshots.latest().id.end_offset));
         self.log = log;

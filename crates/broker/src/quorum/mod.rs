@@ -373,7 +373,8 @@ impl Quorum {
             _ => (Lane::Elections, Duration::ZERO),
         };
         let deadline = self.now + wait + self.settings.interval("controller.quorum.request.timeout.ms");
-        let (to, purpose) = ((Destination::Voter(voter), lane), Purpose::Quorum(tag));
+        let to = (Destination::Voter(voter), lane);
+        let purpose = Purpose::Quorum(tag);
         self.outputs.push_back(QuorumOutput::Send(Outgoing::new(self.id(), to, version, request, deadline, purpose)));
         tag.number
     }
@@ -384,7 +385,8 @@ impl Quorum {
         RequestTag { voter, number }: RequestTag,
         completion: Completion<Purpose>,
     ) -> Result<(), String> {
-        let (version, response) = (completion.request.version, completion.response);
+        let version = completion.request.version;
+        let response = completion.response;
         if self.fetcher.is_waiting_for(number) {
             return self.handle_fetcher_response(voter, version, response);
         }

@@ -61,11 +61,12 @@ pub(crate) enum RecoveryStep {
 }
 
 impl MetadataRecovery {
-    /// Begins to open the log in `directory`, or creates it. `files` are all files of the node. Removes the records from
-    /// `end` on.
+    /// Begins to open the log in `directory`, or creates it. `files` are all files of the node. Removes the records
+    /// from `end` on.
     pub fn start(directory: FileName, files: &[FileEntry], end: i64, wall: WallTime) -> Self {
         let files = files.iter().filter(|entry| entry.file.is_below(&directory)).cloned().collect();
-        let (latest, bytes) = (SnapshotId::INITIAL, Bytes::new());
+        let latest = SnapshotId::INITIAL;
+        let bytes = Bytes::new();
         let mut recovery = Self { directory, files, end, wall, was_closed: false, latest, bytes, stage: Stage::Done };
         recovery.stage = match recovery.snapshot_files().max() {
             Some((id, len)) => {
@@ -159,7 +160,8 @@ impl MetadataRecovery {
     /// Whether the log begins at the end of the latest snapshot, or has the snapshot's last record. Otherwise the
     /// snapshot comes from a leader, or a power loss has taken the end of the log.
     fn continues_snapshot(&self, log: &Log) -> Result<bool, String> {
-        let (SnapshotId { end_offset, epoch }, start) = (self.latest, log.start_offset());
+        let SnapshotId { end_offset, epoch } = self.latest;
+        let start = log.start_offset();
         if start > end_offset {
             return Err(format!(
                 "the metadata log starts at offset {start}, but there is no snapshot of the records before it"

@@ -75,7 +75,9 @@ impl Quorum {
     }
 
     pub(super) fn next_snapshot(&self) -> Option<Instant> {
-        let (latest, limits, end) = (self.snapshots.latest(), self.snapshots.limits, self.committed.next_offset);
+        let latest = self.snapshots.latest();
+        let limits = self.snapshots.limits;
+        let end = self.committed.next_offset;
         let is_possible = end > latest.id.end_offset
             && end <= self.high_watermark().min(self.log.durable_end())
             && !self.committed.image.is_in_transaction()
@@ -92,7 +94,8 @@ impl Quorum {
     }
 
     fn write_snapshot(&mut self) {
-        let (replay, image) = (&self.committed, &self.committed.image);
+        let replay = &self.committed;
+        let image = &self.committed.image;
         let id = SnapshotId { end_offset: replay.next_offset, epoch: replay.last_epoch };
         let last_record = (replay.last_epoch, replay.last_timestamp);
         let bytes = encode_snapshot(last_record, &image.control_records(), image.records(), self.wall);
@@ -116,7 +119,8 @@ impl Quorum {
     /// When the oldest snapshot is deleted, together with the records before the next one.
     pub(super) fn next_trim(&self) -> Option<Instant> {
         let Snapshots { stored, limits, .. } = &self.snapshots;
-        let (oldest, next) = (stored.front()?, stored.get(1).filter(|_| self.truncation.is_none())?);
+        let oldest = stored.front()?;
+        let next = stored.get(1).filter(|_| self.truncation.is_none())?;
         let size = || self.log.size_bytes() + stored.iter().map(|snapshot| snapshot.size).sum::<u64>();
         let at = if limits.retention_bytes.is_some_and(|limit| size() > limit) {
             self.now
@@ -144,9 +148,11 @@ impl Quorum {
         if let Some(pending) = &mut self.snapshots.pending {
             pending.is_in_flight = true;
             let directory = self.log.directory().clone();
-            let (file, bytes) = (pending.snapshot.id.file(&directory), pending.snapshot.bytes.clone());
+            let file = pending.snapshot.id.file(&directory);
+            let bytes = pending.snapshot.bytes.clone();
             // A power loss can leave a new file incomplete, so the file gets its name only when it is synced.
-            let (unsynced, sync) = (directory.join("snapshot.unsynced"), StoreOp::Sync { directory });
+            let unsynced = directory.join("snapshot.unsynced");
+            let sync = StoreOp::Sync { directory };
             let write = StoreOp::Replace { file: unsynced.clone(), bytes: bytes.unwrap_or_default() };
             ops.extend([write, sync.clone(), StoreOp::Rename { from: unsynced, to: file }, sync]);
         }

@@ -51,7 +51,8 @@ struct Follower {
     next_kept_offset: Option<i64>,
 }
 
-/// After its first failed fetch, a follower searches its kept files for the batch. Only if it keeps asking, it has none.
+/// After its first failed fetch, a follower searches its kept files for the batch. Only if it keeps asking, it has
+/// none.
 const MAX_BLOCKED_FETCHES: u32 = 3;
 
 /// The time, config and metadata that decide which followers are in sync.

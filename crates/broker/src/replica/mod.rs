@@ -40,7 +40,8 @@ pub(crate) struct Replicas {
 
 impl Replicas {
     pub fn new(directory: FileName, start_offsets: OffsetCheckpoint, high_watermarks: OffsetCheckpoint) -> Self {
-        let (partitions, dirty) = (BTreeMap::new(), BTreeSet::new());
+        let partitions = BTreeMap::new();
+        let dirty = BTreeSet::new();
         Self {
             directory,
             partitions,

@@ -1,5 +1,5 @@
-//! A tagged field of a follower's fetch, which Apache Kafka does not have. If the follower has not found the batch at its
-//! fetch offset in its kept files, the field says where these files continue.
+//! A tagged field of a follower's fetch, which Apache Kafka does not have. If the follower has not found the batch at
+//! its fetch offset in its kept files, the field says where these files continue.
 
 use bytes::Bytes;
 use shore_wire::messages::{TaggedField, TaggedFields};

@@ -150,7 +150,8 @@ impl Partition {
         if let Some(leadership) = self.leadership.as_mut().filter(|_| record.leader_epoch <= self.leader_epoch) {
             return leadership.update(record);
         }
-        // An epoch that this broker has not seen may have had another leader, to whose log the followers have truncated.
+        // An epoch that this broker has not seen may have had another leader, to whose log the followers have
+        // truncated.
         let is_next_epoch = record.leader_epoch == self.leader_epoch + 1;
         let before = self.leadership.take().filter(|_| is_next_epoch);
         self.leader_id = record.leader;

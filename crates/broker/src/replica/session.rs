@@ -249,7 +249,8 @@ impl FetchSessions {
     pub fn update_idle(&mut self, id: PartitionId, mut is_idle: impl FnMut(Followed<'_>) -> bool) {
         for session in &self.of_followers {
             let session = self.sessions.get_mut(session).expect("the session exists");
-            let (Some(position), Some(follower)) = (session.position(id), session.follower) else { continue };
+            let Some(position) = session.position(id) else { continue };
+            let Some(follower) = session.follower else { continue };
             let Cached { requested, high_watermark, log_start_offset } = &session.partitions[&position];
             let idle_fetch = (!session.active.contains(&position)).then_some(session.last_used);
             if is_idle(Followed { follower, requested, sent: (*high_watermark, *log_start_offset), idle_fetch }) {
@@ -603,11 +604,14 @@ mod tests {
 
     #[test]
     fn a_followers_fetch_reads_only_partitions_that_are_not_idle() {
-        let (mut sessions, topic) = (sessions(10), Uuid([7; 16]));
+        let mut sessions = sessions(10);
+        let topic = Uuid([7; 16]);
         let fetch = |sessions: &mut FetchSessions, id, epoch, changed: &[(i32, i64)]| {
             let mut request = request(id, epoch, changed, &[]);
             request.replica_id = 2;
-            request.topics.iter_mut().for_each(|requested| requested.topic_id = to_wire(topic));
+            for requested in &mut request.topics {
+                requested.topic_id = to_wire(topic);
+            }
             let context = sessions.begin(Instant::ZERO, &request, FIRST_VERSION_WITH_TOPIC_IDS, &|_| None);
             (finish_fetch(sessions, &context, |_| (0, false)).0.session_id, partitions(&context))
         };

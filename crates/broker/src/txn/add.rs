@@ -148,7 +148,8 @@ impl Shard {
         let Some((id, transaction)) = self.transactions.get_key_value(id) else {
             return Err(ErrorCode::InvalidProducerIdMapping);
         };
-        let (id, metadata) = (id.clone(), &transaction.metadata);
+        let id = id.clone();
+        let metadata = &transaction.metadata;
         // Check this before the producer id, which the pending transition may change.
         if transaction.pending.is_some() {
             return Err(ErrorCode::ConcurrentTransactions);

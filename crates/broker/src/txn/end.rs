@@ -86,7 +86,9 @@ impl Shard {
             return Err(ErrorCode::InvalidProducerIdMapping);
         };
         let client = if version >= EPOCH_BUMP_VERSION { TransactionVersion::V2 } else { TransactionVersion::V0 };
-        let (id, metadata, is_pending) = (id.clone(), &transaction.metadata, transaction.pending.is_some());
+        let id = id.clone();
+        let metadata = &transaction.metadata;
+        let is_pending = transaction.pending.is_some();
         let decision = if client.bumps_epoch() {
             metadata.end_v2(is_pending, request)
         } else {
@@ -177,7 +179,8 @@ impl TransactionMetadata {
         use TransactionState::{
             CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit, PrepareEpochFence,
         };
-        let (epoch, commit) = (request.producer_epoch, request.committed);
+        let epoch = request.producer_epoch;
+        let commit = request.committed;
         // The request is a retry, and ending the transaction gave the producer a new id that it has not received yet.
         let is_previous_id =
             self.previous_producer_id == request.producer_id && epoch == i16::MAX - 1 && self.producer_epoch == 0;

@@ -20,7 +20,8 @@ impl TxnCoordinator {
             for id in shard.timed_out(&self.fx) {
                 let shard = Arc::make_mut(shard);
                 let metadata = &shard.transactions[&id].metadata;
-                let (producer_id, producer_epoch) = (metadata.producer_id, metadata.producer_epoch);
+                let producer_id = metadata.producer_id;
+                let producer_epoch = metadata.producer_epoch;
                 self.fx.emit(|| TxnEvent::TimedOut { transactional_id: id.clone(), producer_id, producer_epoch });
                 shard.fence(&mut self.fx, &id, ids, EndCause::Timeout);
             }

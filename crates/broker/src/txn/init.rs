@@ -53,7 +53,8 @@ impl Shard {
         request: &InitProducerIdRequest,
         ids: &mut Range<i64>,
     ) -> Result<(), ErrorCode> {
-        let (timeout_ms, now) = (request.transaction_timeout_ms, fx.now_ms());
+        let timeout_ms = request.transaction_timeout_ms;
+        let now = fx.now_ms();
         let id = match self.transactions.get_key_value(id) {
             Some((id, _)) => id.clone(),
             None => {

@@ -23,8 +23,8 @@ fn put(server: &mut Server, n: i64, key: &str, value: &str) {
 
 /// Returns offset, key and value of every readable record.
 fn contents(server: &mut Server) -> Vec<(i64, String, String)> {
-    let (mut found, mut from) =
-        (Vec::new(), server.node.view().topics[0].partitions[0].log.as_ref().expect("a log").start_offset);
+    let mut found = Vec::new();
+    let mut from = server.node.view().topics[0].partitions[0].log.as_ref().expect("a log").start_offset;
     loop {
         let mut request = fetch_request("t", 0, from);
         request.max_wait_ms = 0;

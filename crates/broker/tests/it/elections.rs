@@ -97,8 +97,8 @@ impl Recording {
                 continue;
             }
             let sent = controller.next_request(exchange, self.port(exchange.to));
-            let (actual, expected) =
-                (sent.as_ref().map(|(_, sent)| exchange.request_text(sent)), exchange.request_text(&exchange.request));
+            let actual = sent.as_ref().map(|(_, sent)| exchange.request_text(sent));
+            let expected = exchange.request_text(&exchange.request);
             // Without a leader, each controller fetches from the others in an arbitrary order.
             if actual.as_ref() != Some(&expected)
                 && (exchange.is_refused_fetch() || self.raced_with_other_request(exchange))
@@ -171,7 +171,8 @@ fn response_text<M: RequestResponsePair<Response: KafkaResponse + Debug>>(versio
 
 impl ReplayNode {
     fn start_controller(id: i32, recording: &Recording, now: Instant) -> Self {
-        let (mut config, at) = (config(), id as usize - 1);
+        let mut config = config();
+        let at = id as usize - 1;
         config.node_id = NodeId(id);
         // Our timers must not expire before the recorded ones, or a vote that arrives in between gets another response.
         // The election timeout is random, up to twice its config.
@@ -184,7 +185,8 @@ impl ReplayNode {
         }
         let mut controller = Self::start(config, recording.voters, recording.directories[at], now);
         for peer in 1..=3 {
-            let (conn, client_host) = (ConnId(peer), "127.0.0.1".to_owned());
+            let conn = ConnId(peer);
+            let client_host = "127.0.0.1".to_owned();
             controller.input(Input::Connected { conn, role: Role::Controller, client_host });
         }
         controller
@@ -194,7 +196,8 @@ impl ReplayNode {
     fn call(&mut self, exchange: &Exchange) -> Option<Bytes> {
         let conn = ConnId(exchange.from as u64);
         let election = |node: &Node| (node.view().controller.epoch, node.view().controller.leader);
-        let (before, earlier_requests) = (election(&self.node), self.sent.clone());
+        let before = election(&self.node);
+        let earlier_requests = self.sent.clone();
         self.input(Input::Request { conn, frame: exchange.request.clone() });
         // After a new epoch or leader, both quorums ignore the responses to their earlier requests. Such a request
         // must not take the place of a later one that has the same contents.

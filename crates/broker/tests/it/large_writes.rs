@@ -190,7 +190,9 @@ fn batch_sizes(server: &Server) -> Vec<(i32, usize)> {
 /// How often each value occurs.
 fn count(values: impl Iterator<Item = i16>) -> Vec<(i16, usize)> {
     let mut counts = BTreeMap::new();
-    values.for_each(|value| *counts.entry(value).or_default() += 1);
+    for value in values {
+        *counts.entry(value).or_default() += 1;
+    }
     counts.into_iter().collect()
 }
 

@@ -164,7 +164,8 @@ fn a_record_of_an_unknown_type_stops_a_broker_at_run_time_and_at_its_start() {
     let whole_log = ReadRange { file: file.clone(), position: 0, len: 1 << 20 };
     let log = network.members[&1].store.read(&whole_log).unwrap();
     let last = batches(&log).last().unwrap().unwrap();
-    let (base_offset, leader_epoch) = (last.next_offset(), last.leader_epoch());
+    let base_offset = last.next_offset();
+    let leader_epoch = last.leader_epoch();
     let mut batch = BatchBuilder::new(BatchOptions { base_offset, leader_epoch, ..BatchOptions::default() });
     batch.append(WALL, None, Some(&ACL_RECORD), []);
     let batch = batch.finish();

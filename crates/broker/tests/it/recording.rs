@@ -34,7 +34,8 @@ pub struct Exchange {
 impl Recording {
     pub fn read(text: &'static str) -> Self {
         let mut lines = text.lines().filter(|line| !line.starts_with('#'));
-        let (voters, directories) = (lines.next().unwrap(), lines.next().unwrap().split(',').collect());
+        let voters = lines.next().unwrap();
+        let directories = lines.next().unwrap().split(',').collect();
         let mut exchanges = Vec::new();
         while let Some(head) = lines.next() {
             let words: Vec<&str> = head.split([' ', ':']).filter(|word| !word.is_empty()).collect();
@@ -80,7 +81,8 @@ pub struct ReplayNode {
 impl ReplayNode {
     pub fn start(mut config: NodeConfig, voters: &str, directory: &str, now: Instant) -> Self {
         config.static_configs.insert("controller.quorum.voters".to_owned(), voters.to_owned());
-        let (id, cluster) = (config.node_id, config.cluster_id);
+        let id = config.node_id;
+        let cluster = config.cluster_id;
         let text = format!("version=1\nnode.id={id}\ncluster.id={cluster}\ndirectory.id={directory}\n");
         let op = StoreOp::Replace { file: config.directory.join("meta.properties"), bytes: text.into() };
         let mut store = MemoryStore::default();

@@ -44,8 +44,10 @@ fn responses_match_apache_kafka_3_9() {
     for line in transcript.lines() {
         let words: Vec<&str> = line.split(' ').collect();
         let number = |word: &str| word.parse().expect("a number");
-        let (key, version, request, expected) =
-            (number(words[1]), number(words[2]), decode_hex(words[3]), decode_hex(words[4]));
+        let key = number(words[1]);
+        let version = number(words[2]);
+        let request = decode_hex(words[3]);
+        let expected = decode_hex(words[4]);
         let actual = call(&mut server, key, version, &request);
         if key == ApiKey::Fetch.key() {
             assert_eq!(split_fetch_response(&actual, version), split_fetch_response(&expected, version), "{line}");
@@ -110,7 +112,8 @@ fn a_message_set_is_stored_as_one_batch_with_its_codec() {
         let mut next = 0;
         for line in sets {
             let words: Vec<&str> = line.split(' ').collect();
-            let (set, stored) = (decode_hex(words[3]), decode_hex(words[4]));
+            let set = decode_hex(words[3]);
+            let stored = decode_hex(words[4]);
             let mut body = vec![0, 1, 0, 0, 0, 100, 0, 0, 0, 1, 0, name.len() as u8];
             body.extend(name.as_bytes());
             body.extend([0, 0, 0, 1, 0, 0, 0, 0]);
@@ -133,8 +136,8 @@ fn a_message_set_is_stored_as_one_batch_with_its_codec() {
             request.session_epoch = -1;
             let response = server.call(12, &request);
             let records = response.responses[0].partitions[0].records.clone().expect("records");
-            let (actual, expected) =
-                (BatchView::parse(&records).expect("a batch"), BatchView::parse(&stored).expect("a batch"));
+            let actual = BatchView::parse(&records).expect("a batch");
+            let expected = BatchView::parse(&stored).expect("a batch");
             let codec = if name == "own" { Some(Codec::Lz4) } else { Codec::from_name(words[1]) };
             assert_eq!((actual.codec(), actual.base_offset(), actual.count()), (codec, next, 5));
             let contents = |batch: &BatchView<'_>| {

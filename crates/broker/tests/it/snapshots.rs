@@ -82,7 +82,9 @@ fn a_snapshot_has_the_whole_state() {
     let mut features = UpdateFeaturesRequest::default();
     features.feature_updates = vec![update];
     assert_eq!(server.call(1, &features).error_code, 0);
-    let (mut entity, mut op, mut entry) = (EntityData::default(), OpData::default(), EntryData::default());
+    let mut entity = EntityData::default();
+    let mut op = OpData::default();
+    let mut entry = EntryData::default();
     entity.entity_type = "user".into();
     op.key = "producer_byte_rate".into();
     op.value = 1000.0;
@@ -117,7 +119,8 @@ fn no_snapshot_is_taken_inside_a_transaction() {
     let FileEntry { file, len } = files(&store, 1, ".log").remove(0);
     let log = store.read(&ReadRange { file: file.clone(), position: 0, len }).unwrap();
     let last = batches(&log).last().unwrap().unwrap();
-    let (base_offset, leader_epoch) = (last.next_offset(), last.leader_epoch());
+    let base_offset = last.next_offset();
+    let leader_epoch = last.leader_epoch();
     let mut open = BatchBuilder::new(BatchOptions { base_offset, leader_epoch, ..BatchOptions::default() });
     let feature = MetadataRecord::FeatureLevel { name: "group.version".to_owned(), level: 0 };
     for record in [MetadataRecord::BeginTransaction { name: None }, feature] {
@@ -270,7 +273,8 @@ fn a_controller_survives_a_kill_at_any_store_op() {
 fn fetch_snapshot_checks_its_request() {
     let mut network = Network::start(&[1], &EAGER);
     let view = network.node(101).view().controller;
-    let (end, epoch) = (view.end_offset, view.epoch);
+    let end = view.end_offset;
+    let epoch = view.epoch;
     // The receiver, the leader epoch, the snapshot's end, the position and the limit; then the error and the length.
     for (to, leader_epoch, end_offset, position, max_bytes, error, len) in [
         (101, epoch, end, 0, 10, ErrorCode::None, 10),

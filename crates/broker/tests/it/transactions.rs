@@ -590,7 +590,8 @@ fn a_transaction_is_atomic_across_a_kill() {
             next = init(&mut server, "x");
         }
         assert!(next.is_ok(), "after {stored} writes: {next:?} in {}", state_of(&mut server));
-        let (first, second) = (read(&mut server, 0, 0).0, read(&mut server, 1, 0).0);
+        let first = read(&mut server, 0, 0).0;
+        let second = read(&mut server, 1, 0).0;
         let all = (vec!["a".to_owned()], vec!["b".to_owned()]);
         let expected = if state == "CompleteCommit" { all } else { (vec![], vec![]) };
         assert_eq!((first, second), expected, "after {stored} writes: {state}");

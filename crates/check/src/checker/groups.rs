@@ -248,8 +248,8 @@ impl GroupChecker {
     /// Rule 34: the coordinator removes a member that was silent for its session timeout.
     fn check_session(&mut self, now: Instant, group: &str, member: &MemberView) -> Option<BrokenRule> {
         let millis = |millis: i32| Duration::from_millis(millis.max(0) as u64);
-        let (session_timeout, rebalance_timeout) =
-            (millis(member.session_timeout_ms), millis(member.rebalance_timeout_ms));
+        let session_timeout = millis(member.session_timeout_ms);
+        let rebalance_timeout = millis(member.rebalance_timeout_ms);
         let key = (group.to_owned(), member.member.to_string());
         let new = Session { last_request: now, last_heartbeat: None, session_timeout, rebalance_timeout };
         let session = self.members.entry(key).or_insert(new);
@@ -270,7 +270,8 @@ impl GroupChecker {
     /// Rule 32: each partition has one owner, and the round-robin and sticky assignors spread partitions evenly.
     fn check_assignment(&mut self, now: Instant, group: &GroupView, topics: &Topics) -> Vec<BrokenRule> {
         let mut broken = Vec::new();
-        let (name, generation) = (&*group.group, group.generation);
+        let name = &*group.group;
+        let generation = group.generation;
         let mut owners: BTreeMap<(&str, i32), &str> = BTreeMap::new();
         for member in &group.members {
             for (topic, partition) in &member.assignment {
@@ -300,7 +301,8 @@ impl GroupChecker {
             matches!(group.protocol.as_deref(), Some("roundrobin" | "sticky" | "cooperative-sticky"));
         let have_same_topics = group.members.windows(2).all(|pair| pair[0].subscribed == pair[1].subscribed);
         let counts = group.members.iter().map(|member| member.assignment.len());
-        let (least, most) = (counts.clone().min().unwrap_or(0), counts.max().unwrap_or(0));
+        let least = counts.clone().min().unwrap_or(0);
+        let most = counts.max().unwrap_or(0);
         if is_balancing_assignor && have_same_topics && most > least + 1 {
             let details = format!("members of {name} have {least} to {most} partitions in generation {generation}");
             unbalanced.push(("32: partitions are spread evenly", details));

@@ -119,8 +119,8 @@ fn check_last_stable_offset(topic: &str, partition: i32, log: &LogView) -> Optio
     })
 }
 
-/// Calculates the last stable offset from the batches, with the markers before `markers_end`. `None` means that the view
-/// does not have all batches of the log.
+/// Calculates the last stable offset from the batches, with the markers before `markers_end`. `None` means that the
+/// view does not have all batches of the log.
 fn stable_offset_of_batches(log: &LogView, markers_end: i64) -> Option<i64> {
     let first = log.batches.first().map_or(log.end_offset, |batch| batch.base_offset);
     let has_gap = log.batches.windows(2).any(|pair| pair[0].last_offset + 1 < pair[1].base_offset)
@@ -163,7 +163,8 @@ fn check_leader_epochs(topic: &str, partition: &PartitionView, log: &LogView) ->
         let after = epochs.partition_point(|(_, start)| *start <= batch.last_offset);
         after.checked_sub(1).map(|index| epochs[index].0) != Some(batch.leader_epoch)
     })?;
-    let (offset, epoch) = (mismatch.last_offset, mismatch.leader_epoch);
+    let offset = mismatch.last_offset;
+    let epoch = mismatch.leader_epoch;
     Some((
         RULE,
         format!("{partition_name} has a batch of leader epoch {epoch} at {offset}, and its log has {epochs:?}"),

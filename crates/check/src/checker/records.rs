@@ -85,8 +85,8 @@ impl RecordChecker {
             }
             ActorEvent::Failed { topic, partition, error, numbers } => {
                 self.on_failed(actor, numbers);
-                // A transactional producer cannot send the batch again with a new epoch. It aborts, and its unsent batches
-                // for other partitions fail with the same error.
+                // A transactional producer cannot send the batch again with a new epoch. It aborts, and its unsent
+                // batches for other partitions fail with the same error.
                 let at = (topic.clone(), *partition);
                 let has_lost_sequence = self.lost_sequences.iter().any(|(lost, _)| lost == topic);
                 let is_lost = has_lost_sequence && error.contains("OUT_OF_ORDER_SEQUENCE_NUMBER");
@@ -164,7 +164,8 @@ impl RecordChecker {
         let changes = topics.changes(topic);
         let is_non_retriable =
             changes.deleted || changes.has_size_limit || NON_RETRIABLE.iter().any(|pattern| error.contains(pattern));
-        // Like Java's producer, ours retries a rejected sequence number until its timeout if a later batch was acknowledged.
+        // Like Java's producer, ours retries a rejected sequence number until its timeout if a later batch was
+        // acknowledged.
         let is_stuck =
             error.contains("delivery.timeout.ms") && self.lost_sequences.iter().any(|(lost, _)| lost == topic);
         (!is_non_retriable && !is_stuck).then(|| {
@@ -302,7 +303,8 @@ impl RecordChecker {
         for topic_partition in partitions {
             let owners = self.owners.entry((group.clone(), generation)).or_default();
             if let Some(other) = owners.insert(topic_partition.clone(), actor).filter(|other| *other != actor) {
-                let (name, other) = (self.name(actor), self.name(other));
+                let name = self.name(actor);
+                let other = self.name(other);
                 let details = format!(
                     "{}-{} belongs to {other} and {name} in generation {generation} of {group}",
                     topic_partition.0, topic_partition.1

@@ -102,8 +102,8 @@ impl TransactionLogChecker {
     /// The request's epoch and the newest one, if the coordinator can tell that the request's is fenced.
     pub fn fenced_epoch(&self, request: &EndTxnRequest, version: i16) -> Option<(i16, i16)> {
         let newest = *self.epochs.get(&request.producer_id)?;
-        // If the successor ends a transaction without a bump, the coordinator's state is the same as after this request.
-        // So Apache Kafka takes the request for a retry too.
+        // If the successor ends a transaction without a bump, the coordinator's state is the same as after this
+        // request. So Apache Kafka takes the request for a retry too.
         let looks_like_retry = version >= EPOCH_BUMP_VERSION
             && request.producer_epoch == newest - 1
             && self.ends_without_bump.contains(&(request.producer_id, newest, request.committed));
@@ -190,7 +190,9 @@ impl CommittedFetch {
         let relevant: Vec<(i64, i64)> = relevant.flat_map(valid_entries).collect();
         let unexpected = self.aborted.iter().find(|listed| !relevant.contains(listed));
         (missing.is_some() || unexpected.is_some()).then(|| {
-            let (first, last, partition) = (self.first_offset, self.last_offset, self.log.1);
+            let first = self.first_offset;
+            let last = self.last_offset;
+            let partition = self.log.1;
             let details = format!(
                 "in the response with offsets {first} to {last} of partition {partition}, {missing:?} is missing and \
                  {unexpected:?} is wrong"
@@ -202,7 +204,8 @@ impl CommittedFetch {
 
 /// The aborted transactions of a log. `None` if some of its batches were not read.
 fn aborted_transactions(batches: &BTreeMap<i64, Batch>) -> Option<Vec<AbortedTransaction>> {
-    let (mut aborted, mut open) = (Vec::new(), BTreeMap::new());
+    let mut aborted = Vec::new();
+    let mut open = BTreeMap::new();
     let mut next_offset = 0;
     for (&base_offset, batch) in batches {
         if base_offset != next_offset {

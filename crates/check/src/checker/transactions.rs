@@ -237,7 +237,10 @@ impl TransactionChecker {
             for ((topic, partition), log) in committed.iter().filter(|((topic, _), _)| topic == to) {
                 let mut last_offsets: BTreeMap<&Bytes, i64> = BTreeMap::new();
                 for (offset, value) in log {
-                    let (Some(&Some(source)), Some(key)) = (source_offsets.get(value), self.keys.get(value)) else {
+                    let Some(&Some(source)) = source_offsets.get(value) else {
+                        continue;
+                    };
+                    let Some(key) = self.keys.get(value) else {
                         continue;
                     };
                     if last_offsets.insert(key, source).is_some_and(|before| before >= source) {

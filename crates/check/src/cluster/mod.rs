@@ -176,7 +176,10 @@ impl Run {
             self.act(format!("create-topic name={topic} partitions={PARTITIONS}").parse().expect("an action"))?;
         }
         self.run_until(Instant::ZERO + START)?;
-        self.setup.clients().into_iter().try_for_each(|client| self.act(client))
+        for client in self.setup.clients() {
+            self.act(client)?;
+        }
+        Ok(())
     }
 
     fn take_step(&mut self, step: &Step) -> Outcome {
@@ -188,7 +191,9 @@ impl Run {
             Step::Send(node, request) => {
                 let topics = self.world.node(*node).map(|node| node.view().topics).unwrap_or_default();
                 let conn = self.world.connect(*node);
-                request.frames(&topics).into_iter().for_each(|frame| self.world.receive(conn, frame));
+                for frame in request.frames(&topics) {
+                    self.world.receive(conn, frame);
+                }
             }
             Step::FlipBit { node, partition, seed } => self.flip_bit(*node, partition, *seed),
         }
@@ -320,7 +325,9 @@ impl Run {
         for event in self.world.events() {
             (self.on_event)(&event);
             self.supervisor.observe(&mut self.world, &event);
-            self.auditors.iter_mut().for_each(|auditor| auditor.observe(&event));
+            for auditor in &mut self.auditors {
+                auditor.observe(&event);
+            }
             self.checker.observe(&event);
             broken.extend(self.rules.observe(&event));
             broken.extend(self.in_sync.observe(&self.world, &event));

@@ -110,7 +110,9 @@ fn compare_metadata(views: &[NodeView]) -> Option<BrokenRule> {
     for view in views.iter().filter(|view| !view.topics.is_empty()) {
         let other = *first_at.entry(view.metadata_end).or_insert(view);
         if let Some((expected, found)) = metadata_of(other).zip(metadata_of(view)).find(|(one, other)| one != other) {
-            let (end, other, node) = (view.metadata_end, other.node_id, view.node_id);
+            let end = view.metadata_end;
+            let other = other.node_id;
+            let node = view.node_id;
             let details = format!("at offset {end}, node {other} has {expected:?}, and node {node} has {found:?}");
             return Some(("23: the same metadata log gives the same metadata", details));
         }

@@ -143,7 +143,8 @@ impl Setup {
             Action::add(consumer(two)),
         ];
         if self.topics().contains(&BALLAST) {
-            let (topic, generator) = (BALLAST.to_owned(), Generator::Noise(100_000));
+            let topic = BALLAST.to_owned();
+            let generator = Generator::Noise(100_000);
             clients.push(Action::add(ProducerSpec { topic, generator, ..producer("loader", 2) }));
         }
         if self.has_changing_topic {
@@ -165,7 +166,10 @@ impl std::fmt::Display for Setup {
         let controllers: Vec<i32> = self.controllers.iter().map(|node| node.0).collect();
         write!(f, "{} brokers, controllers {controllers:?}, {durability:?}, ", self.brokers.len())?;
         write!(f, "session timeout {session_timeout:?}, memory ceiling {ceiling:?}, cache {cache:?}")?;
-        self.configs.iter().try_for_each(|(name, value)| write!(f, ", {name}={value}"))
+        for (name, value) in &self.configs {
+            write!(f, ", {name}={value}")?;
+        }
+        Ok(())
     }
 }
 

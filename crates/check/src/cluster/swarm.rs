@@ -166,7 +166,8 @@ impl Swarm<'_> {
 
     fn cut_node_link(&mut self) {
         let (node, time) = self.fault(&self.setup.nodes());
-        let (other, oneway) = (self.pick(&self.setup.nodes()), self.random.percent(30));
+        let other = self.pick(&self.setup.nodes());
+        let oneway = self.random.percent(30);
         self.cut_link((LinkEnd::Node(node), LinkEnd::Node(other)), oneway, time);
     }
 
@@ -216,7 +217,8 @@ impl Swarm<'_> {
             true => LinkEnd::Client(self.pick(&CLIENTS).to_owned()),
             false => LinkEnd::Node(self.pick(&self.setup.nodes())),
         };
-        let (to, responses) = (Some(LinkEnd::Node(node)), self.random.below(4));
+        let to = Some(LinkEnd::Node(node));
+        let responses = self.random.below(4);
         self.act(at, Action::Link(LinkAction::DropConnections { from, to, responses }));
     }
 
@@ -231,7 +233,8 @@ impl Swarm<'_> {
 
     /// After the repair, the clocks still show different times.
     fn drift_clock(&mut self) {
-        let (node, at) = (self.pick(&self.setup.nodes()), self.millis(0..10_000));
+        let node = self.pick(&self.setup.nodes());
+        let at = self.millis(0..10_000);
         let speed = Speed(70 + self.random.below(61) as u32);
         self.act(at, Action::Node(node, NodeAction::DriftClock { speed }));
     }
@@ -248,7 +251,8 @@ impl Swarm<'_> {
     fn move_leaders(&mut self, node: NodeId, time: Range<Duration>) {
         let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
         for _ in 0..2 + self.random.below(3) {
-            let (at, broker) = (self.within(time.clone()), self.pick(&others));
+            let at = self.within(time.clone());
+            let broker = self.pick(&others);
             self.plan.push((at, Step::Send(broker, Request::MoveLeaders { seed: self.random.below(1_000) })));
         }
     }
@@ -277,7 +281,8 @@ impl Swarm<'_> {
 
     /// Creates a topic, and perhaps deletes it again.
     fn create_topic(&mut self) {
-        let ((_, at), name) = (self.aim(&self.setup.brokers), format!("extra-{}", self.plan.len()));
+        let (_, at) = self.aim(&self.setup.brokers);
+        let name = format!("extra-{}", self.plan.len());
         self.act_line(at, &format!("create-topic name={name} partitions=1"));
         if self.random.percent(50) {
             let later = at + self.millis(0..5_000);

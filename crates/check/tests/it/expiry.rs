@@ -42,7 +42,9 @@ fn expired_segments_and_offsets_are_deleted_and_no_longer_returned() {
         world.act_at(Instant::ZERO + line.at, line.action);
     }
     let end = Instant::ZERO + Duration::from_secs(180);
-    let (mut expired_offsets, mut moved_log_starts, mut next_check) = (0, 0, Instant::ZERO);
+    let mut expired_offsets = 0;
+    let mut moved_log_starts = 0;
+    let mut next_check = Instant::ZERO;
     while world.next_due().is_some_and(|(due, _)| due <= end) {
         world.step();
         for event in world.events() {

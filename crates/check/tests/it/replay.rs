@@ -12,7 +12,8 @@ fn seeds_have_their_known_hashes() {
 #[test]
 fn a_seed_gives_the_same_trace_twice() {
     let settings = Settings { keeps_trace: true, ..Settings::of_seed(7) };
-    let (first, second) = (run(7, settings), run(7, settings));
+    let first = run(7, settings);
+    let second = run(7, settings);
     for (index, (one, other)) in first.trace.iter().zip(&second.trace).enumerate() {
         assert_eq!(one, other, "line {index} of the trace");
     }

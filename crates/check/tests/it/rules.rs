@@ -151,7 +151,8 @@ fn produce_at(scenario: &mut Scenario, values: &[&str], appended_at: Option<i64>
         }),
     );
     let correlation_id = scenario.correlation_id;
-    let (api, client_id) = (ApiKey::Produce, String::new());
+    let api = ApiKey::Produce;
+    let client_id = String::new();
     scenario.observe_node(NodeEvent::RequestReceived {
         conn: CONN,
         api,
@@ -244,7 +245,8 @@ fn rule_48_the_memory_ceiling_deletes_no_records_of_internal_and_compacted_topic
 
 /// A member of `g` gets these records of `t-0`.
 fn consume(scenario: &mut Scenario, records: &[(i64, &'static str)]) {
-    let (actor, t0) = (ActorId(1), ("t".to_owned(), 0));
+    let actor = ActorId(1);
+    let t0 = ("t".to_owned(), 0);
     scenario.act("add-consumer name=m group=g topics=t");
     scenario.observe(EventKind::ActorAdded { actor, name: "m".into() });
     let records: Vec<(i64, Option<Bytes>)> =
@@ -694,7 +696,8 @@ fn rule_34_members_are_not_removed_before_their_timeout() {
     ] {
         let mut scenario = Scenario::default();
         join(&mut scenario);
-        let (from, to) = (StateName::Stable, StateName::PreparingRebalance);
+        let from = StateName::Stable;
+        let to = StateName::PreparingRebalance;
         let reason = String::new();
         scenario.observe_node(NodeEvent::Group(GroupEvent::StateChanged { group: "g".into(), from, to, reason }));
         scenario.advance(seconds);
@@ -817,13 +820,16 @@ fn rule_37_offsets_are_kept_for_their_retention_and_then_expire() {
 #[test]
 fn rule_31_generations_rise_by_one_and_members_join_the_newest() {
     let started = |generation| {
-        let (protocol, leader) = (None, None);
+        let protocol = None;
+        let leader = None;
         NodeEvent::Group(GroupEvent::GenerationStarted { group: "g".into(), generation, protocol, leader, members: 1 })
     };
     // `join` joins generation 3.
     for (generations, expected) in [(&[2, 3][..], &[][..]), (&[1, 3], &["31"]), (&[3, 4], &["31"]), (&[], &[])] {
         let mut scenario = Scenario::default();
-        generations.iter().for_each(|generation| scenario.observe_node(started(*generation)));
+        for generation in generations {
+            scenario.observe_node(started(*generation));
+        }
         join(&mut scenario);
         assert_eq!(scenario.broken_rules(), expected, "{generations:?}");
     }

@@ -5,8 +5,12 @@ use shore_check::{Crash, Settings, run};
 
 fn run_seeds(seeds: std::ops::Range<u64>) {
     let count = seeds.end - seeds.start;
-    let (mut crashes, mut acknowledged, mut consumed, mut commits) = (0, 0, 0, 0);
-    let (mut with_disk_faults, mut with_storage_errors) = (0, 0);
+    let mut crashes = 0;
+    let mut acknowledged = 0;
+    let mut consumed = 0;
+    let mut commits = 0;
+    let mut with_disk_faults = 0;
+    let mut with_storage_errors = 0;
     for seed in seeds {
         let report = run(seed, Settings::of_seed(seed));
         assert!(report.violations.is_empty(), "{report}");
@@ -14,7 +18,8 @@ fn run_seeds(seeds: std::ops::Range<u64>) {
         acknowledged += report.counts.acknowledged;
         consumed += report.counts.consumed;
         commits += report.counts.commits;
-        let (disk_faults, storage_errors) = (report.counts.disk_faults(), report.counts.storage_errors);
+        let disk_faults = report.counts.disk_faults();
+        let storage_errors = report.counts.storage_errors;
         assert!(disk_faults > 0 || storage_errors == 0, "a working disk rejects nothing: {report}");
         with_disk_faults += u64::from(disk_faults > 0);
         with_storage_errors += u64::from(storage_errors > 0);

@@ -21,7 +21,9 @@ static REPORT: LazyLock<Report> = LazyLock::new(|| {
 /// Checks the run again with changed records. Returns the numbers of the broken rules.
 fn rules_broken_by(report: &Report, change: impl FnOnce(&mut ReadRecords)) -> Vec<String> {
     let mut checker = Checker::default();
-    report.events.iter().for_each(|event| checker.observe(event));
+    for event in &report.events {
+        checker.observe(event);
+    }
     let mut committed = report.committed_records.clone();
     change(&mut committed);
     checker.finish(Instant::ZERO, &report.all_records, &committed, &[]);

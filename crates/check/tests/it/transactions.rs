@@ -60,7 +60,8 @@ impl Cluster {
 
     /// The sorted values of a producer's records. With `committed_only`, records of aborted transactions are left out.
     fn produced(&self, name: &str, committed_only: bool) -> Vec<Bytes> {
-        let (mut open, mut all) = (Vec::new(), Vec::new());
+        let mut open = Vec::new();
+        let mut all = Vec::new();
         for event in self.client_events(name) {
             match event {
                 ActorEvent::Produced { values, .. } => open.extend(values.iter().cloned()),

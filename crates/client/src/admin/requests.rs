@@ -99,7 +99,8 @@ macro_rules! requests {
     (@collect $all:ident, $response:ident, [$topics:ident: $name:ident, $list:ident: $number:ident] $($message:ident)?) => {
         for topic in &$response.$topics {
             for entry in &topic.$list {
-                let (name, partition) = (topic.$name.to_string(), Some(entry.$number));
+                let name = topic.$name.to_string();
+                let partition = Some(entry.$number);
                 $all.push(Outcome { name, partition, ..requests!(@outcome entry $($message)?) });
             }
         }

@@ -28,7 +28,8 @@ pub struct ConsumerConfig {
     pub max_poll_records: u32,
     /// Whether to prefetch while the owner processes records. A seek has to wait for such a fetch.
     pub fetches_ahead: bool,
-    /// Without this, as in kafkajs, an owner that processes records must call [`heartbeat`](crate::Consumer::heartbeat).
+    /// Without this, as in kafkajs, an owner that processes records must call
+    /// [`heartbeat`](crate::Consumer::heartbeat).
     pub has_background_heartbeats: bool,
     pub fetch_min_bytes: i32,
     pub fetch_max_wait: Duration,

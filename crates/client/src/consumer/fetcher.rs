@@ -19,8 +19,8 @@ use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_stale_metadata};
 use crate::network::{Target, decode};
 
-/// The memory that the records of one response may take, because the fetch limits count only compressed bytes. The other
-/// records are fetched again.
+/// The memory that the records of one response may take, because the fetch limits count only compressed bytes. The
+/// other records are fetched again.
 const MAX_RESPONSE_MEMORY: usize = 128 << 20;
 
 impl Consumer {

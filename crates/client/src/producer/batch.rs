@@ -179,7 +179,9 @@ mod tests {
             QueuedRecord::new(SendId(id), Record { value: Some(Bytes::from_static(&[7; 79])), ..Record::default() })
         };
         let mut batch = Batch::new(BatchId(0), Instant::ZERO, queued(0));
-        (1..records).for_each(|id| batch.push(queued(id)));
+        for id in 1..records {
+            batch.push(queued(id));
+        }
         batch.producer_state = state;
         batch
     }

@@ -83,7 +83,8 @@ impl Producer {
     pub(super) fn handle_producer_id(&mut self, version: i16, frame: Bytes) {
         match decode::<InitProducerIdResponse>(version, frame) {
             Ok(response) if response.error_code == 0 => {
-                let (producer_id, epoch) = (response.producer_id, response.producer_epoch);
+                let producer_id = response.producer_id;
+                let epoch = response.producer_epoch;
                 self.identity = ProducerIdentity::Known { producer_id, epoch };
             }
             _ => self.retry_producer_id(),

@@ -265,13 +265,18 @@ impl Producer {
 
     fn add_batch(&mut self, tp: TopicPartition, records: Vec<Record>, options: SendOptions) -> Option<SendId> {
         let index = usize::try_from(tp.partition).expect("the partition is not negative");
-        let (first, count) = (self.next_id, records.len());
+        let first = self.next_id;
+        let count = records.len();
         let mut queued = (first..).zip(records).map(|(id, record)| QueuedRecord::new(SendId(id), record));
         self.next_batch += 1;
         let mut batch = Batch::new(BatchId(self.next_batch), self.now, queued.next()?);
         batch.records.reserve(count - 1);
-        queued.for_each(|queued| batch.push(queued));
-        batch.records.iter().for_each(|queued| self.report_queued(&tp.topic, queued));
+        for queued in queued {
+            batch.push(queued);
+        }
+        for queued in &batch.records {
+            self.report_queued(&tp.topic, queued);
+        }
         batch.full = true;
         batch.options = Some(options);
         self.next_id += count as u64;
@@ -298,7 +303,9 @@ impl Producer {
                 contents.push(content);
             }
             _ => {
-                let (topic, records, contents) = (topic.to_owned(), vec![queued.id], vec![content]);
+                let topic = topic.to_owned();
+                let records = vec![queued.id];
+                let contents = vec![content];
                 self.events.push_back(ProducerEvent::Progress(SendProgress::Queued { topic, records, contents }));
             }
         }
@@ -449,7 +456,8 @@ impl Producer {
         self.buffered -= batch.records.iter().map(|record| record.size).sum::<u64>();
         self.unfinished -= batch.records.len() as u64;
         let records = batch.records.iter().map(|record| record.id).collect();
-        let (topic, partition) = (tp.topic.clone(), tp.partition);
+        let topic = tp.topic.clone();
+        let partition = tp.partition;
         self.events.push_back(match result {
             Ok(AppendInfo { base_offset, log_append_time, log_start_offset }) => {
                 ProducerEvent::Delivered { topic, partition, base_offset, log_append_time, log_start_offset, records }

@@ -190,7 +190,9 @@ mod tests {
         for (id, count) in (0..).zip(counts) {
             let record = || QueuedRecord::new(SendId(0), Record::default());
             let mut batch = Batch::new(BatchId(id), Instant::ZERO, record());
-            (1..*count).for_each(|_| batch.push(record()));
+            for _ in 1..*count {
+                batch.push(record());
+            }
             queue.batches.push_back(batch);
             queue.mark_sent(id as usize, ID);
         }

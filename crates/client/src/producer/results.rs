@@ -52,7 +52,8 @@ impl Producer {
 
     /// Handles the result of a batch. Ignores batches that have already timed out.
     fn handle_result(&mut self, sent: &InFlightBatch, result: &PartitionProduceResponse) {
-        let (tp, code) = (&sent.tp, result.error_code);
+        let tp = &sent.tp;
+        let code = result.error_code;
         let Some(index) = self.queue(tp).find(sent.batch) else { return };
         self.queue(tp).batches[index].in_flight = false;
         if is_stale_metadata(code) {
@@ -110,8 +111,10 @@ impl Producer {
     /// Whether to send a rejected batch again. Requests a new epoch if the sequence numbers need one.
     fn may_retry(&mut self, tp: &TopicPartition, index: usize, result: &PartitionProduceResponse) -> bool {
         let batch = &self.queue(tp).batches[index];
-        let (attempts, created, was_sequence_reset, state) =
-            (batch.attempts, batch.created, batch.was_sequence_reset, batch.producer_state);
+        let attempts = batch.attempts;
+        let created = batch.created;
+        let was_sequence_reset = batch.was_sequence_reset;
+        let state = batch.producer_state;
         if attempts > self.config.retries || created + self.config.delivery_timeout <= self.now {
             return false;
         }
@@ -148,7 +151,8 @@ impl Producer {
     /// Whether to retry after OUT_OF_ORDER_SEQUENCE_NUMBER, which means that the broker is missing earlier batches.
     fn may_retry_out_of_order(&mut self, tp: &TopicPartition, state: ProducerState, was_sequence_reset: bool) -> bool {
         let queue = self.queue(tp);
-        let (is_unresolved, follows_unresolved) = (queue.is_unresolved(), queue.follows_unresolved(state));
+        let is_unresolved = queue.is_unresolved();
+        let follows_unresolved = queue.follows_unresolved(state);
         if !is_unresolved && (was_sequence_reset || !queue.is_next(state)) {
             // Earlier batches are sent again first.
             return true;
@@ -228,7 +232,8 @@ impl Producer {
         }
     }
 
-    /// Fails batches after `delivery.timeout.ms`, and records without metadata after `max.block.ms` or a permanent error.
+    /// Fails batches after `delivery.timeout.ms`, and records without metadata after `max.block.ms` or a permanent
+    /// error.
     pub(super) fn expire(&mut self) {
         let now = self.now;
         let mut without_metadata: Vec<(TopicPartition, Batch, ClientError)> = Vec::new();

@@ -145,7 +145,9 @@ impl Producer {
             _ => self.network.send(self.now, target, version, &request, Purpose::Produce(sent.clone())),
         };
         if result.is_ok() && self.config.client.tracks_records {
-            sent.iter().for_each(|sent| self.report_transmitted(sent, correlation_id, options.acks));
+            for sent in &sent {
+                self.report_transmitted(sent, correlation_id, options.acks);
+            }
         }
         if options.acks == Acks::None {
             for sent in sent {

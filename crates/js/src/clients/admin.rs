@@ -650,8 +650,8 @@ pub fn results(response: Response) -> Result<AdminCallResult, ClientError> {
         ApiKey::Fetch => {
             let mut topic = response.into_message::<FetchResponse>().responses.pop().unwrap_or_default();
             let data = topic.partitions.pop().unwrap_or_default();
-            let (tp, high_watermark) =
-                (TopicPartition::new(topic.topic.as_str(), data.partition_index), data.high_watermark);
+            let tp = TopicPartition::new(topic.topic.as_str(), data.partition_index);
+            let high_watermark = data.high_watermark;
             // The response lists aborted transactions only if the request has asked to skip them.
             let (records, end) = read_partition(data, 0, Isolation::ReadCommitted, usize::MAX)?;
             let mut buffer = Vec::new();

@@ -111,7 +111,8 @@ impl Cluster {
         self.with_consumer(consumer, |consumer, now| {
             let mut buffer = Vec::new();
             for fetched in consumer.poll_records(now)? {
-                let (position, high_watermark) = (consumer.position(&fetched.tp), consumer.high_watermark(&fetched.tp));
+                let position = consumer.position(&fetched.tp);
+                let high_watermark = consumer.high_watermark(&fetched.tp);
                 records::encode(
                     &mut buffer,
                     &fetched,

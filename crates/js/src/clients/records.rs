@@ -12,7 +12,8 @@ pub fn decode(buffer: Vec<u8>, now: i64) -> BTreeMap<i32, Vec<Record>> {
     let mut buffer = Bytes::from(buffer);
     let mut partitions: BTreeMap<i32, Vec<Record>> = BTreeMap::new();
     while !buffer.is_empty() {
-        let (partition, timestamp) = (buffer.get_i32_le(), buffer.get_f64_le());
+        let partition = buffer.get_i32_le();
+        let timestamp = buffer.get_f64_le();
         partitions.entry(partition).or_default().push(Record {
             partition: Some(partition),
             timestamp: if timestamp.is_nan() { now } else { timestamp as i64 },
@@ -46,7 +47,9 @@ pub fn encode(buffer: &mut Vec<u8>, Records { tp, records }: &Records, position:
     for batch in records.chunk_by(|one, next| one.batch_header.as_ptr() == next.batch_header.as_ptr()) {
         buffer.put_slice(&batch[0].batch_header);
         buffer.put_u32_le(batch.len() as u32);
-        batch.iter().for_each(|record| put_record(buffer, record));
+        for record in batch {
+            put_record(buffer, record);
+        }
     }
 }
 

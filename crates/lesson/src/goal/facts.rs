@@ -476,7 +476,8 @@ pub const FACTS: &[Fact] = &[
 /// The descriptions of all facts. Unlike [`FACTS`], this does not link their evaluation into the page's UI.
 pub fn fact_docs() -> impl Iterator<Item = &'static str> {
     const DOCS: [&str; FACTS.len()] = {
-        let (mut docs, mut index) = ([""; FACTS.len()], 0);
+        let mut docs = [""; FACTS.len()];
+        let mut index = 0;
         while index < docs.len() {
             docs[index] = FACTS[index].doc;
             index += 1;
@@ -497,8 +498,8 @@ fn filtered<'a>(cluster: &ClusterState<'a>, query: &Query) -> Vec<Record<'a>> {
     };
     let is_match = |record: &Record| {
         let producer = record.entry.map(|entry| cluster.ledger.records().stream_of(entry).producer.to_string());
-        let (fate, handling) =
-            (record.entry.map(|entry| entry.fate()), record.entry.and_then(|entry| entry.handling()));
+        let fate = record.entry.map(|entry| entry.fate());
+        let handling = record.entry.and_then(|entry| entry.handling());
         is_equal("key", text(record.key.as_ref()))
             && is_equal("value", text(record.value.as_ref()))
             && is_equal("by", producer)

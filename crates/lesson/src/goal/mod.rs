@@ -71,13 +71,17 @@ impl Condition {
             .map_err(|(_, message)| format!("{message}. A condition looks like this: lag(billing) >= 100"))?;
         let history = History::default();
         let cluster = ClusterState::new(world, &history);
-        goals.iter().try_for_each(|goal| goal.check_names(&cluster))?;
+        for goal in &goals {
+            goal.check_names(&cluster)?;
+        }
         Ok(Self { text: text.to_owned(), goals, history, next_check: world.now() })
     }
 
     /// Takes the events since the last call. Checks the goals only at intervals.
     pub fn holds(&mut self, world: &World, events: &[Event]) -> bool {
-        events.iter().for_each(|event| self.history.observe(event));
+        for event in events {
+            self.history.observe(event);
+        }
         if world.now() < self.next_check {
             return false;
         }
@@ -131,7 +135,10 @@ impl Goal {
             }
             Self::Compare(left, ..) => cluster.check_argument(left),
             Self::Ever { goals, .. } | Self::For { goals, .. } => {
-                goals.iter().try_for_each(|goal| goal.check_names(cluster))
+                for goal in goals {
+                    goal.check_names(cluster)?;
+                }
+                Ok(())
             }
         }
     }

@@ -122,7 +122,8 @@ impl<'a> Parser<'a> {
             ));
         };
         self.expect_token("(")?;
-        let (mut argument, mut options) = (String::new(), Vec::new());
+        let mut argument = String::new();
+        let mut options = Vec::new();
         while !self.take(")") {
             let start = self.position;
             let token = self.take_while(|ch| !matches!(ch, ',' | ')')).trim();

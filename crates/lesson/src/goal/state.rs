@@ -77,7 +77,8 @@ impl<'a> ClusterState<'a> {
     pub fn records(&self, name: &str) -> Vec<Record<'a>> {
         let mut records = Vec::new();
         for (topic, partition) in self.partitions(name) {
-            let (leader, partition) = (NodeId(partition.leader), partition.partition);
+            let leader = NodeId(partition.leader);
+            let partition = partition.partition;
             let Some(log) = self.world.node(leader).and_then(|node| node.log(topic.id, partition)) else { continue };
             let offsets = log.start_offset()..log.high_watermark();
             self.world.read_batches(leader, log, offsets.clone(), |batch| {

@@ -35,9 +35,11 @@ pub fn start(lesson: &Rc<Lesson>, seed: u64) -> Result<Timeline<Progress>, Strin
 /// Plays a lesson until it ends or fails. The learner needs `delay` before each task. `log` gets what happens.
 pub fn solve(mut timeline: Timeline<Progress>, delay: Duration, mut log: impl FnMut(String)) -> Result<Report, String> {
     let mut solver = Solver::default();
-    let (mut task, mut waiting_since) = (None, timeline.world().now());
+    let mut task = None;
+    let mut waiting_since = timeline.world().now();
     while let Some(text) = timeline.watcher().task_text().cloned() {
-        let (now, report) = (timeline.world().now(), timeline.watcher().report().clone());
+        let now = timeline.world().now();
+        let report = timeline.watcher().report().clone();
         if report.failure.is_some() {
             return Ok(report);
         }

@@ -62,7 +62,8 @@ impl Filter {
     }
 
     pub fn filter(&mut self, batch: &BatchView<'_>, producers: &ProducerStates) -> Result<Filtered, BatchError> {
-        let (last_offset, producer_id) = (batch.last_offset(), batch.producer_id());
+        let last_offset = batch.last_offset();
+        let producer_id = batch.producer_id();
         let (is_obsolete, aborted) = if batch.is_control() {
             self.transactions.add_control_batch(last_offset, producer_id, parse_control_batch(batch))
         } else {
@@ -79,7 +80,8 @@ impl Filter {
         }
         let records = batch.records(MAX_DECOMPRESSED)?;
         self.keep_flags.clear();
-        let (mut kept, mut has_tombstone) = (0, false);
+        let mut kept = 0;
+        let mut has_tombstone = false;
         for record in ordered_records(batch, &records) {
             let record = record?;
             let keep = !delete_all && (batch.is_control() || self.should_keep(&record, is_past_horizon));
@@ -169,7 +171,8 @@ pub(crate) fn map_keys(
     batch: &BatchView<'_>,
     from: i64,
 ) -> Result<bool, BatchError> {
-    let (last_offset, producer_id) = (batch.last_offset(), batch.producer_id());
+    let last_offset = batch.last_offset();
+    let producer_id = batch.producer_id();
     if batch.is_control() {
         transactions.add_control_batch(last_offset, producer_id, parse_control_batch(batch));
     } else if !transactions.add_data_batch(last_offset, producer_id, batch.is_transactional()) {

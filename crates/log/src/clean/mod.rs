@@ -153,7 +153,9 @@ impl Log {
         let segments = &self.segments[..self.segments.partition_point(|segment| segment.base_offset < end)];
         let max_index = u64::from(self.config.segment_index_bytes);
         let mut groups: VecDeque<Vec<i64>> = VecDeque::new();
-        let (mut size, mut offsets, mut times) = (0, 0, 0);
+        let mut size = 0;
+        let mut offsets = 0;
+        let mut times = 0;
         for (index, segment) in segments.iter().enumerate() {
             let (offsets_len, times_len) = index_sizes(segment);
             let last = segments.get(index + 1).map_or(first_uncleanable, |next| next.base_offset) - 1;
@@ -251,7 +253,8 @@ impl Cleaning {
     /// Adds the keys of the next chunk to the offset map.
     fn map(&mut self, log: &Log) -> Result<Progress, CleanError> {
         let Phase::Mapping { segment: index, position, .. } = &self.phase else { return Ok(Progress::Read(0)) };
-        let (index, position) = (*index, *position);
+        let index = *index;
+        let position = *position;
         let segment = &log.segments[index];
         if segment.base_offset >= self.range.first_uncleanable {
             self.begin_rewriting(log);
@@ -266,7 +269,8 @@ impl Cleaning {
             Ok(bytes) => bytes,
             Err(range) => return Ok(Progress::Needs(CleanStep::Load(range))),
         };
-        let (from, mut read) = (self.range.first_dirty, 0);
+        let from = self.range.first_dirty;
+        let mut read = 0;
         for view in batch::batches(&bytes) {
             let Some(view) = self.check_batch(view, segment, position + read as u64)? else { break };
             let Phase::Mapping { transactions, .. } = &mut self.phase else { break };
@@ -321,7 +325,8 @@ impl Cleaning {
             Ok(bytes) => bytes,
             Err(range) => return Ok(Progress::Needs(CleanStep::Load(range))),
         };
-        let (mut kept, mut read) = (BytesMut::new(), 0);
+        let mut kept = BytesMut::new();
+        let mut read = 0;
         for view in batch::batches(&bytes) {
             let Some(view) = self.check_batch(view, &segment, position + read as u64)? else { break };
             let batch_position = position + read as u64;
@@ -336,7 +341,9 @@ impl Cleaning {
                 FilteredBatch::Rewritten(bytes) => &bytes[..],
             };
             let Phase::Rewriting { output, .. } = &mut self.phase else { break };
-            filtered.aborted.into_iter().for_each(|aborted| output.segment.aborted.push(aborted));
+            if let Some(aborted) = filtered.aborted {
+                output.segment.aborted.push(aborted);
+            }
             if let Some(header) = remaining.first_chunk().and_then(BatchHeader::parse) {
                 output.segment.add_batch(&header, log.config.index_interval_bytes, self.filter.now);
                 kept.extend_from_slice(remaining);

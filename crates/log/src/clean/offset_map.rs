@@ -113,7 +113,9 @@ fn siphash128(bytes: &[u8]) -> [u64; 2] {
         state[0] ^= word;
     };
     let (words, rest) = bytes.as_chunks::<8>();
-    words.iter().for_each(|word| absorb(u64::from_le_bytes(*word)));
+    for word in words {
+        absorb(u64::from_le_bytes(*word));
+    }
     let mut last = [0; 8];
     last[..rest.len()].copy_from_slice(rest);
     last[7] = bytes.len() as u8;

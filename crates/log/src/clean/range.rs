@@ -33,7 +33,8 @@ impl CleanableRange {
 
     /// Whether this log has a higher dirty ratio than the other.
     pub fn is_dirtier_than(&self, other: &Self) -> bool {
-        let (total, other_total) = (self.clean_bytes + self.dirty_bytes, other.clean_bytes + other.dirty_bytes);
+        let total = self.clean_bytes + self.dirty_bytes;
+        let other_total = other.clean_bytes + other.dirty_bytes;
         u128::from(self.dirty_bytes) * u128::from(other_total) > u128::from(other.dirty_bytes) * u128::from(total)
     }
 }
@@ -51,7 +52,8 @@ impl Log {
         let first_dirty = cleaned_to.filter(|to| log_range.contains(to)).unwrap_or(self.start_offset);
         // Only stored segments can be cleaned.
         let (last, _) = self.stored_position();
-        let (closed, last) = (&self.segments[..last], self.segments[last].base_offset);
+        let closed = &self.segments[..last];
+        let last = self.segments[last].base_offset;
         let dirty = &closed[self.segment_at(first_dirty).min(closed.len())..];
         let before = |lag: i64| now.as_millis().saturating_sub(lag.max(0));
         let lag = self.config.min_compaction_lag_ms;

@@ -82,11 +82,12 @@ impl Log {
     pub(super) fn replace_segments(&mut self, mut new: Segment, group: &[i64], now: WallTime) {
         let first = self.segment_at(group[0]);
         let deleted: Vec<FileName> = other_files(self, group).map(|file| add_suffix(&file, DELETED_SUFFIX)).collect();
-        group[1..].iter().for_each(|base| {
+        for base in &group[1..] {
             self.snapshots.remove(base);
-        });
+        }
         if let Indexes::InMemory { offsets, times } = &new.indexes {
-            let (offsets_len, times_len) = (offsets.file_len(), times.file_len());
+            let offsets_len = offsets.file_len();
+            let times_len = times.file_len();
             new.indexes = Indexes::OnDisk { offsets_len, times_len };
         }
         self.segments.splice(first..first + group.len(), [Arc::new(new)]);

@@ -65,7 +65,8 @@ impl ProducerStates {
     /// In version 2, the marker of a transaction must have a larger epoch than its records. A retried marker finds no
     /// open transaction and is appended again.
     fn check_marker_epoch(&self, batch: &BatchHeader, transaction_version: i16) -> Result<(), ProducerError> {
-        let (id, epoch) = (batch.producer_id, batch.producer_epoch);
+        let id = batch.producer_id;
+        let epoch = batch.producer_epoch;
         let Some(entry) = self.get(id).filter(|entry| transaction_version >= 2 && epoch == entry.epoch) else {
             return self.check_producer_epoch(id, epoch);
         };
@@ -92,7 +93,9 @@ impl ProducerStates {
     /// Checks whether the sequence numbers of a batch follow those of the previous batch of its producer.
     pub(super) fn check_sequence(&self, batch: &BatchHeader) -> Result<(), ProducerError> {
         let error = |message| Err(ProducerError { code: ErrorCode::OutOfOrderSequenceNumber, message });
-        let (id, epoch, first) = (batch.producer_id, batch.producer_epoch, batch.base_sequence);
+        let id = batch.producer_id;
+        let epoch = batch.producer_epoch;
+        let first = batch.base_sequence;
         if let Some(verification) = self.verifications.get(id) {
             let is_new = self.get(id).and_then(ProducerEntry::last_batch).is_none();
             verification.check_sequence(id, first, is_new)?;

@@ -149,7 +149,8 @@ impl ProducerStates {
     /// Returns the original if `batch` is a retry of one of the latest batches of its producer.
     pub fn duplicate_of(&self, batch: &BatchHeader) -> Option<BatchMetadata> {
         let entry = self.get(batch.producer_id).filter(|entry| entry.epoch == batch.producer_epoch)?;
-        let (first, last) = (batch.base_sequence, batch.last_sequence());
+        let first = batch.base_sequence;
+        let last = batch.last_sequence();
         entry.batches().find(|known| known.first_sequence() == first && known.last_sequence == last).copied()
     }
 

@@ -69,7 +69,8 @@ fn decode_entry(bytes: &[u8]) -> Option<(i64, ProducerEntry)> {
     entry.transaction_start = Some(i64_at(38)?).filter(|&start| start >= 0);
     let last_offset = i64_at(14)?;
     if last_offset >= 0 {
-        let (last_sequence, offset_delta) = (i32_at(10)?, i32_at(22)?);
+        let last_sequence = i32_at(10)?;
+        let offset_delta = i32_at(22)?;
         entry.add(BatchMetadata { last_sequence, last_offset, offset_delta, timestamp: entry.last_timestamp });
     }
     Some((i64_at(0)?, entry))

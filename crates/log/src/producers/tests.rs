@@ -31,7 +31,9 @@ fn states_after(batches: &[BatchHeader]) -> ProducerStates {
 fn after_an_undone_first_batch_the_producer_must_send_it_again() {
     let mut states = ProducerStates::default();
     let undos = [batch(1, 0, 0, 3), batch(1, 3, 3, 2)].map(|batch| states.append(&batch, None).0);
-    undos.into_iter().rev().for_each(|undo| states.undo(undo));
+    for undo in undos.into_iter().rev() {
+        states.undo(undo);
+    }
     let code = |states: &ProducerStates, batch| states.check_sequence(&batch).map_err(|error| error.code);
     assert_eq!(code(&states, batch(1, 3, 0, 2)), Err(ErrorCode::OutOfOrderSequenceNumber));
     assert_eq!(code(&states, batch(1, 0, 0, 3)), Ok(()));

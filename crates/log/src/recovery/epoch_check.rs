@@ -1,8 +1,8 @@
 //! Compares the leader epochs in the batch headers with those in `leader-epoch-checkpoint`. No checksum covers either.
 //!
-//! If they differ, the neighbours of the batch decide. Either they confirm the checkpoint, and reads correct the header,
-//! or the epochs are rebuilt from all headers. Between two epochs, the later one wins: a follower then truncates one batch
-//! too many and fetches it again, instead of keeping one that the leader does not have.
+//! If they differ, the neighbours of the batch decide. Either they confirm the checkpoint, and reads correct the
+//! header, or the epochs are rebuilt from all headers. Between two epochs, the later one wins: a follower then
+//! truncates one batch too many and fetches it again, instead of keeping one that the leader does not have.
 
 use std::ops::Range;
 

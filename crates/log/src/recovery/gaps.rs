@@ -192,9 +192,12 @@ impl Recovery {
                     || last_entry.is_some_and(|entry| u64::from(entry.position) >= segment.size.max(1))
             });
             let gaps: Vec<_> = short.map(|(_, segment)| segment.base_offset..segment.end_offset).collect();
-            gaps.into_iter().for_each(|gap| self.log.add_gap(gap));
+            for gap in gaps {
+                self.log.add_gap(gap);
+            }
         }
-        let (from, end) = (self.log.start_offset.max(self.expected.cleaned_to), self.log.end_offset);
+        let from = self.log.start_offset.max(self.expected.cleaned_to);
+        let end = self.log.end_offset;
         for gap in self.gaps.drain(..).filter(|gap| from < gap.end && gap.end <= end) {
             self.log.add_gap(gap);
         }

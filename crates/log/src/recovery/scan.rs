@@ -34,12 +34,14 @@ impl Recovery {
     /// Restores the active segment from its indexes up to the last indexed batch before `from`. Returns the position of
     /// that batch, at which the scan begins.
     fn restore_active(&mut self, from: i64) -> u64 {
-        let (Some(offsets), Some(times)) = (&self.active_offset_index, &self.active_time_index) else { return 0 };
+        let Some(offsets) = &self.active_offset_index else { return 0 };
+        let Some(times) = &self.active_time_index else { return 0 };
         // The last entry of an index may be truncated.
         let complete = |bytes: &Bytes, len: usize| bytes.slice(..bytes.len() - bytes.len() % len);
-        let (Some(mut offsets), Some(mut times)) =
-            (Index::decode(&complete(offsets, 8)), Index::<TimeEntry>::decode(&complete(times, TimeEntry::LEN)))
-        else {
+        let Some(mut offsets) = Index::decode(&complete(offsets, 8)) else {
+            return 0;
+        };
+        let Some(mut times) = Index::<TimeEntry>::decode(&complete(times, TimeEntry::LEN)) else {
             return 0;
         };
         let first = self.active_first_header.as_deref().and_then(|bytes| BatchHeader::parse(bytes.try_into().ok()?));
@@ -48,7 +50,10 @@ impl Recovery {
         let segment = self.log.active_mut();
         let base = segment.base_offset;
         let before = offsets.count_matching(|entry: &OffsetEntry| base + i64::from(entry.relative_offset) < from);
-        let (Some(first), Some(entry)) = (first, before.checked_sub(1).and_then(|index| offsets.get(index))) else {
+        let Some(first) = first else {
+            return 0;
+        };
+        let Some(entry) = before.checked_sub(1).and_then(|index| offsets.get(index)) else {
             return 0;
         };
         if u64::from(entry.position) >= log_len {
@@ -72,7 +77,8 @@ impl Recovery {
 
     /// Resets the state of a segment, before it is scanned from its start.
     fn reset_segment(&mut self, index: usize) {
-        let (base, now) = (self.log.segments[index].base_offset, self.now);
+        let base = self.log.segments[index].base_offset;
+        let now = self.now;
         self.log.segments[index] = Arc::new(Segment::new(&self.log.dir, base, now));
         self.restore_aborted(index);
     }
@@ -184,7 +190,9 @@ impl Recovery {
         segment.add_batch(&header, self.log.config.index_interval_bytes, self.now);
         if header.producer_id >= 0 && header.base_offset >= self.snapshot {
             let (_, aborted) = self.log.producers.append(&header, marker);
-            aborted.into_iter().for_each(|aborted| segment.aborted.push(aborted));
+            if let Some(aborted) = aborted {
+                segment.aborted.push(aborted);
+            }
         }
         self.add_epoch(&header, header_of(after).map(|next| next.leader_epoch));
         true
@@ -298,8 +306,8 @@ impl Recovery {
         }
     }
 
-    /// Moves the later segments and `bytes_to_keep` to kept files, because they may have the only copy of their records.
-    /// Returns whether there was anything to keep.
+    /// Moves the later segments and `bytes_to_keep` to kept files, because they may have the only copy of their
+    /// records. Returns whether there was anything to keep.
     pub(super) fn keep_remainder(&mut self, index: usize, bytes_to_keep: Option<Bytes>, kind: KeptKind) -> bool {
         let end_offset = self.log.segments[index].end_offset;
         let mut ops = Vec::new();
@@ -345,7 +353,8 @@ impl Recovery {
             self.aborted.entry(segment.base_offset).or_default().0 = found;
         }
         let Indexes::InMemory { offsets, times } = &segment.indexes else { return };
-        let (offsets, times) = (offsets.encode_from(0), times.encode_from(0));
+        let offsets = offsets.encode_from(0);
+        let times = times.encode_from(0);
         if is_active {
             let same =
                 self.active_offset_index.as_ref() == Some(&offsets) && self.active_time_index.as_ref() == Some(&times);
@@ -360,7 +369,8 @@ impl Recovery {
 
     /// Checks whether the scan used a valid snapshot and valid leader epochs. Otherwise scans again.
     fn finish_scan(&mut self) {
-        let (base, end) = (self.log.active().base_offset, self.log.active().end_offset);
+        let base = self.log.active().base_offset;
+        let end = self.log.active().end_offset;
         let last_aborted = self.aborted.get(&base).and_then(|(_, index)| index.last());
         // The snapshot contains batches that are lost.
         if self.snapshot > end {

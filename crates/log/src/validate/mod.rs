@@ -179,7 +179,8 @@ fn check_header(
     if !from_client {
         return Ok(());
     }
-    let (delta, count) = (view.last_offset_delta(), view.count());
+    let delta = view.last_offset_delta();
+    let count = view.count();
     if delta < 0 {
         return invalid(format!("Batch has an invalid offset range: [0, {delta}] in topic partition {partition}"));
     }

@@ -379,14 +379,17 @@ fn compaction_does_not_change_the_committed_values() {
     for seed in 0..20 {
         let mut random = Random::stream(seed, "compaction");
         let mut disk = Disk::new(compacted_topic());
-        let (mut sequences, mut cleaned_to, mut now) = ([0; 4], None, NOW);
+        let mut sequences = [0; 4];
+        let mut cleaned_to = None;
+        let mut now = NOW;
         for round in 0..4 {
             append_random(&mut random, &mut disk, &mut sequences);
             if random.percent(50) {
                 disk.log.evict(0);
             }
-            let (expected, producers, end) =
-                (committed_values(&mut disk), disk.log.producers().encode(), disk.log.end_offset());
+            let expected = committed_values(&mut disk);
+            let producers = disk.log.producers().encode();
+            let end = disk.log.end_offset();
             now = WallTime::from_millis(now.as_millis() + random.below(2 * DAY as u64) as i64);
             let before = disk.log.size_bytes();
             let cleaned = clean(&mut disk, cleaned_to, now).expect("the log is dirty");
@@ -439,8 +442,10 @@ fn after_a_crash_either_the_old_or_the_new_segments_exist() {
         disk.log.evict(0);
         let mut uninterrupted = disk.clone();
         clean(&mut uninterrupted, None, NOW).expect("the log is dirty");
-        let (old, new) = (disk.contents(), uninterrupted.contents());
-        let (expected, end) = (committed_values(&mut disk), disk.log.end_offset());
+        let old = disk.contents();
+        let new = uninterrupted.contents();
+        let expected = committed_values(&mut disk);
+        let end = disk.log.end_offset();
         let mut crashes = 0;
         clean_with(&mut disk, None, NOW, 1 << 20, |disk| {
             let unsynced = disk.store.unsynced();
@@ -518,7 +523,8 @@ fn a_round_ends_early_when_the_key_map_is_full() {
         append(&mut disk, &format!("key{n}=2"));
     }
     roll(&mut disk);
-    let (mut from, mut rounds) = (None, 0);
+    let mut from = None;
+    let mut rounds = 0;
     // The map has room for 57 keys.
     while let Some(cleaned) = clean_with(&mut disk, from, NOW, 64 * 24, |_| {}) {
         assert!(from.is_none_or(|from| from < cleaned.to), "each round must make progress");

@@ -98,7 +98,9 @@ fn one_load_per_read_is_enough_and_its_memory_can_be_freed() {
     disk.flush();
     let size = disk.log.size_bytes();
     disk.log.evict(0);
-    let (end, mut from, mut reads) = (disk.log.end_offset(), 0, 0);
+    let end = disk.log.end_offset();
+    let mut from = 0;
+    let mut reads = 0;
     while from < end {
         let read = disk.log.read(from, end, 100_000, true);
         let Ok(Read::Load(ranges)) = read else { panic!("nothing is in memory: {read:?}") };
@@ -106,7 +108,9 @@ fn one_load_per_read_is_enough_and_its_memory_can_be_freed() {
         let Ok(Read::Ready { next_offset, .. }) = disk.log.read(from, end, 100_000, true) else {
             panic!("one load is enough")
         };
-        ranges.iter().for_each(|range| disk.log.unload(range));
+        for range in &ranges {
+            disk.log.unload(range);
+        }
         assert_eq!(disk.log.cached_bytes(), 0);
         from = next_offset;
         reads += 1;
@@ -122,7 +126,9 @@ fn no_byte_is_loaded_twice() {
     }
     disk.flush();
     disk.log.evict(0);
-    let (end, mut from, mut loaded) = (disk.log.end_offset(), 0, 0);
+    let end = disk.log.end_offset();
+    let mut from = 0;
+    let mut loaded = 0;
     while from < end {
         match disk.log.read(from, end, 100_000, true).expect("within the log") {
             Read::Load(ranges) => {

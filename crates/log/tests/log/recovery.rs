@@ -60,15 +60,20 @@ fn run_workload(seed: u64, mut after_op: impl FnMut(&Disk, &States, bool)) {
                 assert!(disk.log.maintain(NOW) > 0);
                 // A crash may undo the deletion by retention and its effect on the epochs, so do not compare earlier
                 // epochs.
-                states.values_mut().for_each(|(_, epochs, _)| epochs.clear());
+                for (_, epochs, _) in states.values_mut() {
+                    epochs.clear();
+                }
             }
             45 => {
                 disk.log.maintain(at(60_000));
-                states.values_mut().for_each(|(_, epochs, _)| epochs.clear());
+                for (_, epochs, _) in states.values_mut() {
+                    epochs.clear();
+                }
             }
             _ => {}
         }
-        let (ops, end) = (disk.log.take_ops(), disk.log.end_offset());
+        let ops = disk.log.take_ops();
+        let end = disk.log.end_offset();
         let last = ops.len() - 1;
         for (index, op) in ops.into_iter().enumerate() {
             disk.store.apply(op).expect("stored");
@@ -113,7 +118,8 @@ fn check(disk: &Disk, written: &mut Disk, states: &States) {
 #[test]
 fn a_log_can_be_opened_after_a_crash_at_any_point() {
     for seed in 0..2 {
-        let (mut cases, mut synced_end) = (0, 0);
+        let mut cases = 0;
+        let mut synced_end = 0;
         run_workload(seed, |disk, states, is_last_op| {
             let mut written = disk.clone();
             let mut last_end = synced_end;
@@ -215,7 +221,9 @@ fn lost_or_damaged_indexes_and_snapshots_are_rebuilt() {
         }
         // Changes all positions in an offset index, whose entries have 8 bytes.
         let mut shifted = whole.to_vec();
-        shifted.iter_mut().skip(7).step_by(8).for_each(|byte| *byte = byte.wrapping_add(1));
+        for byte in shifted.iter_mut().skip(7).step_by(8) {
+            *byte = byte.wrapping_add(1);
+        }
         let replaced = |bytes: Bytes| StoreOp::Replace { file: entry.file.clone(), bytes };
         let damages = [
             StoreOp::Delete { file: entry.file.clone() },
@@ -287,9 +295,12 @@ fn a_wrong_base_offset_neither_moves_the_end_of_the_log_nor_removes_batches() {
         disk.store.current().read(&ReadRange { file: file.clone(), position: 0, len: u64::MAX }).expect("a file");
     // The batch, and the bits that change in the last two bytes of its offset.
     for (batch, bits) in [(0, 0x0001_u16), (3, 0x0004), (3, 0x0008), (8, 0x4000), (9, 0x0001), (9, 0x0010)] {
-        let (mut bytes, mut store) = (whole.to_vec(), disk.store.clone());
+        let mut bytes = whole.to_vec();
+        let mut store = disk.store.clone();
         let position = batch * whole.len() / 10;
-        bytes[position + 6..].iter_mut().zip(bits.to_be_bytes()).for_each(|(byte, bits)| *byte ^= bits);
+        for (byte, bits) in bytes[position + 6..].iter_mut().zip(bits.to_be_bytes()) {
+            *byte ^= bits;
+        }
         store.apply(StoreOp::Replace { file: file.clone(), bytes: bytes.into() }).expect("stored");
         let (mut reopened, report) = recover(store, LogConfig::default());
         let offset = batch as i64 * 2;

@@ -36,7 +36,8 @@ fn a_failed_store_call_undoes_appends_and_repairs_the_files() {
             transaction_verification: false,
             ..small_segments()
         });
-        let (mut sequence, mut transactions) = (0, 0);
+        let mut sequence = 0;
+        let mut transactions = 0;
         for step in 0..40 {
             if random.percent(5) {
                 // Delete all records. The store may fail to delete the files.
@@ -94,7 +95,8 @@ fn a_failed_store_call_undoes_appends_and_repairs_the_files() {
         disk.flush();
         disk.log.maintain(at(9 * 86_400_000));
         disk.flush();
-        let (mut reopened, contents) = (disk.reopen().0, disk.contents());
+        let mut reopened = disk.reopen().0;
+        let contents = disk.contents();
         assert_eq!(reopened.log.end_offset(), disk.log.end_offset());
         assert!(reopened.contents().ends_with(&contents), "seed {seed}");
     }
@@ -176,7 +178,8 @@ fn durable_records_are_kept_after_a_failed_store_call() {
                 disk.log.mark_durable(disk.log.end_offset());
             }
             disk.log.evict(0);
-            let (start, end) = (disk.log.start_offset(), disk.log.end_offset());
+            let start = disk.log.start_offset();
+            let end = disk.log.end_offset();
             match random.below(10) {
                 // More records are appended during a store call, which then fails.
                 0..4 => {
@@ -202,7 +205,8 @@ fn durable_records_are_kept_after_a_failed_store_call() {
             );
         }
         disk.flush();
-        let (mut reopened, contents) = (disk.reopen().0, disk.contents());
+        let mut reopened = disk.reopen().0;
+        let contents = disk.contents();
         assert_eq!(reopened.log.end_offset(), i64::from(sequence));
         assert!(reopened.contents().ends_with(&contents), "seed {seed}");
         assert_eq!(reopened.log.producers().encode(), disk.log.producers().encode());
@@ -212,7 +216,8 @@ fn durable_records_are_kept_after_a_failed_store_call() {
 /// Whether the surviving batches are a prefix of the log without gaps. They may include older batches, which the log
 /// has deleted.
 fn is_prefix(surviving: &[u8], expected: &[u8]) -> bool {
-    let (surviving, expected) = (batch_ranges(surviving), batch_ranges(expected));
+    let surviving = batch_ranges(surviving);
+    let expected = batch_ranges(expected);
     let has_no_gaps = surviving.windows(2).all(|pair| pair[0].1 + 1 == pair[1].0);
     let start = expected.first().map_or(i64::MAX, |batch| batch.0);
     let in_log: Vec<_> = surviving.into_iter().filter(|batch| batch.0 >= start).collect();

@@ -36,7 +36,8 @@ impl Disk {
 
     /// Stores all pending ops of the log.
     pub fn flush(&mut self) {
-        let (ops, end) = (self.log.take_ops(), self.log.end_offset());
+        let ops = self.log.take_ops();
+        let end = self.log.end_offset();
         stored(self.store.execute(StoreCall::Store { token: Token(0), ops }));
         self.log.mark_stored(end);
     }
@@ -74,7 +75,8 @@ impl Disk {
 
     /// Returns the bytes of all batches.
     pub fn contents(&mut self) -> Vec<u8> {
-        let (mut from, end) = (self.log.start_offset(), self.log.end_offset());
+        let mut from = self.log.start_offset();
+        let end = self.log.end_offset();
         let mut contents = Vec::new();
         while from < end {
             let (bytes, next) = self.read(from, end, 1 << 20, true).0.expect("within the log");

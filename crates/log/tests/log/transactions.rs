@@ -220,7 +220,9 @@ fn lost_or_damaged_transaction_indexes_are_rebuilt() {
             }
             for damage in damages {
                 let mut store = disk.store.clone();
-                damage.iter().for_each(|op| store.apply(op.clone()).expect("stored"));
+                for op in &damage {
+                    store.apply(op.clone()).expect("stored");
+                }
                 let (reopened, _) = recover(store, disk.log.config().clone());
                 assert_eq!(all(&reopened), expected, "{damage:?}");
                 assert_eq!(reopened.log.producers().encode(), disk.log.producers().encode());

@@ -197,8 +197,10 @@ impl<'a> Host<'a> {
         }
         self.resume_accepting(now);
         self.receive(now);
-        if self.on_ready.is_none() {
-            self.resources.http.iter_mut().for_each(|http| http.pass_requests(&mut self.world));
+        if self.on_ready.is_none()
+            && let Some(http) = &mut self.resources.http
+        {
+            http.pass_requests(&mut self.world);
         }
         self.stop_on_signal(now);
         self.run_until_idle()?;
@@ -215,7 +217,9 @@ impl<'a> Host<'a> {
         actions.start_next(&mut self.world);
         if actions.is_running() {
             self.run_until_idle()?;
-            self.resources.actions.iter_mut().for_each(|actions| actions.report(&mut self.world));
+            if let Some(actions) = &mut self.resources.actions {
+                actions.report(&mut self.world);
+            }
         }
         Ok(())
     }
@@ -270,7 +274,9 @@ impl<'a> Host<'a> {
     fn resume_accepting(&mut self, now: Instant) {
         if self.resume_accepting_at.is_some_and(|resume_at| resume_at <= now) {
             self.resume_accepting_at = None;
-            (0..self.resources.listeners.len()).for_each(|index| self.accept(index, now));
+            for index in 0..self.resources.listeners.len() {
+                self.accept(index, now);
+            }
         }
     }
 

@@ -27,7 +27,8 @@ const TOPIC: &str = "orders";
 #[test]
 fn a_crashed_node_restarts_with_all_acknowledged_records() {
     let running = RunningNode::start();
-    let (mut client, mut other) = (running.connect(), running.connect());
+    let mut client = running.connect();
+    let mut other = running.connect();
     for offset in 0..3 {
         assert_eq!(client.produce(TOPIC, 0, b"acknowledged"), offset);
     }
@@ -48,7 +49,8 @@ fn a_crashed_node_restarts_with_all_acknowledged_records() {
 #[test]
 fn writes_fail_while_the_disk_is_full_or_read_only() {
     let running = RunningNode::start();
-    let (mut client, mut other) = (running.connect(), running.connect());
+    let mut client = running.connect();
+    let mut other = running.connect();
     let mut acknowledged = Vec::new();
     for fault in [Health::Full, Health::ReadOnly] {
         acknowledged.push(client.produce(TOPIC, 0, b"acknowledged"));
@@ -125,7 +127,8 @@ impl RunningNode {
         let name = format!("shore-host-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
         let traces = std::env::temp_dir().join(name);
         std::fs::create_dir_all(&traces).unwrap();
-        let (stop, health) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(Health::Healthy)));
+        let stop = Arc::new(AtomicBool::new(false));
+        let health = Arc::new(Mutex::new(Health::Healthy));
         let store = Store::Faulty(FaultyStore { store: MemoryStore::new(), health: health.clone() });
         let (mut resources, waker, config) = resources_on_a_free_port(store, stop.clone());
         let address = resources.listeners[0].1.local_addr().unwrap();

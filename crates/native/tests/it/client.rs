@@ -151,7 +151,7 @@ impl Client {
             for batch in batches(fetched.records.as_deref().unwrap_or_default()) {
                 let batch = batch.unwrap();
                 assert!(batch.crc_matches());
-                for record in batch.records(1 << 20).unwrap().iter() {
+                for record in &batch.records(1 << 20).unwrap() {
                     let record = record.unwrap();
                     records.push((record.offset, record.value.unwrap().to_vec()));
                 }

@@ -81,7 +81,9 @@ fn expect_acknowledged(client: &mut Client, acked: &Acked, run: u64) {
 /// Kills a broker while it starts, after yielding to the scheduler this many times.
 fn kill_while_starting(args: &[&str], yields: u64) {
     let mut process = shore(args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    (0..yields).for_each(|_| std::thread::yield_now());
+    for _ in 0..yields {
+        std::thread::yield_now();
+    }
     process.kill().unwrap();
     process.wait().unwrap();
 }

@@ -63,7 +63,9 @@ fn invalid_frames_use_no_memory() {
     for (description, frame) in invalid_frames() {
         // With many clients at once, the memory that each one needs briefly adds up.
         let mut clients: Vec<Client> = (0..20).map(|_| broker.connect()).collect();
-        clients.iter_mut().for_each(|client| client.send(&frame));
+        for client in &mut clients {
+            client.send(&frame);
+        }
         for client in &mut clients {
             // Some of the frames are valid requests and get a response before the broker closes the connection.
             let _ = client.socket.shutdown(std::net::Shutdown::Write);
@@ -146,7 +148,9 @@ fn idle_connections_do_not_disturb_busy_ones() {
     let mut busy: Vec<Client> = (0..200).map(|_| broker.connect()).collect();
     let mut offsets = Vec::new();
     for _ in 0..10 {
-        busy.iter_mut().for_each(|client| client.send_produce("orders", 0, b"busy"));
+        for client in &mut busy {
+            client.send_produce("orders", 0, b"busy");
+        }
         offsets.extend(busy.iter_mut().map(|client| client.receive_ack().unwrap()));
     }
     offsets.sort_unstable();
@@ -160,9 +164,13 @@ fn idle_connections_do_not_disturb_busy_ones() {
 fn connections_above_the_limit_are_refused() {
     let broker = Broker::start(&["--config", "max.connections=3"]);
     let mut connected: Vec<Client> = (0..3).map(|_| broker.connect()).collect();
-    connected.iter_mut().for_each(|client| assert_eq!(client.topics(), []));
+    for client in &mut connected {
+        assert_eq!(client.topics(), []);
+    }
     assert!(broker.connect().is_closed());
-    connected.iter_mut().for_each(|client| assert_eq!(client.topics(), []));
+    for client in &mut connected {
+        assert_eq!(client.topics(), []);
+    }
     let (_, log) = broker.stop();
     assert!(log.contains("max.connections=3 are open"), "{log}");
 }
@@ -203,9 +211,13 @@ fn unread_responses_of_many_clients_have_a_common_limit() {
         healthy.produce("orders", 0, &vec![7; 500_000]);
     }
     let mut greedy: Vec<Client> = (0..20).map(|_| broker.connect()).collect();
-    greedy.iter_mut().for_each(|client| client.send(&fetch_everything()));
+    for client in &mut greedy {
+        client.send(&fetch_everything());
+    }
     // The broker has responded to all of them once the last one has a byte to read, or is closed.
-    greedy.iter().for_each(|client| drop(client.socket.peek(&mut [0])));
+    for client in &greedy {
+        drop(client.socket.peek(&mut [0]));
+    }
     assert_eq!(healthy.produce("orders", 0, b"after"), 16);
     let (_, log) = broker.stop();
     assert!(log.contains("too many responses are unread"), "{log}");
@@ -252,9 +264,15 @@ fn many_fetches_from_files_do_not_load_at_once() {
         healthy.produce("orders", 0, &vec![7; 500_000]);
     }
     let mut greedy: Vec<Client> = (0..300).map(|_| broker.connect()).collect();
-    greedy.iter_mut().for_each(|client| drop(client.topics()));
-    greedy.iter_mut().for_each(|client| client.send(&fetch_everything()));
-    greedy.iter().for_each(|client| drop(client.socket.peek(&mut [0])));
+    for client in &mut greedy {
+        drop(client.topics());
+    }
+    for client in &mut greedy {
+        client.send(&fetch_everything());
+    }
+    for client in &greedy {
+        drop(client.socket.peek(&mut [0]));
+    }
     assert!(broker.peak_resident_bytes() < 512 << 20, "{} bytes", broker.peak_resident_bytes());
 }
 

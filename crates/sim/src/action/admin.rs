@@ -110,7 +110,9 @@ impl World {
             let admin = AdminActor::new(self.client_config(ADMIN));
             self.add_actor(ADMIN.to_owned(), Role::Admin(Box::new(admin)))
         });
-        let (now, success_message, call) = (self.now, action.success_message(), action.into_call(self));
+        let now = self.now;
+        let success_message = action.success_message();
+        let call = action.into_call(self);
         if let Some(Role::Admin(admin)) = self.role_mut(actor) {
             admin.call(now, call, id, success_message);
         }

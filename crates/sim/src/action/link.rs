@@ -27,9 +27,9 @@ actions! {
         "isolate" => Isolate { of: LinkEnd },
         /// Heals the links between one end and all other nodes.
         "reconnect" => Reconnect { of: LinkEnd },
-        /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With `responses`,
-        /// breaks only the connection that carries a later response from `to`: 1 is the next one. The node has then
-        /// executed the request, but `from` gets no response. Without `to`, this applies to all nodes.
+        /// Breaks the connections between two ends. Messages in flight are lost, and both sides notice. With
+        /// `responses`, breaks only the connection that carries a later response from `to`: 1 is the next one. The node
+        /// has then executed the request, but `from` gets no response. Without `to`, this applies to all nodes.
         "drop-connections" => DropConnections { from: LinkEnd, to: Option<LinkEnd> = None, responses: u64 = 0 },
         /// Sets the latency of all links of a client or node, or else the default latency. Each message gets a random
         /// extra delay of up to `jitter`.
@@ -43,14 +43,16 @@ impl World {
             !matches!(action, LinkAction::SetLatency { latency: Duration::ZERO, jitter: Duration::ZERO, .. });
         match action {
             LinkAction::Cut { from, to, oneway } => {
-                let (from, to) = (self.endpoint(&from)?, self.endpoint(&to)?);
+                let from = self.endpoint(&from)?;
+                let to = self.endpoint(&to)?;
                 self.links.cut((from, to));
                 if !oneway {
                     self.links.cut((to, from));
                 }
             }
             LinkAction::Heal { from, to } => {
-                let (from, to) = (self.endpoint(&from)?, self.endpoint(&to)?);
+                let from = self.endpoint(&from)?;
+                let to = self.endpoint(&to)?;
                 for route in [(from, to), (to, from)] {
                     self.links.heal(&mut self.queue, self.now, route);
                 }
@@ -66,11 +68,15 @@ impl World {
                 }
             }
             LinkAction::DropConnections { from, to, responses: 0 } => {
-                let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
-                self.links.between(from, to).into_iter().for_each(|conn| self.drop_connection(conn));
+                let from = self.endpoint(&from)?;
+                let to = to.map(|to| self.endpoint(&to)).transpose()?;
+                for conn in self.links.between(from, to) {
+                    self.drop_connection(conn);
+                }
             }
             LinkAction::DropConnections { from, to, responses } => {
-                let (from, to) = (self.endpoint(&from)?, to.map(|to| self.endpoint(&to)).transpose()?);
+                let from = self.endpoint(&from)?;
+                let to = to.map(|to| self.endpoint(&to)).transpose()?;
                 self.links.drop_at_response(from, to, responses);
             }
             LinkAction::SetLatency { of: None, latency, jitter } => self.links.set_default_latency(latency, jitter),

@@ -56,9 +56,19 @@ actions! {
 impl Rule {
     /// A rule for the next request of any client.
     pub fn new(effect: RuleEffect) -> Self {
-        let (api, topic, partition, group, client, node, name) = Default::default();
-        let times = Times(Some(1));
-        Self { effect, api, topic, partition, group, client, node, skip: 0, times, chance_percent: 100, name }
+        Self {
+            effect,
+            api: None,
+            topic: None,
+            partition: None,
+            group: None,
+            client: None,
+            node: None,
+            skip: 0,
+            times: Times(Some(1)),
+            chance_percent: 100,
+            name: None,
+        }
     }
 }
 
@@ -101,7 +111,8 @@ impl Verbs for Rule {
         fields.set("node", &mut rule.node)?;
         fields.set("skip", &mut rule.skip)?;
         if let Some(Percent(percent)) = fields.get("chance")? {
-            (rule.chance_percent, rule.times) = (percent, Times(None));
+            rule.chance_percent = percent;
+            rule.times = Times(None);
         }
         fields.set("times", &mut rule.times)?;
         fields.set("name", &mut rule.name)?;

@@ -484,7 +484,8 @@ impl Value for Rate {
     }
 
     fn text(&self) -> String {
-        let (whole, thousandths) = (self.per_1000_seconds / 1_000, self.per_1000_seconds % 1_000);
+        let whole = self.per_1000_seconds / 1_000;
+        let thousandths = self.per_1000_seconds % 1_000;
         let text = format!("{whole}.{thousandths:03}");
         text.trim_end_matches('0').trim_end_matches('.').to_owned()
     }

@@ -78,7 +78,9 @@ impl<'a> Fields<'a> {
 
     pub fn require<T: Field>(&mut self, name: &'static str) -> Result<T, ParseActionError> {
         let value = self.get(name)?;
-        self.accepted.last_mut().into_iter().for_each(|field| field.is_required = field.kind != "map");
+        if let Some(field) = self.accepted.last_mut() {
+            field.is_required = field.kind != "map";
+        }
         value.ok_or_else(|| self.error(format!("{} needs {name}=", self.verb)))
     }
 

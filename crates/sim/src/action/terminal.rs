@@ -23,7 +23,8 @@ actions! {
 
 impl World {
     pub(super) fn act_on_terminal(&mut self, action: TerminalAction) -> Result<(), String> {
-        let (now, shell) = (self.now, &mut self.tools.shell);
+        let now = self.now;
+        let shell = &mut self.tools.shell;
         match action {
             TerminalAction::Type { terminal, line } => shell.handle_input(now, terminal, TerminalInput::Line(line))?,
             TerminalAction::Interrupt { terminal } => shell.handle_input(now, terminal, TerminalInput::Interrupt)?,

@@ -119,7 +119,8 @@ fn random_processor(random: &mut Random) -> Action {
 }
 
 fn random_link(random: &mut Random) -> Action {
-    let (latency, jitter) = (random_duration(random), random_duration(random));
+    let latency = random_duration(random);
+    let jitter = random_duration(random);
     let of = random.percent(50).then(|| LinkEnd::Client(one_of(random, &["a", "7", "client:a"]).to_owned()));
     Action::Link(LinkAction::SetLatency { of, latency, jitter })
 }

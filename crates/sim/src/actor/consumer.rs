@@ -172,7 +172,8 @@ impl ConsumerActor {
         let producer = self.dead_letters.get_or_insert_with(|| Box::new(Producer::new(config())));
         let topic = format!("{}-dead", from.topic);
         let ConsumedRecord { key, value, headers, .. } = record;
-        let (values, keys) = (vec![value.clone().unwrap_or_default()], vec![key.clone()]);
+        let values = vec![value.clone().unwrap_or_default()];
+        let keys = vec![key.clone()];
         let record = Record { partition: None, timestamp: clock.wall.as_millis(), key, value, headers };
         match producer.send(clock.now, &topic, record) {
             Ok(id) => self.events.push_back(ActorEvent::Produced { topic, first: id.0, values, keys }),

@@ -117,7 +117,8 @@ impl ProcessorActor {
             }
             Phase::Working { until, .. } if *until > now => {}
             Phase::Working { offsets, group, .. } => {
-                let (offsets, group) = (offsets.clone(), group.clone());
+                let offsets = offsets.clone();
+                let group = group.clone();
                 self.phase = Phase::SendingOffsets;
                 self.transactions.send_offsets(&mut self.producer, now, offsets, group, &mut self.events);
             }
@@ -140,7 +141,8 @@ impl ProcessorActor {
         let Some(group) = self.consumer.group_metadata() else { return };
         self.transactions.begin(&mut self.producer, clock.now, &mut self.events);
         let mut offsets = Vec::new();
-        let (mut values, mut keys) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut keys = Vec::new();
         let first = self.sent;
         let mut failure = None;
         for records in polled {
@@ -152,7 +154,8 @@ impl ProcessorActor {
                 if failure.is_some() {
                     continue;
                 }
-                let (value, key) = (record.value.clone().unwrap_or_default(), record.key.clone());
+                let value = record.value.clone().unwrap_or_default();
+                let key = record.key.clone();
                 let processed = Record {
                     partition: None,
                     timestamp: record.timestamp,

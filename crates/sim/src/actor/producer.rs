@@ -43,7 +43,8 @@ const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
 
 impl ProducerActor {
     pub fn new(client: ClientConfig, spec: ProducerSpec, first_record: u64, now: Instant) -> Self {
-        let (seed, random) = (client.seed, Random::stream(client.seed, "records"));
+        let seed = client.seed;
+        let random = Random::stream(client.seed, "records");
         let idempotence = spec.is_idempotent();
         let transactions = spec.transactions.clone().filter(|_| idempotence);
         let producer = Producer::new(ProducerConfig {
@@ -210,7 +211,8 @@ impl ProducerActor {
 
     /// Sends the record of an action.
     pub fn send(&mut self, clock: Clock, record: RecordSpec, action: ActionId) -> Result<(), String> {
-        let (key, value) = (record.key.map(Bytes::from), record.value.map(Bytes::from));
+        let key = record.key.map(Bytes::from);
+        let value = record.value.map(Bytes::from);
         let sent = Record {
             partition: record.partition,
             timestamp: clock.wall.as_millis(),
@@ -221,7 +223,8 @@ impl ProducerActor {
         let id = self.producer.send(clock.now, &record.topic, sent).map_err(|error| error.to_string())?;
         self.sent += 1;
         self.pending_actions.insert(id.0, action);
-        let (values, keys) = (vec![value.unwrap_or_default()], vec![key]);
+        let values = vec![value.unwrap_or_default()];
+        let keys = vec![key];
         self.events.push_back(ActorEvent::Produced { topic: record.topic, first: id.0, values, keys });
         Ok(())
     }

@@ -59,7 +59,8 @@ pub struct Lag {
     pub group: Rc<str>,
     pub topic: Rc<str>,
     pub partition: i32,
-    /// The next offset that the group will read: the position of the partition's consumer, or else the committed offset.
+    /// The next offset that the group will read: the position of the partition's consumer, or else the committed
+    /// offset.
     pub position: i64,
     /// The offsets from there to the high watermark.
     pub lag: i64,
@@ -121,8 +122,11 @@ impl Ledger {
     ) {
         let Some(client) = self.clients.get_mut(&actor) else { return };
         let Some(consumption) = &mut client.consumption else { return };
-        let (consumer, group_name, count) = (client.name.clone(), consumption.group.clone(), offsets.len());
-        let (topic, time_per_record): (Rc<str>, _) = (topic.into(), time_per_record(world, actor));
+        let consumer = client.name.clone();
+        let group_name = consumption.group.clone();
+        let count = offsets.len();
+        let topic: Rc<str> = topic.into();
+        let time_per_record = time_per_record(world, actor);
         let group = self.groups.entry(group_name.clone()).or_default();
         let progress = group.partitions.entry((topic.clone(), partition)).or_default();
         let log = self.topics.get(&topic).and_then(|topic| topic.partitions.get(&partition));

@@ -116,7 +116,9 @@ impl Metrics {
         let old = std::mem::take(&mut self.buckets);
         for (key, bucket) in old.iter() {
             let mut merged = self.buckets.remove(key / 2).unwrap_or_default();
-            bucket.iter().for_each(|(topic, traffic)| entry(&mut merged, topic).merge(traffic, i64::max));
+            for (topic, traffic) in bucket {
+                entry(&mut merged, topic).merge(traffic, i64::max);
+            }
             self.buckets.insert(key / 2, merged);
         }
         self.doublings += 1;
@@ -162,7 +164,9 @@ impl Histogram {
     }
 
     fn merge(&mut self, other: &Self) {
-        other.counts.iter().for_each(|&(micros, count)| self.add_count(micros, count));
+        for &(micros, count) in &other.counts {
+            self.add_count(micros, count);
+        }
     }
 
     fn add_count(&mut self, micros: u64, count: u64) {
@@ -191,7 +195,9 @@ mod tests {
     fn percentiles_are_within_two_percent() {
         let mut histogram = Histogram::default();
         assert_eq!(histogram.percentile(50), None);
-        (1..=1_000).for_each(|millis| histogram.add(Duration::from_millis(millis)));
+        for millis in 1..=1_000 {
+            histogram.add(Duration::from_millis(millis));
+        }
         for (percent, exact) in [(50, 500_000), (99, 990_000), (100, 1_000_000)] {
             let found = histogram.percentile(percent).unwrap().as_micros() as u64;
             assert!(found.abs_diff(exact) * 50 <= exact, "p{percent} is {found}");

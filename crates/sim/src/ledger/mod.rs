@@ -1,7 +1,7 @@
 //! The ledger: what has happened to each record of a simulated client or of a program.
 //!
-//! Cards, lists, metrics and the goals of lessons all read it, so they cannot disagree. It is a part of the world, so it
-//! rewinds with the clock, and clones of the world share most of its memory. It is off until [`World::keep_ledger`].
+//! Cards, lists, metrics and the goals of lessons all read it, so they cannot disagree. It is a part of the world, so
+//! it rewinds with the clock, and clones of the world share most of its memory. It is off until [`World::keep_ledger`].
 //!
 //! - `records`: the state and the history of each record, and the counts of each producer
 //! - `producing`: from a producer's `send` to the leader's log, and back
@@ -111,7 +111,8 @@ impl World {
     pub(crate) fn sample_metrics(&mut self) {
         let now = self.now;
         let Some(mut ledger) = self.ledger.take_if(|ledger| ledger.metrics.is_sample_due(now)) else { return };
-        let (lags, under_replicated) = (ledger.lags(self), ledger.under_replicated(self));
+        let lags = ledger.lags(self);
+        let under_replicated = ledger.under_replicated(self);
         ledger.metrics.add_sample(now, &lags, &under_replicated);
         ledger.forget_closed_connections(now);
         ledger.forget_untracked_records();

@@ -1,6 +1,7 @@
 //! Tracks which records are in the log of a partition's leader, through elections, retention and compaction.
 //!
-//! An offset and a leader epoch identify an append: logs that have the same epoch at an offset have the same record there.
+//! An offset and a leader epoch identify an append: logs that have the same epoch at an offset have the same record
+//! there.
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -37,8 +38,8 @@ pub struct PartitionLedger {
     appends: SharedMap<Append>,
     /// The appends that the leader lacks, with their offsets. A later leader may have them.
     orphans: Rc<Vec<(i64, Append)>>,
-    /// The newest appends that a leader has removed after a failed write. A crash can leave them in its files, and those
-    /// of earlier leaders can be on other replicas.
+    /// The newest appends that a leader has removed after a failed write. A crash can leave them in its files, and
+    /// those of earlier leaders can be on other replicas.
     rolled_back: Rc<Vec<(i64, Append)>>,
     /// The offsets of the open transaction of each producer id.
     transactions: BTreeMap<i64, OffsetSet>,
@@ -146,7 +147,8 @@ impl Ledger {
             |(offset, append): &(i64, &Append)| *offset >= log.start_offset() && !has(log, *offset, append);
         let first_missing = partition.appends.iter().rev().take_while(is_missing).last().map(|(offset, _)| offset);
         let from = first_missing.unwrap_or(log.end_offset());
-        let (leader, missing) = (partition.leader, partition.appends.remove_range(from..i64::MAX));
+        let leader = partition.leader;
+        let missing = partition.appends.remove_range(from..i64::MAX);
         Rc::make_mut(&mut partition.orphans).extend(&missing);
         self.forget_handled(name, from..i64::MAX);
         for (offset, append) in missing {
@@ -248,7 +250,8 @@ impl Ledger {
         self.metrics.traffic_at(now, name.0).written += ids.len() as u64;
         // A deposed leader appends until it learns of its successor.
         let is_orphan = leader_epoch < partition.leader_epoch;
-        let (leader, leader_end) = (partition.leader, partition.epoch_start);
+        let leader = partition.leader;
+        let leader_end = partition.epoch_start;
         let header = log.and_then(|log| log.batches(base_offset, base_offset + 1, 1).pop());
         if let Some(header) = header.filter(|header| header.is_transactional() && !is_orphan) {
             partition.transactions.entry(header.producer_id).or_default().insert(base_offset..header.last_offset + 1);
@@ -356,7 +359,9 @@ impl Ledger {
         let removed = partition.appends.remove_range(from..i64::MAX);
         partition.add_rolled_back(&removed);
         partition.gaps.remove(from..i64::MAX);
-        partition.transactions.values_mut().for_each(|open| open.remove(from..i64::MAX));
+        for open in partition.transactions.values_mut() {
+            open.remove(from..i64::MAX);
+        }
         for (_, append) in removed {
             self.update_and_track_loss(now, append.record, |entry| {
                 entry.remove_copy();
@@ -383,7 +388,8 @@ impl Ledger {
         if log.damaged_from().is_some() {
             return;
         }
-        let (mut gaps, mut next) = (OffsetSet::default(), log.start_offset());
+        let mut gaps = OffsetSet::default();
+        let mut next = log.start_offset();
         let mut add_records = |offsets: Range<i64>| {
             gaps.insert(next..offsets.start);
             next = next.max(offsets.end);
@@ -392,7 +398,9 @@ impl Ledger {
             if !batch.is_control() && batch.count() > batch.last_offset_delta() {
                 add_records(batch.base_offset()..batch.next_offset());
             } else if let Some(records) = batch.records(MAX_DECOMPRESSED).ok().filter(|_| !batch.is_control()) {
-                records.iter().flatten().for_each(|record| add_records(record.offset..record.offset + 1));
+                for record in records.iter().flatten() {
+                    add_records(record.offset..record.offset + 1);
+                }
             }
             ControlFlow::Continue(())
         });
@@ -433,14 +441,16 @@ impl Ledger {
     pub(super) fn update_and_track_loss(&mut self, now: Instant, id: RecordId, change: impl FnOnce(&mut RecordEntry)) {
         let Some(fate) = self.records.update(id, change).filter(|fate| fate.is_lost()) else { return };
         let Some(entry) = self.records.get(id) else { return };
-        let (stream, partition) = (self.records.stream_of(entry), entry.partition.unwrap_or_default());
+        let stream = self.records.stream_of(entry);
+        let partition = entry.partition.unwrap_or_default();
         let is_same = |loss: &Loss| {
             (&loss.producer, &loss.topic, loss.partition, loss.fate)
                 == (&stream.producer, &stream.topic, partition, fate)
                 && now <= loss.last_at + MAX_LOSS_PAUSE
         };
         let index = self.losses.iter().rposition(is_same).unwrap_or_else(|| {
-            let (producer, topic) = (stream.producer.clone(), stream.topic.clone());
+            let producer = stream.producer.clone();
+            let topic = stream.topic.clone();
             let loss_id = self.losses.back().map_or(0, |last| last.id + 1);
             if self.losses.len() == MAX_LOSSES {
                 self.losses.pop_front();

@@ -83,7 +83,8 @@ impl Ledger {
                         entry.is_in_transit = *acks == Acks::None;
                     });
                 }
-                let (topic, partition) = (partition.topic.as_str().into(), partition.partition);
+                let topic = partition.topic.as_str().into();
+                let partition = partition.partition;
                 let batch = Batch { topic, partition, acks: *acks, records, has_reached_log: false };
                 client.sends.unsent.entry(*correlation_id).or_default().push(batch);
             }
@@ -94,7 +95,8 @@ impl Ledger {
         if !frame.starts_with(&ApiKey::Produce.key().to_be_bytes()) {
             return;
         }
-        let (Some(link), Ok((head, body))) = (world.links.get(conn), decode_request_head(frame)) else { return };
+        let Some(link) = world.links.get(conn) else { return };
+        let Ok((head, body)) = decode_request_head(frame) else { return };
         let client = world.actor_of_connection(conn).and_then(|actor| self.clients.get_mut(&actor));
         let Some(batches) = client.and_then(|client| client.sends.unsent.remove(&head.correlation_id)) else { return };
         self.add_missing_contents(&batches, body, head.api_version);
@@ -176,7 +178,8 @@ impl Ledger {
         else {
             return;
         };
-        let (broker, frame) = (connection.broker, frame.body());
+        let broker = connection.broker;
+        let frame = frame.body();
         let Some(request) = response_correlation_id(&frame).and_then(|id| connection.find(id)) else { return };
         request.has_response = true;
         let Ok((_, response)) = decode_response::<ProduceResponse>(frame, request.version) else { return };
@@ -200,7 +203,8 @@ impl Ledger {
             return;
         };
         connection.closed_at = Some(now);
-        let (broker, requests) = (connection.broker, connection.requests.clone());
+        let broker = connection.broker;
+        let requests = connection.requests.clone();
         for request in requests.iter().filter(|request| is_dropped || !request.has_response) {
             self.abandon_request(now, broker, request);
         }

@@ -237,7 +237,9 @@ impl Records {
     /// The sum over some producers and topics.
     pub fn counts(&self, is_included: impl Fn(&Stream) -> bool) -> Counts {
         let mut sum = Counts::default();
-        self.streams.iter().filter(|stream| is_included(stream)).for_each(|stream| sum += stream.counts);
+        for stream in self.streams.iter().filter(|stream| is_included(stream)) {
+            sum += stream.counts;
+        }
         sum
     }
 
@@ -248,7 +250,8 @@ impl Records {
     pub(super) fn add(&mut self, now: Instant, producer: &Rc<str>, topic: &str, details: Details) -> RecordId {
         let known = self.streams.iter().position(|stream| stream.producer == *producer && *stream.topic == *topic);
         let stream = known.unwrap_or_else(|| {
-            let (producer, topic) = (producer.clone(), topic.into());
+            let producer = producer.clone();
+            let topic = topic.into();
             self.streams.push(Stream {
                 producer,
                 topic,
@@ -286,7 +289,8 @@ impl Records {
     /// Changes a record, and the counts with it. Returns the record's new fate if that has changed.
     pub(super) fn update(&mut self, id: RecordId, change: impl FnOnce(&mut RecordEntry)) -> Option<Fate> {
         let entry = self.entries.get_mut(id.0)?;
-        let (stream, fate) = (&mut self.streams[entry.stream as usize], entry.fate());
+        let stream = &mut self.streams[entry.stream as usize];
+        let fate = entry.fate();
         stream.counts.add(entry.counts(), -1);
         change(entry);
         stream.counts += entry.counts();
@@ -302,7 +306,9 @@ impl Records {
 
     pub(super) fn add_step(&mut self, ids: &[RecordId], now: Instant, step: &Step) {
         for id in ids {
-            self.entries.get_mut(id.0).into_iter().for_each(|entry| entry.add_step(now, step.clone()));
+            if let Some(entry) = self.entries.get_mut(id.0) {
+                entry.add_step(now, step.clone());
+            }
         }
     }
 
@@ -476,7 +482,8 @@ mod tests {
 
     #[test]
     fn counts_stay_exact_when_details_and_entries_are_dropped() {
-        let (mut records, total) = (Records::default(), MAX_TRACKED + 20_000);
+        let mut records = Records::default();
+        let total = MAX_TRACKED + 20_000;
         for number in 0..total {
             let id = records.add(Instant::ZERO, &"shop".into(), "orders", Details::default());
             records.update(id, |entry| {

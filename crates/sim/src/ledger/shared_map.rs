@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
-/// The timeline keeps many clones of a world, and most changes affect the newest keys. So neighbouring keys form a chunk,
-/// and a change copies only its chunk.
+/// The timeline keeps many clones of a world, and most changes affect the newest keys. So neighbouring keys form a
+/// chunk, and a change copies only its chunk.
 #[derive(Clone, Debug)]
 pub(super) struct SharedMap<T> {
     /// Invariant: no chunk is empty, and each is sorted by key.
@@ -78,7 +78,9 @@ mod tests {
     #[test]
     fn a_clone_keeps_its_entries_and_shares_unchanged_chunks() {
         let mut map = SharedMap::default();
-        (0..200).for_each(|key| map.insert(key, key));
+        for key in 0..200 {
+            map.insert(key, key);
+        }
         let clone = map.clone();
         assert_eq!(map.remove_range(60..130).len(), 70);
         *map.get_mut(130).unwrap() = -1;

@@ -1,7 +1,7 @@
 //! The bytes of a recording: postcard, compressed with gzip.
 //!
-//! Every version must be able to read every other one, so these types must not change. Actions are text, and the reports
-//! of programs are opaque bytes.
+//! Every version must be able to read every other one, so these types must not change. Actions are text, and the
+//! reports of programs are opaque bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,8 +87,8 @@ impl Recording {
         Codec::Gzip.compress(&bytes, None).map_err(|error| error.to_string())
     }
 
-    /// A recording of another version keeps its actions and their times. It loses the reports of programs, which only fit
-    /// the original run.
+    /// A recording of another version keeps its actions and their times. It loses the reports of programs, which only
+    /// fit the original run.
     pub fn decode(bytes: &[u8]) -> Result<Self, String> {
         let bytes = Codec::Gzip.decompress(bytes, MAX_DECOMPRESSED).map_err(|_| DAMAGED)?;
         let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| DAMAGED)?;

@@ -1,7 +1,7 @@
 //! Recordings: a run as its seed and its timed inputs, for links and files.
 //!
-//! A world is determined by its [`Setup`] and its inputs, so a recording replays the same run, with the same leaders and
-//! offsets. That holds for all builds with the same [`VERSION`].
+//! A world is determined by its [`Setup`] and its inputs, so a recording replays the same run, with the same leaders
+//! and offsets. That holds for all builds with the same [`VERSION`].
 
 mod format;
 
@@ -70,8 +70,8 @@ impl Recording {
         self.end.at
     }
 
-    /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run is
-    /// complete. The timeline is then at the point in time that was shown.
+    /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run
+    /// is complete. The timeline is then at the point in time that was shown.
     pub fn replay<W: Watcher>(&mut self, timeline: &mut Timeline<W>, time: Duration) -> bool {
         let limit = timeline.world().now() + time;
         while let Some((position, input)) = self.inputs.pop_front_if(|(position, _)| position.at <= limit) {

@@ -138,7 +138,9 @@ impl World {
 
     /// Kills a program with all its clients. Its consumers stay in their groups until their sessions expire.
     pub(crate) fn crash_program(&mut self, program: ProgramId) {
-        self.clients_of(program).into_iter().for_each(|id| self.remove_actor(id));
+        for id in self.clients_of(program) {
+            self.remove_actor(id);
+        }
         self.recorder.add(self.now, || EventKind::ProgramCrashed { program });
     }
 
@@ -147,8 +149,8 @@ impl World {
         self.proxies().map(|(_, proxy)| proxy.program)
     }
 
-    /// The name of the producer or consumer, of a program or a tool, that owns this connection. Unlike a client id, the name is
-    /// unique.
+    /// The name of the producer or consumer, of a program or a tool, that owns this connection. Unlike a client id, the
+    /// name is unique.
     pub fn proxy_name(&self, conn: ConnId) -> Option<&str> {
         let actor = self.actors.get(&self.actor_of_connection(conn)?)?;
         match &actor.role {
@@ -231,13 +233,14 @@ impl World {
             }
             Report::Disconnect { conn } => self.disconnect_client(endpoint, ConnId(conn)),
             Report::Queued { topic, numbers } => {
-                let (records, contents) = (send_ids(numbers), Vec::new());
+                let records = send_ids(numbers);
+                let contents = Vec::new();
                 emit(ActorEvent::Sending(SendProgress::Queued { topic, records, contents }));
             }
             Report::Transmitted { partition, numbers, correlation_id, acks } => {
                 let acks = [Acks::All, Acks::Leader, Acks::None].into_iter().find(|known| known.code() == acks);
-                let (partition, records) =
-                    (TopicPartition::new(partition.topic, partition.partition), send_ids(numbers));
+                let partition = TopicPartition::new(partition.topic, partition.partition);
+                let records = send_ids(numbers);
                 let acks = acks.ok_or(MALFORMED)?;
                 emit(ActorEvent::Sending(SendProgress::Transmitted { partition, records, correlation_id, acks }));
             }
@@ -345,7 +348,9 @@ impl Proxy {
     /// A LeaveGroup request of version 0, and the broker for it. `None` if the client has not joined a group.
     fn leave_request(&self) -> Option<(NodeId, Bytes)> {
         let Status::Consumer { group, member_id, .. } = &self.status else { return None };
-        let (version, correlation_id, client_id) = (0, 0, "");
+        let version = 0;
+        let correlation_id = 0;
+        let client_id = "";
         let mut frame = Vec::new();
         frame.put_i16(ApiKey::LeaveGroup.key());
         frame.put_i16(version);

@@ -24,7 +24,8 @@ fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
         consumer.subscribe(now, &["orders".into()]);
         AnyClient::Consumer(Box::new(consumer))
     });
-    let (mut cluster, mut replies) = (Timeline::new(world, (), u64::MAX, || 0), Vec::new());
+    let mut cluster = Timeline::new(world, (), u64::MAX, || 0);
+    let mut replies = Vec::new();
     for _ in 0..400 {
         program.use_client(id, |client, clock| match client {
             AnyClient::Consumer(consumer) => consumer.poll_records(clock.now),
@@ -53,7 +54,8 @@ fn members(world: &World) -> usize {
 #[test]
 fn history_replays_a_program_without_its_code() {
     let (mut cluster, _) = run_consumer();
-    let (end, hash) = (cluster.end().at, cluster.world().trace_hash());
+    let end = cluster.end().at;
+    let hash = cluster.world().trace_hash();
     cluster.go_to(cluster.beginning());
     assert_eq!(members(cluster.world()), 0);
     cluster.advance(end);
@@ -105,9 +107,13 @@ fn a_flood_of_fetches_breaks_its_connection() {
     world.subscribe();
     // Fetch in version 4, for up to 1 MiB from the start of orders-0.
     let mut fetch = vec![0, 1, 0, 4, 0, 0, 0, 0, 0, 0];
-    [-1, 0, 0, 1 << 20].into_iter().for_each(|number| fetch.put_i32(number));
+    for number in [-1, 0, 0, 1 << 20] {
+        fetch.put_i32(number);
+    }
     fetch.put_slice(b"\0\0\0\0\x01\0\x06orders");
-    [1, 0, 0, 0, 1 << 20].into_iter().for_each(|number| fetch.put_i32(number));
+    for number in [1, 0, 0, 0, 1 << 20] {
+        fetch.put_i32(number);
+    }
     let mut reports = vec![
         (1, Report::Opened { client_id: "greedy".into(), status: Status::Admin }),
         (1, Report::Dial { conn: 1, host: "localhost".into(), port: 9092 }),
@@ -122,9 +128,11 @@ fn a_flood_of_fetches_breaks_its_connection() {
 fn corrupt_replies_cause_no_panic() {
     let (_, mut replies) = run_consumer();
     replies.retain(|reply| *reply != Reports::new().encode());
-    let (mut accepted, mut refused) = (0, 0);
+    let mut accepted = 0;
+    let mut refused = 0;
     for seed in 0..100 {
-        let (mut world, mut random) = (orders(), Random::stream(seed, "damage"));
+        let mut world = orders();
+        let mut random = Random::stream(seed, "damage");
         for mut reply in replies.clone() {
             if random.below(3) == 0 {
                 let index = random.below(reply.len() as u64) as usize;

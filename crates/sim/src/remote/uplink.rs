@@ -145,7 +145,8 @@ impl Uplink {
                 correlation_id,
                 acks,
             } => {
-                let (partition, numbers) = (Partition { topic, partition }, numbers(&records));
+                let partition = Partition { topic, partition };
+                let numbers = numbers(&records);
                 Report::Transmitted { partition, numbers, correlation_id, acks: acks.code() }
             }
         };
@@ -175,11 +176,13 @@ impl Uplink {
         };
         let report = match event {
             ProgramEvent::Producer(ProducerEvent::Delivered { topic, partition, base_offset, records, .. }) => {
-                let (topic, numbers) = (topic.clone(), numbers(records));
+                let topic = topic.clone();
+                let numbers = numbers(records);
                 Report::Acknowledged { topic, partition: *partition, base_offset: *base_offset, numbers }
             }
             ProgramEvent::Producer(ProducerEvent::Failed { topic, partition, error, records, .. }) => {
-                let (topic, numbers) = (topic.clone(), numbers(records));
+                let topic = topic.clone();
+                let numbers = numbers(records);
                 Report::Failed { topic, partition: *partition, error: error.to_string(), numbers }
             }
             ProgramEvent::Consumer(ConsumerEvent::Assigned { generation, partitions, .. }) => {

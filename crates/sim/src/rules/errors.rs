@@ -117,7 +117,8 @@ fn is_list_offsets_0(head: &RequestHead) -> bool {
 }
 
 fn upgrade_list_offsets(body: &[u8]) -> Option<Bytes> {
-    let (mut reader, mut writer) = (Reader::new(body), Writer::new());
+    let mut reader = Reader::new(body);
+    let mut writer = Writer::new();
     writer.i32(reader.i32().ok()?);
     // Version 1 has no limit for the number of offsets.
     copy_partitions(reader, writer, 16, |writer, partition| writer.raw(&partition[..12]))
@@ -149,7 +150,9 @@ impl Scope {
 
 impl Injector {
     fn new(head: &RequestHead, scope: &Scope, error: ErrorCode) -> Self {
-        let (scope, version, code) = (scope.clone(), head.api_version, error.code());
+        let scope = scope.clone();
+        let version = head.api_version;
+        let code = error.code();
         Self { scope, version, code, has_failed_part: false, has_other_part: false }
     }
 
@@ -200,7 +203,8 @@ macro_rules! fail {
     }};
 }
 
-/// Fails the selected partitions of a list of topics. The block gets a partition's number and the topic in the response.
+/// Fails the selected partitions of a list of topics. The block gets a partition's number and the topic in the
+/// response.
 macro_rules! partitions {
     (
         $injector:ident, $group:expr, $topics:expr => $results:expr, $name:ident $(or $id:ident)?,
@@ -259,7 +263,9 @@ apis! { |request, response, it|
             fail!(it, topic.partitions, by partition_index = index, high_watermark: -1, records: Some(Bytes::new()))
         });
         // As in Kafka, an error ends the wait. A session would lack the failed partitions.
-        (request.max_wait_ms, request.session_id, request.session_epoch) = (0, 0, -1);
+        request.max_wait_ms = 0;
+        request.session_id = 0;
+        request.session_epoch = -1;
     }
     ListOffsets ListOffsetsRequest [Topic, Partition] {
         partitions!(it, None, request.topics => response.topics, name, partitions.partition_index, |index, topic| {
@@ -276,7 +282,9 @@ apis! { |request, response, it|
         for (name, id) in topics {
             if it.fails_topic(name.as_deref().unwrap_or_default(), id) {
                 fail!(it, response.topics, by name = name.clone(), topic_id: id);
-                request.topics.iter_mut().for_each(|topics| topics.retain(|topic| topic.name != name));
+                if let Some(topics) = &mut request.topics {
+                topics.retain(|topic| topic.name != name);
+            }
             }
         }
     }
@@ -289,7 +297,8 @@ apis! { |request, response, it|
     OffsetFetch OffsetFetchRequest [Topic, Partition, Group] {
         let by_partition = it.selects_partitions() || it.version < 2;
         if it.version < 8 && by_partition {
-            let (group, topics) = (Some(request.group_id.as_str()), request.topics.get_or_insert_default());
+            let group = Some(request.group_id.as_str());
+            let topics = request.topics.get_or_insert_default();
             partitions!(it, group, topics => response.topics, name, partition_indexes, |index, topic| {
                 fail!(it, topic.partitions, by partition_index = index, committed_offset: -1)
             });
@@ -364,7 +373,8 @@ apis! { |request, response, it|
         }
         partitions!(it, None, request.v3_and_below_topics => response.results_by_topic_v3_and_below, name, partitions, |index, topic| {
             let result = entry(&mut topic.results_by_partition, |result| result.partition_index == index);
-            (result.partition_index, result.partition_error_code) = (index, it.code);
+            result.partition_index = index;
+            result.partition_error_code = it.code;
         });
     }
     AddOffsetsToTxn AddOffsetsToTxnRequest [Group] { it.fails_group(&request.group_id).then(|| fail!(it, response)); }
@@ -411,7 +421,8 @@ mod tests {
         let mut versions = 0;
         for version in 0..20 {
             let Ok(frame) = frame::encode_request(7, Some("c"), version, &request(version)) else { continue };
-            let (frame, what) = (frame.body(), format!("{} v{version}", R::NAME));
+            let frame = frame.body();
+            let what = format!("{} v{version}", R::NAME);
             assert!(has_part(&frame, &Scope::default()), "{what}");
             let response = respond(&frame, None, &Scope::default(), ERROR).expect(&what);
             let (id, response) = frame::decode_response(response.body(), version).expect(&what);

@@ -1,8 +1,8 @@
 //! Rules: faults of single requests. They act between a client's link and its broker, so they work for every client.
 //!
 //! A connection must get its responses in the order of its requests, and only the broker knows that order. So a request
-//! with an injected error still reaches the broker, without the parts that fail, and the error is added to the response.
-//! If no part remains, an ApiVersions request with the same correlation id takes its place.
+//! with an injected error still reaches the broker, without the parts that fail, and the error is added to the
+//! response. If no part remains, an ApiVersions request with the same correlation id takes its place.
 
 mod delays;
 mod errors;
@@ -87,7 +87,9 @@ impl Rules {
             return Err(format!("there is no rule called {name}"));
         }
         let chosen = self.all.iter_mut().filter(|state| name.is_none_or(|name| state.name == name));
-        chosen.for_each(|state| state.is_active = false);
+        for state in chosen {
+            state.is_active = false;
+        }
         Ok(())
     }
 }
@@ -192,8 +194,10 @@ impl World {
 
     /// Finds the rule that hits a request, and counts the hit.
     fn find_hit(&mut self, conn: ConnId, head: &RequestHead, frame: &Bytes) -> Option<(RuleEffect, Scope)> {
-        let (connection, api) = (self.links.get(conn)?, ApiKey::from_key(head.api_key)?);
-        let (node, client_id) = (connection.node, head.client_id.as_deref().unwrap_or_default());
+        let connection = self.links.get(conn)?;
+        let api = ApiKey::from_key(head.api_key)?;
+        let node = connection.node;
+        let client_id = head.client_id.as_deref().unwrap_or_default();
         let name = match connection.client {
             _ if client_id == HOST_CLIENT_ID => return None,
             Client::External { .. } => client_id.to_owned(),

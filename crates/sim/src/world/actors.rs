@@ -64,7 +64,8 @@ impl World {
             // An admin client has no card, so it leaves the plain name to a client that has one.
             base.push_str("-admin");
         }
-        let (mut name, mut number) = (base.clone(), 1);
+        let mut name = base.clone();
+        let mut number = 1;
         while self.find_actor(&name).is_ok() || [ADMIN, CONSOLE, ""].contains(&&*name) {
             number += 1;
             name = format!("{base}-{number}");
@@ -111,8 +112,13 @@ impl World {
     /// Runs the application of an actor and carries out the outputs of its client.
     pub(crate) fn drive_actor(&mut self, id: ActorId) {
         if let Some(Role::Tool(tool)) = self.role_mut(id) {
-            let (owner, client, input) = (tool.owner, tool.client, tool.input.take());
-            return input.into_iter().for_each(|input| self.deliver_to_tool(owner, client, input));
+            let owner = tool.owner;
+            let client = tool.client;
+            let input = tool.input.take();
+            if let Some(input) = input {
+                self.deliver_to_tool(owner, client, input);
+            }
+            return;
         }
         let clock = self.clock();
         if let Some(actor) = self.actors.get_mut(&id) {

@@ -93,7 +93,8 @@ impl World {
 
     fn accept_connection(&mut self, conn: ConnId) {
         let Some(connection) = self.links.get(conn) else { return };
-        let (node, role) = (connection.node, connection.role);
+        let node = connection.node;
+        let role = connection.role;
         let client_host = match &connection.client {
             Client::External { address } => address.clone(),
             Client::Inside { endpoint: Endpoint::Actor(actor), .. } => {
@@ -116,7 +117,8 @@ impl World {
     pub(crate) fn deliver_sent_request(&mut self, conn: ConnId, frame: Bytes) {
         self.links.end_transit(conn, frame.len());
         let Some(connection) = self.links.get(conn) else { return };
-        let (node, is_open) = (connection.node, !connection.is_node_closed && !connection.dropped);
+        let node = connection.node;
+        let is_open = !connection.is_node_closed && !connection.dropped;
         if is_open && let Some(frame) = self.apply_rules_to_request(conn, frame) {
             self.deliver_request(node, conn, frame);
         }
@@ -175,7 +177,8 @@ impl World {
             return;
         }
         let Some(connection) = self.links.get_mut(conn) else { return };
-        let (node, was_dropped) = (connection.node, connection.dropped);
+        let node = connection.node;
+        let was_dropped = connection.dropped;
         let was_closed = core::mem::replace(&mut connection.is_node_closed, true);
         // Otherwise the client has yet to notice that the connection is closed.
         if connection.is_client_closed {

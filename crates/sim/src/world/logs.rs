@@ -21,7 +21,9 @@ impl World {
         offsets: Range<i64>,
         mut visit: impl FnMut(&BatchView<'_>) -> ControlFlow<()>,
     ) -> bool {
-        let (mut log, mut next, mut loaded) = (Cow::Borrowed(log), offsets.start, Vec::new());
+        let mut log = Cow::Borrowed(log);
+        let mut next = offsets.start;
+        let mut loaded = Vec::new();
         while next < offsets.end {
             match log.read(next, log.end_offset(), READ_BYTES, true) {
                 // Compaction has removed the last records.

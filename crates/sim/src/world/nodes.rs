@@ -57,7 +57,9 @@ impl World {
             self.outputs.push_back(WorldOutput::ShutDown);
         }
         let next = if brokers.is_empty() { controllers } else { brokers };
-        next.into_iter().for_each(|node| self.stop_node(node));
+        for node in next {
+            self.stop_node(node);
+        }
     }
 
     /// Whether all nodes are ready.
@@ -95,7 +97,9 @@ impl World {
             self.close_node_side(conn, format!("node {node} is down"));
         }
         let conns = self.nodes.get_mut(&node).map(|slot| std::mem::take(&mut slot.conns));
-        conns.into_iter().flatten().for_each(|(_, conn)| self.close_client_side(conn));
+        for (_, conn) in conns.into_iter().flatten() {
+            self.close_client_side(conn);
+        }
     }
 
     /// Passes an input to a node and carries out the node's outputs.
@@ -165,7 +169,8 @@ impl World {
             self.trace.record(self.now, EntryKind::Store, &[node.0 as u64, token.0, u64::from(ops), bytes], &[]);
             self.recorder.add(self.now, || EventKind::Store { node, token, ops, bytes });
         }
-        let (incarnation, is_power_loss) = (slot.incarnation, slot.crash_is_power_loss);
+        let incarnation = slot.incarnation;
+        let is_power_loss = slot.crash_is_power_loss;
         match slot.submit(self.now, call) {
             Submission::DoneAt(at) => self.queue.push(at, Pending::Disk { node, incarnation }, self.recorder.cause),
             Submission::Crash => self.kill_node(node, is_power_loss),
@@ -192,7 +197,8 @@ impl World {
     }
 
     fn deliver_store_reply(&mut self, node: NodeId, reply: StoreReply) {
-        let (token, error) = (reply.token(), reply.error());
+        let token = reply.token();
+        let error = reply.error();
         self.trace.record(self.now, EntryKind::StoreDone, &[node.0 as u64, token.0, u64::from(error.is_some())], &[]);
         if self.recorder.is_enabled() {
             let error = error.map(ToString::to_string);

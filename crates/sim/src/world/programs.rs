@@ -36,7 +36,8 @@ impl World {
                 let node = self.nodes.iter().find(|(_, slot)| slot.listener(&host, port).is_some());
                 let conn = self.connect(node.map_or(NodeId(-1), |(node, _)| *node));
                 self.direct_conns.insert(conn, (id, local_id));
-                let (clock, is_open) = (self.clock(), self.links.get(conn).is_some());
+                let clock = self.clock();
+                let is_open = self.links.get(conn).is_some();
                 let Some(actor) = self.actors.get_mut(&id) else { return };
                 actor.conns.insert(local_id, conn);
                 if is_open {
@@ -44,9 +45,15 @@ impl World {
                 }
             }
             Output::Send { conn, frame } => {
-                world_conn(self, conn).into_iter().for_each(|conn| self.receive(conn, frame.body()));
+                if let Some(conn) = world_conn(self, conn) {
+                    self.receive(conn, frame.body());
+                }
             }
-            Output::Disconnect { conn } => world_conn(self, conn).into_iter().for_each(|conn| self.disconnect(conn)),
+            Output::Disconnect { conn } => {
+                if let Some(conn) = world_conn(self, conn) {
+                    self.disconnect(conn);
+                }
+            }
             Output::Event(_) => {}
         }
     }

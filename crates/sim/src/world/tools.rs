@@ -92,7 +92,9 @@ impl World {
         match owner {
             Owner::Process(process) => self.tools.shell.handle(self.now, process, client, input),
             Owner::RestProxy => {
-                self.tools.rest.iter_mut().for_each(|rest| rest.handle(self.now, client, input.clone()))
+                if let Some(rest) = &mut self.tools.rest {
+                    rest.handle(self.now, client, input.clone());
+                }
             }
         }
         self.run_tools();
@@ -100,7 +102,9 @@ impl World {
 
     pub(super) fn wake_tools(&mut self) {
         self.tools.shell.wake(self.now);
-        self.tools.rest.iter_mut().for_each(|rest| rest.wake(self.now));
+        if let Some(rest) = &mut self.tools.rest {
+            rest.wake(self.now);
+        }
         self.run_tools();
     }
 
@@ -110,13 +114,18 @@ impl World {
         (owner, client): (Owner, ClientId),
         action: &ClientAction,
     ) -> Result<(), String> {
-        let (now, Tools { shell, rest, .. }) = (self.now, &mut self.tools);
+        let now = self.now;
+        let Tools { shell, rest, .. } = &mut self.tools;
         match (owner, action) {
             (Owner::Process(id), ClientAction::Vanish) => {
-                shell.process_mut(id).into_iter().for_each(|process| process.kill(KILLED))
+                if let Some(process) = shell.process_mut(id) {
+                    process.kill(KILLED);
+                }
             }
             (Owner::Process(id), ClientAction::Stop) => {
-                shell.process_mut(id).into_iter().for_each(|process| process.interrupt(now))
+                if let Some(process) = shell.process_mut(id) {
+                    process.interrupt(now);
+                }
             }
             (Owner::Process(_), _) => return Err(format!("{name} belongs to a command; stop it in the Terminal tab")),
             (Owner::RestProxy, ClientAction::Vanish)
@@ -136,7 +145,8 @@ impl World {
             while let Some(output) = self.tools.rest.as_mut().and_then(|rest| rest.poll()) {
                 self.handle_rest_output(output);
             }
-            let (environment, mut shell) = (self.tool_environment(), core::mem::take(&mut self.tools.shell));
+            let environment = self.tool_environment();
+            let mut shell = core::mem::take(&mut self.tools.shell);
             let outputs = shell.run(&Host { environment, logs: &Disks(self.files().collect()) });
             self.tools.shell = shell;
             for output in outputs {
@@ -210,7 +220,10 @@ impl World {
             ClientOutput::Network { client, output } => (client, output),
             ClientOutput::Opened { client, name } => return self.add_tool_actor(owner, client, &name),
             ClientOutput::Closed { client } => {
-                return self.tools.actors.remove(&(owner, client)).into_iter().for_each(|id| self.remove_actor(id));
+                if let Some(id) = self.tools.actors.remove(&(owner, client)) {
+                    self.remove_actor(id);
+                }
+                return;
             }
         };
         let id = self.tools.actors[&(owner, client)];
@@ -245,7 +258,9 @@ impl World {
 impl Tools {
     fn cancel(&mut self, is_cancelled: impl Fn(Caller) -> bool) {
         let Some(rest) = &mut self.rest else { return };
-        self.callers.iter().filter(|(_, caller)| is_cancelled(**caller)).for_each(|(id, _)| rest.cancel(*id));
+        for (id, _) in self.callers.iter().filter(|(_, caller)| is_cancelled(**caller)) {
+            rest.cancel(*id);
+        }
     }
 
     fn client(&self, owner: Owner, client: ClientId) -> Option<&AnyClient> {
@@ -271,7 +286,8 @@ impl LogDirectories for Disks<'_> {
     }
 
     fn read(&self, node: i32, path: &str) -> Option<Bytes> {
-        let (files, file) = (self.0.get(&NodeId(node))?, node_directory(NodeId(node)).join(path));
+        let files = self.0.get(&NodeId(node))?;
+        let file = node_directory(NodeId(node)).join(path);
         let entry = files.files().find(|entry| entry.file == file)?;
         files.read(&ReadRange { file, position: 0, len: entry.len }).ok()
     }

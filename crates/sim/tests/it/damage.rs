@@ -489,7 +489,9 @@ fn retention_does_not_judge_the_age_of_a_damaged_segment() {
     let files = cluster.world.files_of(NodeId(1)).unwrap();
     let segment = segments(files, 1).remove(2);
     let end = batches(&read(files, &segment)).last().unwrap().unwrap().next_offset();
-    (300..end).for_each(|offset| flip_bit_of_batch(&mut cluster, 1, offset, 70));
+    for offset in 300..end {
+        flip_bit_of_batch(&mut cluster, 1, offset, 70);
+    }
     // It is not the first damaged segment.
     change_files(&mut cluster, |files, segments| StoreOp::Truncate {
         file: segments[0].clone(),
@@ -618,7 +620,9 @@ fn a_damaged_replica_loses_no_records_after_all_brokers_were_killed() {
         for (name, damage, _) in CASES {
             let mut cluster = cluster_with_records(&[1, 2, 3]);
             let complete = records(&cluster, 1);
-            [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+            for node in [101, 1, 2, 3] {
+                cluster.act(&format!("kill-node node={node}"));
+            }
             change_files(&mut cluster, damage);
             cluster.act("start-node node=101");
             for node in started {
@@ -653,13 +657,21 @@ fn followers_catch_up_with_a_log_whose_unreplicated_end_is_damaged() {
     ];
     for (name, intact, damage) in cases {
         let mut cluster = cluster_with_records(&[1, 2, 3]);
-        ["cut-link from=1 to=2", "cut-link from=1 to=3"].iter().for_each(|action| cluster.act(action));
+        for action in ["cut-link from=1 to=2", "cut-link from=1 to=3"] {
+            cluster.act(action);
+        }
         cluster.act("add-producer name=late topic=t rate=5 limit=3 acks=1");
         cluster.advance(2);
-        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+        for node in [101, 1, 2, 3] {
+            cluster.act(&format!("kill-node node={node}"));
+        }
         change_files(&mut cluster, damage);
-        ["heal-link from=1 to=2", "heal-link from=1 to=3"].iter().for_each(|action| cluster.act(action));
-        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("start-node node={node}")));
+        for action in ["heal-link from=1 to=2", "heal-link from=1 to=3"] {
+            cluster.act(action);
+        }
+        for node in [101, 1, 2, 3] {
+            cluster.act(&format!("start-node node={node}"));
+        }
         cluster.advance(40);
         cluster.act("add-consumer name=books group=readers topics=t");
         cluster.advance(15);
@@ -687,9 +699,13 @@ fn a_wrong_offset_or_epoch_does_not_elect_a_short_log() {
         cluster.act("add-producer name=late topic=t rate=100 limit=100");
         cluster.advance(5);
         let complete = records(&cluster, 2);
-        [101, 2, 3].iter().for_each(|node| cluster.act(&format!("kill-node node={node}")));
+        for node in [101, 2, 3] {
+            cluster.act(&format!("kill-node node={node}"));
+        }
         change_files(&mut cluster, damage);
-        [101, 1, 2, 3].iter().for_each(|node| cluster.act(&format!("start-node node={node}")));
+        for node in [101, 1, 2, 3] {
+            cluster.act(&format!("start-node node={node}"));
+        }
         cluster.advance(30);
         assert!((2..=3).all(|node| records(&cluster, node) == complete), "{name}: {}", cluster.log.join("\n"));
         assert_eq!(records(&cluster, 1).len(), complete.len(), "{name}");
@@ -838,7 +854,9 @@ fn a_replica_is_fetched_again_after_records_were_deleted() {
         cluster.act("create-topic name=t partitions=1");
         cluster.advance(1);
         for _ in 0..4 {
-            (0..5).for_each(|_| cluster.act("send topic=t value=x"));
+            for _ in 0..5 {
+                cluster.act("send topic=t value=x");
+            }
             cluster.advance(1);
         }
         cluster.act(&format!("delete-records topic=t partition=0 offset={start}"));
@@ -861,8 +879,8 @@ fn the_only_replica_keeps_segments_whose_topic_id_is_unknown() {
 
 #[test]
 fn a_coordinator_loads_the_commits_after_a_damaged_batch() {
-    // The position of the flipped bit in the third batch: in a record, in the format version, in the offset (twice), and
-    // in the number of offsets.
+    // The position of the flipped bit in the third batch: in a record, in the format version, in the offset (twice),
+    // and in the number of offsets.
     for (replicas, byte) in [("1", 70), ("1", 16), ("1", 2), ("1", 6), ("1", 25), ("3", 6)] {
         let mut cluster = cluster_with_coordinator(replicas);
         for offset in 1..=290 {
@@ -1204,7 +1222,9 @@ fn restart_with_damage(cluster: &mut Cluster, stopped: &[i32], damage: Damage) {
     change_files(cluster, damage);
     cluster.act("start-node node=1");
     cluster.advance(3);
-    stopped.iter().filter(|&&node| node != 1).for_each(|node| cluster.act(&format!("start-node node={node}")));
+    for node in stopped.iter().filter(|&&node| node != 1) {
+        cluster.act(&format!("start-node node={node}"));
+    }
 }
 
 /// Ends all brokers, flips a bit in each of them, given as the offset of a batch and a position in it, and starts them

@@ -1,6 +1,7 @@
 //! Random combinations of damaged files, stale replicas and restarts.
 //!
-//! Unlike the checker's swarm, a run may destroy every copy of a batch. `SHORE_DAMAGE_SEEDS=FROM..TO` selects the seeds.
+//! Unlike the checker's swarm, a run may destroy every copy of a batch. `SHORE_DAMAGE_SEEDS=FROM..TO` selects the
+//! seeds.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -76,7 +77,8 @@ struct Run {
     random: Random,
     /// The acknowledged batches in the order of their offsets.
     written: Vec<Vec<u8>>,
-    /// A wrong base offset or leader epoch can go unnoticed until a later start, and intact batches may end in kept files.
+    /// A wrong base offset or leader epoch can go unnoticed until a later start, and intact batches may end in kept
+    /// files.
     has_unchecked_damage: bool,
     /// A replica of a compacted topic may never notice that it lacks batches.
     may_stay_incomplete: bool,
@@ -353,7 +355,8 @@ impl Run {
     }
 }
 
-/// The offset and the checksum of each batch that has records. The leader epochs may differ, because reads correct them.
+/// The offset and the checksum of each batch that has records. The leader epochs may differ, because reads correct
+/// them.
 fn checksums(log: &[u8]) -> BTreeSet<(i64, u32)> {
     let intact = batches(log).map_while(Result::ok).filter(|batch| batch.crc_matches() && batch.count() > 0);
     intact.map(|batch| (batch.base_offset(), batch.crc())).collect()

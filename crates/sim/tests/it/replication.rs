@@ -101,7 +101,8 @@ impl Cluster {
     /// Checks that all replicas of a topic are in sync and have the same batches.
     pub fn check_replicas(&self, topic: &str) {
         for first in self.partitions(1, topic) {
-            let (id, expected) = (first.partition, first.log.expect("a replica"));
+            let id = first.partition;
+            let expected = first.log.expect("a replica");
             assert_eq!(first.isr.len(), 3, "{topic}-{id}: {}", self.log.join("\n"));
             for node in 1..=3 {
                 let log = self.partitions(node, topic)[id as usize].log.clone().expect("a replica");
@@ -154,7 +155,8 @@ fn a_cluster_of_three_brokers_replicates() {
 #[test]
 fn killed_brokers_are_replaced_and_return() {
     for broker in 1..=3 {
-        let (kill, start) = (format!("kill-node node={broker}"), format!("start-node node={broker}"));
+        let kill = format!("kill-node node={broker}");
+        let start = format!("start-node node={broker}");
         run_with_faults("partitions=3", &[&kill, "wait 15", &start]);
     }
 }
@@ -162,7 +164,8 @@ fn killed_brokers_are_replaced_and_return() {
 #[test]
 fn stopped_brokers_hand_over_their_partitions() {
     for broker in 1..=3 {
-        let (stop, start) = (format!("stop-node node={broker}"), format!("start-node node={broker}"));
+        let stop = format!("stop-node node={broker}");
+        let start = format!("start-node node={broker}");
         let cluster = run_with_faults("partitions=3", &[&stop, "wait 5", &start]);
         assert!(cluster.log.iter().all(|line| !line.contains("truncating")), "{}", cluster.log.join("\n"));
     }
@@ -381,7 +384,8 @@ fn a_follower_with_a_slow_disk_reports_only_stored_records_to_a_new_leader() {
     cluster.act("create-topic name=t partitions=1");
     cluster.advance(1);
     let leader = cluster.partitions(1, "t")[0].leader;
-    let (next, slow) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    let next = leader % 3 + 1;
+    let slow = (leader + 1) % 3 + 1;
     cluster.act("add-producer name=shop topic=t generator=numbered rate=100 limit=2000");
     cluster.advance(2);
     cluster.act(&format!("slow-disk node={slow} latency=3s"));
@@ -391,7 +395,8 @@ fn a_follower_with_a_slow_disk_reports_only_stored_records_to_a_new_leader() {
         cluster.advance(1);
         let [leader_side, follower_side] = [next, slow].map(|node| cluster.partitions(node, "t").remove(0));
         assert_ne!(leader_side.leader, leader);
-        let (leader_side, follower_side) = (leader_side.log.expect("a replica"), follower_side.log.expect("a replica"));
+        let leader_side = leader_side.log.expect("a replica");
+        let follower_side = follower_side.log.expect("a replica");
         assert!(
             leader_side.high_watermark <= follower_side.durable_end,
             "{} > {}",
@@ -424,7 +429,8 @@ fn the_lag_of_a_follower_counts_from_its_last_fetch_of_an_idle_partition() {
 
 #[test]
 fn changes_of_the_metadata_sync_only_the_metadata_logs() {
-    let (mut world, mut store) = (World::new(7), MemoryStore::new());
+    let mut world = World::new(7);
+    let mut store = MemoryStore::new();
     for config in cluster_config(7, Durability::Written, 3, &CONTROLLERS[..1]) {
         world.boot(config, Disk::External);
     }

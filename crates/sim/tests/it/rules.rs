@@ -140,7 +140,8 @@ fn send_and_count(world: &mut World) -> ([usize; 2], usize) {
 
 /// The records that were consumed from each partition since the last call, and the failed sends.
 fn count_outcomes(world: &mut World) -> ([usize; 2], usize) {
-    let (mut consumed, mut failed) = ([0; 2], 0);
+    let mut consumed = [0; 2];
+    let mut failed = 0;
     for event in world.events() {
         match event.kind {
             EventKind::Actor { event: ActorEvent::Consumed { partition, records, .. }, .. } => {

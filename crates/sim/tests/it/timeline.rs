@@ -89,7 +89,8 @@ fn every_point_in_time_can_be_restored_and_replayed() {
 fn an_input_after_a_rewind_forks_a_new_branch() {
     let mut timeline = cluster(1, u64::MAX, || 0);
     advance_millis(&mut timeline, 5_000);
-    let (end, hash) = (timeline.end(), timeline.world().trace_hash());
+    let end = timeline.end();
+    let hash = timeline.world().trace_hash();
     let middle = Instant::from_millis(4_000);
     timeline.go_to(middle);
     assert_eq!((timeline.branch_number(), timeline.is_live()), (1, false));
@@ -126,7 +127,8 @@ fn stepping_back_reverses_each_step() {
 fn a_rollback_discards_the_later_history() {
     let mut timeline = cluster(1, u64::MAX, || 0);
     advance_millis(&mut timeline, 1_000);
-    let (committed, hash) = (timeline.position(), timeline.world().trace_hash());
+    let committed = timeline.position();
+    let hash = timeline.world().trace_hash();
     advance_millis(&mut timeline, 1_000);
     act(&mut timeline, "kill-node node=1");
     timeline.roll_back(committed);

@@ -46,14 +46,17 @@ fn run(_: &Args, script: &mut Script) -> Result<(), Stop> {
             };
             format!("\t{}({key}): {versions}", ApiKey::from_key(key).map_or("UNKNOWN", ApiKey::name))
         });
-        let (host, port, id, rack) =
-            (&broker.host, broker.port, broker.node_id, broker.rack.as_deref().unwrap_or("null"));
+        let host = &broker.host;
+        let port = broker.port;
+        let id = broker.node_id;
+        let rack = broker.rack.as_deref().unwrap_or("null");
         script.print(format!("{host}:{port} (id: {id} rack: {rack} isFenced: false) -> (\n{}\n)", join(lines, ",\n")));
     }
     Ok(())
 }
 
 pub(super) fn api_versions() -> Call<ApiVersionsRequest> {
-    let (client_software_name, client_software_version) = ("kafka-shore".into(), env!("CARGO_PKG_VERSION").into());
+    let client_software_name = "kafka-shore".into();
+    let client_software_version = env!("CARGO_PKG_VERSION").into();
     Call::new(Route::AnyBroker, message!(ApiVersionsRequest { client_software_name, client_software_version }))
 }

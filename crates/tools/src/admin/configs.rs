@@ -227,7 +227,9 @@ fn describe(
         let mut configs = response.results.pop().unwrap_or_default().configs;
         configs.retain(|config| shows_all || config.config_source == source);
         configs.sort_by(|one, other| one.name.cmp(&other.name));
-        configs.iter().for_each(|config| script.print(config_line(config)));
+        for config in &configs {
+            script.print(config_line(config));
+        }
     }
     Ok(())
 }

@@ -104,7 +104,8 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
 }
 
 fn list(args: &Args, script: &mut Script) -> Result<(), Stop> {
-    let (states, types) = (args.value("state")?, args.value("type")?);
+    let states = args.value("state")?;
+    let types = args.value("type")?;
     let allows = |list: Option<&str>, value: &str| {
         list.is_none_or(|list| list.split(',').any(|item| item.trim().eq_ignore_ascii_case(value)))
     };
@@ -113,7 +114,9 @@ fn list(args: &Args, script: &mut Script) -> Result<(), Stop> {
         is_consumer_group(group) && allows(states, &group.group_state) && allows(types, &group.group_type)
     });
     if !args.has("state") && !args.has("type") {
-        groups.iter().for_each(|group| script.print(&*group.group_id));
+        for group in &groups {
+            script.print(&*group.group_id);
+        }
         return Ok(());
     }
     let rows = groups.iter().map(|group| row![group.group_id, super::groups::type_name(group), group.group_state]);
@@ -274,7 +277,8 @@ fn offset_tables(script: &mut Script, groups: &[Group], is_verbose: bool) -> Res
         owners.extend(group.members.iter().flat_map(|member| member.assigned.iter().map(move |tp| (tp, Some(member)))));
         let rows = owners.into_iter().map(|(tp, owner)| {
             let (offset, epoch) = committed.get(tp).copied().unzip();
-            let (end, epoch) = (ends.get(tp), epoch.filter(|epoch| *epoch >= 0));
+            let end = ends.get(tp);
+            let epoch = epoch.filter(|epoch| *epoch >= 0);
             let lag = end.zip(offset).map(|(end, offset)| end - offset);
             let mut row =
                 row![group.id, tp.topic, tp.partition, or_dash(epoch), or_dash(offset), or_dash(end), or_dash(lag)];
@@ -361,8 +365,8 @@ fn state_tables(script: &mut Script, groups: &[Group], is_verbose: bool) -> Resu
     ];
     let tables = groups.iter().zip(script.call_all(groups.iter().map(find))?).map(|(group, found)| {
         let coordinator = format!("{}:{}  ({})", found.host, found.port, found.node_id);
-        let (assignor, (epoch, target_epoch)) =
-            (Some(&group.assignor).filter(|name| !name.is_empty()), group.epochs.unzip());
+        let assignor = Some(&group.assignor).filter(|name| !name.is_empty());
+        let (epoch, target_epoch) = group.epochs.unzip();
         let row = row![
             group.id,
             coordinator,

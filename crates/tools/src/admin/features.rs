@@ -62,7 +62,9 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
             let release = args.value("release-version")?.unwrap_or("4.3-IV0");
             let level = parse_release(release)?;
             script.print(format!("{METADATA}={level} ({release})"));
-            default_levels(level).for_each(|(name, level)| script.print(format!("{name}={level}")));
+            for (name, level) in default_levels(level) {
+                script.print(format!("{name}={level}"));
+            }
             Ok(())
         }
         "feature-dependencies" => {
@@ -92,7 +94,8 @@ fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
         let finalized = response.finalized_features.iter().find(|finalized| finalized.name == feature.name);
         let levels =
             [feature.min_version, feature.max_version, finalized.map_or(0, |finalized| finalized.max_version_level)];
-        let (name, epoch) = (feature.name.as_str(), response.finalized_features_epoch);
+        let name = feature.name.as_str();
+        let epoch = response.finalized_features_epoch;
         let [min, max, level] = levels.map(|level| level_name(name, level));
         script.print(format!(
             "Feature: {name:40}  SupportedMinVersion: {min:15}  SupportedMaxVersion: {max:15}  FinalizedVersionLevel: {level:15}  Epoch: {epoch}"

@@ -44,6 +44,8 @@ fn run(args: &Args, script: &mut Script) -> Result<(), Stop> {
 
 pub(super) fn type_name(group: &ListedGroup) -> String {
     let mut name = if group.group_type.is_empty() { "classic" } else { &group.group_type }.to_owned();
-    name.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+    if let Some(initial) = name.get_mut(..1) {
+        initial.make_ascii_uppercase();
+    }
     name
 }

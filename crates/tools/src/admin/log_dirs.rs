@@ -62,7 +62,9 @@ fn to_json(directory: &DescribeLogDirsResult, topics: &[&str]) -> String {
     let mut replicas: Vec<_> = replicas.collect();
     sort_like_hash_map(&mut replicas, |(tp, _)| partition_hash(tp));
     let replicas = replicas.iter().map(|(tp, replica)| {
-        let (size, lag, is_future) = (replica.partition_size, replica.offset_lag, replica.is_future_key);
+        let size = replica.partition_size;
+        let lag = replica.offset_lag;
+        let is_future = replica.is_future_key;
         format!(r#"{{"partition":"{tp}","size":{size},"offsetLag":{lag},"isFuture":{is_future}}}"#)
     });
     let error = match directory.error_code {

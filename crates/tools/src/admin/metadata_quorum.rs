@@ -70,7 +70,8 @@ fn add_controller(args: &Args, script: &mut Script) -> Result<(), Stop> {
 }
 
 fn remove_controller(args: &Args, script: &mut Script) -> Result<(), Stop> {
-    let (voter_id, directory) = (args.required_number("controller-id")?, args.required("controller-directory-id")?);
+    let voter_id = args.required_number("controller-id")?;
+    let directory = args.required("controller-directory-id")?;
     let request =
         message!(RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id: parse_uuid(directory)? });
     let done = if args.has("dry-run") {
@@ -131,7 +132,8 @@ fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
             [(leaders.clone(), "Leader"), (followers, "Follower"), (quorum.observers.iter().collect(), "Observer")];
         let rows =
             roles.iter().flat_map(|(nodes, role)| nodes.iter().map(move |node| (node, role))).map(|(node, role)| {
-                let (id, end) = (uuid_text(node.replica_directory_id), node.log_end_offset);
+                let id = uuid_text(node.replica_directory_id);
+                let end = node.log_end_offset;
                 row![
                     node.replica_id,
                     id,

@@ -283,7 +283,8 @@ fn set_throttles(
     target: &Assignment,
     running: &[i32],
 ) -> Result<(), Stop> {
-    let (rate, disk_rate) = (args.number::<i64>("throttle")?, args.number::<i64>("replica-alter-log-dirs-throttle")?);
+    let rate = args.number::<i64>("throttle")?;
+    let disk_rate = args.number::<i64>("replica-alter-log-dirs-throttle")?;
     if rate.or(disk_rate).is_none() {
         return Ok(());
     }
@@ -310,10 +311,12 @@ fn set_throttles(
     let brokers = involved
         .map(|id| calls::alter_configs(&ConfigResource::new(ConfigResource::BROKER, id.to_string()), rates.clone()));
     script.call_all(topics.chain(brokers))?;
-    rate.into_iter().for_each(|rate| script.print(format!("The inter-broker throttle limit was set to {rate} B/s")));
-    disk_rate
-        .into_iter()
-        .for_each(|rate| script.print(format!("The replica-alter-dir throttle limit was set to {rate} B/s")));
+    if let Some(rate) = rate {
+        script.print(format!("The inter-broker throttle limit was set to {rate} B/s"));
+    }
+    if let Some(rate) = disk_rate {
+        script.print(format!("The replica-alter-dir throttle limit was set to {rate} B/s"));
+    }
     Ok(())
 }
 

@@ -42,7 +42,8 @@ pub(super) fn reset_offsets(args: &Args, script: &mut Script) -> Result<(), Stop
     let mut rows = Vec::new();
     for (group, committed) in groups.iter().zip(committed_offsets(script, &groups)?) {
         if !["Empty", DEAD].contains(&group.state.as_str()) {
-            let (id, state) = (&group.id, &group.state);
+            let id = &group.id;
+            let state = &group.state;
             script.print(format!("\nError: Assignments can only be reset if the group '{id}' is inactive, but the current state is {state}."));
             continue;
         }
@@ -102,12 +103,13 @@ fn plan(
         }
         _ => None,
     };
-    let (starts, ends) =
-        (list_offsets(script, &chosen, calls::EARLIEST)?, list_offsets(script, &chosen, calls::LATEST)?);
+    let starts = list_offsets(script, &chosen, calls::EARLIEST)?;
+    let ends = list_offsets(script, &chosen, calls::LATEST)?;
     let by_time =
         timestamp.map(|timestamp| list_offsets(script, &chosen, timestamp.max(0))).transpose()?.unwrap_or_default();
     let offset = |(tp, end): (TopicPartition, i64)| {
-        let (start, current) = (starts.get(&tp).copied().unwrap_or(0), committed.get(&tp).map(|(offset, _)| *offset));
+        let start = starts.get(&tp).copied().unwrap_or(0);
+        let current = committed.get(&tp).map(|(offset, _)| *offset);
         let wanted = match scenario {
             "to-earliest" => start,
             "to-latest" => end,

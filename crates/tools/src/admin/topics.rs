@@ -203,14 +203,16 @@ fn describe(args: &Args, script: &mut Script) -> Result<(), Stop> {
         let overrides =
             join(configs.iter().filter(|config| config.config_source != DEFAULT_CONFIG).map(assignment), ",");
         if !(has_filter || args.has("topics-with-overrides") && overrides.is_empty()) {
-            let (id, count) = (uuid_text(topics[name].topic_id), partitions.len());
+            let id = uuid_text(topics[name].topic_id);
+            let count = partitions.len();
             let factor = partitions.first().map_or(0, replication);
             script.print(format!("Topic: {name}\tTopicId: {id}\tPartitionCount: {count}\tReplicationFactor: {factor}\tConfigs: {overrides}"));
         }
         let min_isr = configs.iter().find(|config| *config.name == *"min.insync.replicas");
         let min_isr: usize = min_isr.and_then(|config| config.value.as_ref()?.parse().ok()).unwrap_or(1);
         for partition in partitions.iter().filter(|_| !args.has("topics-with-overrides")) {
-            let (isr, is_offline) = (partition.isr_nodes.len(), !brokers.contains(&partition.leader_id));
+            let isr = partition.isr_nodes.len();
+            let is_offline = !brokers.contains(&partition.leader_id);
             let matches = [isr < replication(partition), is_offline || isr < min_isr, isr == min_isr, is_offline];
             if !has_filter || PARTITION_FILTERS.iter().zip(matches).any(|(filter, matches)| matches && args.has(filter))
             {

@@ -134,8 +134,9 @@ fn describe(script: &mut Script, id: &str) -> Result<(), Stop> {
 
 /// A transaction hangs if it is open in a partition, but its coordinator does not list that partition.
 fn find_hanging(args: &Args, script: &mut Script) -> Result<(), Stop> {
-    let (topic, broker, number) =
-        (args.value("topic")?, args.number::<i32>("broker-id")?, args.number::<i32>("partition")?);
+    let topic = args.value("topic")?;
+    let broker = args.number::<i32>("broker-id")?;
+    let number = args.number::<i32>("partition")?;
     if topic.is_none() && broker.is_none() {
         return Err(Stop::Usage("The `find-hanging` command requires either --topic or --broker-id".to_owned()));
     }
@@ -146,8 +147,8 @@ fn find_hanging(args: &Args, script: &mut Script) -> Result<(), Stop> {
             && broker.is_none_or(|broker| partition.replica_nodes.contains(&broker))
     });
     let mut suspects = producers(args, script, &all.into_keys().collect::<Vec<_>>())?;
-    let (now, max_age) =
-        (script.wall_millis, i64::from(args.number::<i32>("max-transaction-timeout")?.unwrap_or(15)) * 60_000);
+    let now = script.wall_millis;
+    let max_age = i64::from(args.number::<i32>("max-transaction-timeout")?.unwrap_or(15)) * 60_000;
     suspects.retain(|(_, producer)| producer.current_txn_start_offset >= 0 && now - producer.last_timestamp > max_age);
     if !suspects.is_empty() {
         let producer_id_filters = suspects.iter().map(|(_, producer)| producer.producer_id).collect();

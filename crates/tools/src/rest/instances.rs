@@ -51,7 +51,8 @@ impl Instances {
                     format!("There are {MAX_INSTANCES} consumer instances already. Remove one with /delete-consumer.");
                 return context.responses.push_back((id, HttpResponse::error(429, &message)));
             }
-            let (client, group_id) = (context.client_config(&name.1), Some(name.0.clone()));
+            let client = context.client_config(&name.1);
+            let group_id = Some(name.0.clone());
             let config = ConsumerConfig {
                 client,
                 group_id,
@@ -112,7 +113,9 @@ impl Instances {
     }
 
     pub fn run(&mut self, context: &mut Context) {
-        self.0.values_mut().for_each(|instance| instance.run(context));
+        for instance in self.0.values_mut() {
+            instance.run(context);
+        }
         let idle = self.0.iter().filter(|(_, instance)| instance.last_request_at + IDLE_TIMEOUT <= context.now);
         for name in idle.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.remove(context, &name, &HttpResponse::error(410, "The instance was idle."));

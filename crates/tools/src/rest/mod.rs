@@ -106,8 +106,17 @@ impl RestProxy {
     pub fn new(environment: Environment) -> Self {
         let context =
             Context { now: environment.now, environment, clients: Clients::default(), responses: VecDeque::new() };
-        let (queries, sleeping, produced, sent, instances) = Default::default();
-        Self { context, queries, sleeping, produced, sent, admin: None, producer: None, instances, last_request: 0 }
+        Self {
+            context,
+            queries: BTreeMap::new(),
+            sleeping: BTreeMap::new(),
+            produced: BTreeMap::new(),
+            sent: BTreeMap::new(),
+            admin: None,
+            producer: None,
+            instances: Instances::default(),
+            last_request: 0,
+        }
     }
 
     pub fn clients(&self) -> &Clients {
@@ -188,7 +197,9 @@ impl RestProxy {
             if events.is_empty() {
                 return self.context.next_output();
             }
-            events.into_iter().for_each(|(client, event)| self.handle_event(client, event));
+            for (client, event) in events {
+                self.handle_event(client, event);
+            }
         }
     }
 
@@ -226,7 +237,8 @@ impl RestProxy {
     }
 
     fn produce(&mut self, id: RequestId, records: Vec<NewRecord>) {
-        let (context, mut results) = (&mut self.context, Vec::new());
+        let context = &mut self.context;
+        let mut results = Vec::new();
         // Clients repeat a request that has failed, so it should fail before any of its records is sent.
         if let Some(index) = records.iter().position(|record| record.size() > MAX_RECORD_BYTES) {
             let message = format!("Record {index} has more than {MAX_RECORD_BYTES} bytes. No record was sent.");
@@ -242,7 +254,8 @@ impl RestProxy {
         };
         let producer = *self.producer.get_or_insert_with(|| context.clients.open_producer(config));
         for NewRecord { topic, value, key, partition, timestamp, headers } in records {
-            let (topic, timestamp) = (topic.unwrap_or_default(), timestamp.unwrap_or(context.wall_millis()));
+            let topic = topic.unwrap_or_default();
+            let timestamp = timestamp.unwrap_or(context.wall_millis());
             let headers = headers.into_iter().map(|header| (header.key, header.value.map(Bytes::from))).collect();
             let record =
                 Record { partition, timestamp, key: key.map(Bytes::from), value: value.map(Bytes::from), headers };
@@ -270,7 +283,9 @@ impl RestProxy {
         match event {
             AnyEvent::Admin(event) => {
                 let wall_millis = self.context.wall_millis();
-                self.queries.values_mut().for_each(|(_, journal)| journal.record(&event, wall_millis));
+                for (_, journal) in self.queries.values_mut() {
+                    journal.record(&event, wall_millis);
+                }
             }
             AnyEvent::Consumer(event) => self.instances.handle_event(&mut self.context, client, event),
             AnyEvent::Producer(ProducerEvent::Delivered {
@@ -379,8 +394,8 @@ impl Credentials {
     /// `authorization` is the value of that header.
     fn check(&self, authorization: Option<&str>) -> Result<(), HttpResponse> {
         let (scheme, token) = authorization.and_then(|value| value.split_once(' ')).unwrap_or_default();
-        let (given, expected) =
-            (BASE64_STANDARD.decode(token.trim()).unwrap_or_default(), format!("{}:{}", self.user, self.password));
+        let given = BASE64_STANDARD.decode(token.trim()).unwrap_or_default();
+        let expected = format!("{}:{}", self.user, self.password);
         // Comparing all bytes takes the same time wherever they differ.
         let difference = given.iter().zip(expected.bytes()).fold(0, |all, (one, other)| all | (one ^ other));
         match scheme.eq_ignore_ascii_case("Basic") && given.len() == expected.len() && difference == 0 {

@@ -118,7 +118,8 @@ fn run_builtin(
             String::new()
         }
         ("cd", _) => {
-            let (files, path) = (terminal.files(context), arguments.first().unwrap_or(&HOME));
+            let files = terminal.files(context);
+            let path = arguments.first().unwrap_or(&HOME);
             files.list(path).ok_or_else(|| format!("{path}: {}", files.explain_missing(path)))?;
             terminal.directory = files.absolute(path);
             String::new()
@@ -161,7 +162,8 @@ fn ls(files: &View, arguments: &[&str]) -> Result<String, String> {
         true => format!("{:>10}  {name}\n", files.find(path).map_or(0, |bytes| bytes.len())),
         false => format!("{name}\n"),
     };
-    let (mut listing, mut directories) = (String::new(), Vec::new());
+    let mut listing = String::new();
+    let mut directories = Vec::new();
     for path in &paths {
         match files.list(path) {
             Some(names) if !has('d') => directories.push((path, names)),

@@ -14,8 +14,11 @@ pub(super) struct CurlOutput {
 }
 
 pub(super) fn launch(arguments: &[&str], files: &dyn Files) -> Result<Launch, String> {
-    let (mut method, mut url, mut body, mut headers, mut output) =
-        (None, None, None, Vec::new(), CurlOutput::default());
+    let mut method = None;
+    let mut url = None;
+    let mut body = None;
+    let mut headers = Vec::new();
+    let mut output = CurlOutput::default();
     let mut rest = arguments.iter().copied();
     while let Some(word) = rest.next() {
         let mut value = || rest.next().ok_or_else(|| format!("{word} needs a value"));

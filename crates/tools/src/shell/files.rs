@@ -196,7 +196,8 @@ impl Files for View<'_> {
 /// `pattern` has at least one `*`.
 fn matches(pattern: &str, name: &str) -> bool {
     let mut pieces = pattern.split('*');
-    let (start, end) = (pieces.next().unwrap_or_default(), pieces.next_back().unwrap_or_default());
+    let start = pieces.next().unwrap_or_default();
+    let end = pieces.next_back().unwrap_or_default();
     let middle = name.strip_prefix(start).and_then(|rest| rest.strip_suffix(end));
     middle.and_then(|middle| pieces.try_fold(middle, |rest, piece| Some(rest.split_once(piece)?.1))).is_some()
 }

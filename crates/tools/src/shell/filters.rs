@@ -104,7 +104,8 @@ pub(super) fn launch(name: &str, arguments: &[&str], files: &dyn Files) -> Resul
 
 /// In a basic regular expression, some characters are operators only after a backslash.
 fn from_basic_regex(pattern: &str) -> String {
-    let (mut extended, mut is_escaped) = (String::new(), false);
+    let mut extended = String::new();
+    let mut is_escaped = false;
     for character in pattern.chars() {
         match (is_escaped, "(){}|+?".contains(character)) {
             (true, true) => drop(extended.pop()),
@@ -160,7 +161,9 @@ impl Job for Filter {
                 if *sorts {
                     lines.make_contiguous().sort();
                 }
-                lines.iter().for_each(|line| print(line));
+                for line in lines.iter() {
+                    print(line);
+                }
             }
             Self::Count(count) | Self::Grep { only_counts: true, count, .. } => print(count.to_string().as_bytes()),
             _ => {}

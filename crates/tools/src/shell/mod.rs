@@ -95,18 +95,22 @@ impl Shell {
     }
 
     pub fn handle(&mut self, now: Instant, process: ProcessId, client: ClientId, input: Input) {
-        self.process_mut(process).into_iter().for_each(|process| process.handle(now, client, input.clone()));
+        if let Some(process) = self.process_mut(process) {
+            process.handle(now, client, input.clone());
+        }
     }
 
     pub fn wake(&mut self, now: Instant) {
         let processes = self.terminals.values_mut().flat_map(Terminal::stages_mut).filter_map(Stage::process_mut);
-        processes
-            .filter(|process| process.next_wake().is_some_and(|at| at <= now))
-            .for_each(|process| process.wake(now));
+        for process in processes.filter(|process| process.next_wake().is_some_and(|at| at <= now)) {
+            process.wake(now);
+        }
     }
 
     pub fn handle_response(&mut self, process: ProcessId, response: &HttpResponse) {
-        self.stage_mut(process).into_iter().for_each(|stage| stage.handle_response(response));
+        if let Some(stage) = self.stage_mut(process) {
+            stage.handle_response(response);
+        }
     }
 
     /// A line from a program, and its exit status if it has ended.
@@ -117,7 +121,9 @@ impl Shell {
         is_error: bool,
         status: Option<u8>,
     ) {
-        self.stage_mut(process).into_iter().for_each(|stage| stage.handle_program_output(line, is_error, status));
+        if let Some(stage) = self.stage_mut(process) {
+            stage.handle_program_output(line, is_error, status);
+        }
     }
 
     pub fn process_mut(&mut self, process: ProcessId) -> Option<&mut Process> {

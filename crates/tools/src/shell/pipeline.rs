@@ -62,7 +62,9 @@ impl Stage {
         if matches!(self.work, Work::Program) {
             let stream = if is_error { ProcessOutput::Stderr } else { ProcessOutput::Stdout };
             self.outputs.extend(line.map(|line| stream(format!("{line}\n").into())));
-            status.into_iter().for_each(|status| self.finish(status));
+            if let Some(status) = status {
+                self.finish(status);
+            }
         }
     }
 
@@ -117,14 +119,22 @@ pub(super) fn run(stages: &mut [Stage], screen: &mut Screen, context: &mut Conte
             }
             ProcessOutput::Exit(status) => {
                 stage.work = Work::Exited(status);
-                next.into_iter().for_each(|next| next.close_input(now));
-                earlier.last_mut().into_iter().for_each(|previous| previous.close_output(now, context.outputs));
+                if let Some(next) = next {
+                    next.close_input(now);
+                }
+                if let Some(previous) = earlier.last_mut() {
+                    previous.close_output(now, context.outputs);
+                }
                 continue;
             }
         };
         match target {
             Target::Screen(kind) => screen.write(*kind, &bytes),
-            Target::NextStage => next.into_iter().for_each(|next| next.write_input(now, &bytes)),
+            Target::NextStage => {
+                if let Some(next) = next {
+                    next.write_input(now, &bytes);
+                }
+            }
             Target::File(path) => {
                 if let Err(reason) = context.files.write(path, &bytes, true) {
                     screen.print(LineKind::Stderr, &format!("{path}: {reason}"));

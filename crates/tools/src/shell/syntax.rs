@@ -80,7 +80,8 @@ impl Parser {
         if self.depth > MAX_DEPTH {
             return Err(SyntaxError::Invalid("the command is nested too deeply".to_owned()));
         }
-        let (mut list, mut needs_success) = (List::new(), None);
+        let mut list = List::new();
+        let mut needs_success = None;
         loop {
             self.skip_lines();
             if needs_success.is_none()

@@ -48,18 +48,16 @@ impl Default for Terminal {
     fn default() -> Self {
         let variables =
             [("HOME", HOME), ("KAFKA_HOME", HOME)].map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-        let (screen, history, typed, unfinished, queue, stages) = Default::default();
-        let directory = HOME.to_owned();
         Self {
-            screen,
-            directory,
+            screen: Screen::default(),
+            directory: HOME.to_owned(),
             variables,
             is_closed: false,
-            history,
-            typed,
-            unfinished,
-            queue,
-            stages,
+            history: VecDeque::new(),
+            typed: VecDeque::new(),
+            unfinished: String::new(),
+            queue: VecDeque::new(),
+            stages: Vec::new(),
             reads_keyboard: false,
             status: 0,
             budget: 0,
@@ -122,7 +120,9 @@ impl Terminal {
                 self.unfinished.clear();
                 self.queue.clear();
                 self.status = INTERRUPTED;
-                self.stages.iter_mut().for_each(|stage| stage.interrupt(now, outputs));
+                for stage in &mut self.stages {
+                    stage.interrupt(now, outputs);
+                }
             }
         }
         Ok(())
@@ -149,7 +149,9 @@ impl Terminal {
                     self.status = 1;
                 }
             } else if let Some(typed) = self.typed.pop_front() {
-                typed.into_iter().for_each(|line| self.read_command_line(&line));
+                if let Some(line) = typed {
+                    self.read_command_line(&line);
+                }
             } else {
                 return !self.is_closed;
             }
@@ -204,7 +206,9 @@ impl Terminal {
             return Ok(());
         }
         if let Some(list) = self.inline_script(&pipeline, context)? {
-            list.into_iter().rev().for_each(|pipeline| self.queue.push_front(pipeline));
+            for pipeline in list.into_iter().rev() {
+                self.queue.push_front(pipeline);
+            }
             return Ok(());
         }
         if let [Command { words, redirections, for_loop: Some((name, body)) }] = &pipeline.commands[..]
@@ -216,7 +220,9 @@ impl Terminal {
                 let words = vec![vec![(Part::Text(format!("{name}=")), false), (Part::Text(value), true)]];
                 let assignment =
                     Pipeline { commands: vec![Command { words, ..Command::default() }], ..Pipeline::default() };
-                body.iter().rev().cloned().chain([assignment]).for_each(|pipeline| self.queue.push_front(pipeline));
+                for pipeline in body.iter().rev().cloned().chain([assignment]) {
+                    self.queue.push_front(pipeline);
+                }
             }
             return Ok(());
         }
@@ -235,7 +241,8 @@ impl Terminal {
         Ok(())
     }
 
-    /// Replaces the first `bash -c SCRIPT` of a pipeline by the commands of its script. Returns `None` if there is none.
+    /// Replaces the first `bash -c SCRIPT` of a pipeline by the commands of its script. Returns `None` if there is
+    /// none.
     fn inline_script(&mut self, pipeline: &Pipeline, context: &mut Context) -> Result<Option<List>, String> {
         let script_of = |command: &Command| match &command.words[..] {
             [.., shell, option, script] => match (&shell[..], &option[..]) {
@@ -297,7 +304,8 @@ impl Terminal {
         let is_interactive = is_first && input.is_none() && matches!(stage.stdout, Target::Screen(_));
         let mut environment = Environment { is_interactive, ..context.host.environment.clone() };
         environment.client.seed = Random::stream(environment.client.seed, &stage.id.0.to_string()).next_u64();
-        let (now, (name, launch)) = (environment.now, self.launch(command, context)?);
+        let now = environment.now;
+        let (name, launch) = self.launch(command, context)?;
         stage.name = name;
         match launch {
             Launch::Text { stdout, stderr, status } => {
@@ -437,7 +445,8 @@ impl Terminal {
 
     /// With `splits`, the spaces in unquoted variables and substitutions separate words.
     fn expand(&mut self, word: &Word, splits: bool, context: &mut Context) -> Result<Vec<String>, String> {
-        let (mut words, mut current) = (Vec::new(), None::<String>);
+        let mut words = Vec::new();
+        let mut current = None::<String>;
         for (part, is_quoted) in word {
             let text = match part {
                 Part::Text(text) => text.clone(),

@@ -86,7 +86,9 @@ fn start(args: &Args, io: &mut Io) -> Started {
         return Err(Failure::terse(message).into());
     }
     for (option, config) in [("group", "group.id"), ("isolation-level", "isolation.level")] {
-        args.value(option)?.into_iter().for_each(|value| properties.set(config, value));
+        if let Some(value) = args.value(option)? {
+            properties.set(config, value);
+        }
     }
     if !properties.0.contains_key("group.id") {
         let number = Random::stream(io.environment.client.seed, "group").below(100_000);
@@ -106,7 +108,8 @@ fn start(args: &Args, io: &mut Io) -> Started {
     let formatter = Formatter::new(args, io)?;
     let limit = args.number::<i64>("max-messages")?.and_then(|count| count.try_into().ok()).unwrap_or(u64::MAX);
     let timeout = args.number::<u32>("timeout-ms")?.map(|millis| Duration::from_millis(millis.into()));
-    let (subscription, now) = (Subscription::open(args, config, partition.as_ref(), io)?, io.now);
+    let subscription = Subscription::open(args, config, partition.as_ref(), io)?;
+    let now = io.now;
     if let Some((partition, position)) = partition.as_ref().zip(position) {
         io.clients.consumer(subscription.consumer).seek(now, partition, position);
     }

@@ -83,13 +83,18 @@ fn start(args: &Args, io: &mut Io) -> Started {
     for (option, config, default) in CONFIG_OPTIONS {
         match args.value(option)?.or(args.has(option).then_some("gzip")) {
             Some(value) => properties.set(config, value),
-            None => default.into_iter().for_each(|default| properties.set_default(config, default)),
+            None => {
+                if let Some(default) = default {
+                    properties.set_default(config, default);
+                }
+            }
         }
     }
     let config = properties.producer_config("console-producer", io)?;
     properties.warn_about_unused(io);
     let reader = LineReader::new(Properties::of_options(args, "reader-config", "reader-property")?, io)?;
-    let (producer, is_sync) = (io.clients.open_producer(config), args.has("sync"));
+    let producer = io.clients.open_producer(config);
+    let is_sync = args.has("sync");
     Ok(Box::new(ConsoleProducer {
         producer,
         topic,
@@ -104,7 +109,8 @@ fn start(args: &Args, io: &mut Io) -> Started {
 
 impl Job for ConsoleProducer {
     fn run(&mut self, io: &mut Io) -> Option<u8> {
-        let (now, timestamp) = (io.now, io.wall_millis());
+        let now = io.now;
+        let timestamp = io.wall_millis();
         while !(self.is_sync && io.clients.producer(self.producer).unfinished() > 0) {
             if self.is_sync && self.has_failed {
                 return Some(1);

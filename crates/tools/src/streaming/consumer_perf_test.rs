@@ -62,7 +62,9 @@ fn start(args: &Args, io: &mut Io) -> Started {
     let limit = args.required_number("num-records")?;
     let mut properties = Properties::of_command(args)?;
     for (option, config) in [("group", "group.id"), ("fetch-size", "max.partition.fetch.bytes")] {
-        args.value(option)?.into_iter().for_each(|value| properties.set(config, value));
+        if let Some(value) = args.value(option)? {
+            properties.set(config, value);
+        }
     }
     properties.set_default(
         "group.id",
@@ -73,8 +75,8 @@ fn start(args: &Args, io: &mut Io) -> Started {
     properties.warn_about_unused(io);
     let millis =
         |option, default| Ok::<_, Stop>(Duration::from_millis(args.number::<u32>(option)?.unwrap_or(default).into()));
-    let (timeout, reporting_interval) =
-        (millis("timeout", 10_000)?, args.has("show-detailed-stats").then_some(millis("reporting-interval", 5_000)?));
+    let timeout = millis("timeout", 10_000)?;
+    let reporting_interval = args.has("show-detailed-stats").then_some(millis("reporting-interval", 5_000)?);
     if !args.has("hide-header") {
         let first = if reporting_interval.is_some() { "time, threadId" } else { "start.time, end.time" };
         io.print(&format!(
@@ -82,7 +84,8 @@ fn start(args: &Args, io: &mut Io) -> Started {
         ));
     }
     let total = Progress { wall_millis: io.wall_millis(), ..Progress::default() };
-    let (subscription, now) = (Subscription::open(args, config, None, io)?, io.now);
+    let subscription = Subscription::open(args, config, None, io)?;
+    let now = io.now;
     Ok(Box::new(ConsumerPerfTest {
         subscription,
         limit,
@@ -146,12 +149,15 @@ impl Job for ConsumerPerfTest {
     /// Prints the figures since the last report.
     fn interrupt(&mut self, io: &mut Io) {
         self.total.wall_millis = io.wall_millis();
-        let (before, after) = (core::mem::replace(&mut self.reported, self.total), self.total);
-        let (millis, rebalance) =
-            (after.wall_millis - before.wall_millis, after.rebalance_millis - before.rebalance_millis);
+        let before = core::mem::replace(&mut self.reported, self.total);
+        let after = self.total;
+        let millis = after.wall_millis - before.wall_millis;
+        let rebalance = after.rebalance_millis - before.rebalance_millis;
         let to_megabytes = |bytes: u64| bytes as f64 / f64::from(1 << 20);
-        let (megabytes, records) = (to_megabytes(after.bytes - before.bytes), (after.records - before.records) as f64);
-        let (seconds, fetch_seconds) = (millis.max(1) as f64 / 1_000.0, (millis - rebalance).max(1) as f64 / 1_000.0);
+        let megabytes = to_megabytes(after.bytes - before.bytes);
+        let records = (after.records - before.records) as f64;
+        let seconds = millis.max(1) as f64 / 1_000.0;
+        let fetch_seconds = (millis - rebalance).max(1) as f64 / 1_000.0;
         let end = format_time(after.wall_millis, ':');
         let times = if self.reporting_interval.is_some() {
             format!("{end}, 0")

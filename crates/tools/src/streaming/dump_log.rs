@@ -204,7 +204,7 @@ impl DumpLog {
         let corrupt =
             |error: BatchError| Failure::new("org.apache.kafka.common.InvalidRecordException", error.to_string());
         let prints_metadata = !self.args.has("skip-record-metadata");
-        for record in batch.records(MAX_DECOMPRESSED).map_err(corrupt)?.iter() {
+        for record in &batch.records(MAX_DECOMPRESSED).map_err(corrupt)? {
             let record = record.map_err(corrupt)?;
             if prints_metadata {
                 let size = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);

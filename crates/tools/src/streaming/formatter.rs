@@ -67,7 +67,8 @@ impl Formatter {
     }
 
     pub fn format(&self, out: &mut Vec<u8>, partition: i32, record: &ConsumedRecord) -> Result<(), Failure> {
-        let (key, value) = (record.key.as_deref().unwrap_or_default(), record.value.as_deref());
+        let key = record.key.as_deref().unwrap_or_default();
+        let value = record.value.as_deref();
         let decoded = match self {
             Self::Default(formatter) => return formatter.format(out, partition, record),
             Self::Nothing => return Ok(()),
@@ -106,7 +107,9 @@ impl DefaultFormatter {
                 .or(properties.take(&format!("{part}.deserializer")));
             Ok::<_, Stop>(Deserializer::find(class.as_deref())?)
         };
-        let (key, value, headers) = (deserializer("key")?, deserializer("value")?, deserializer("headers")?);
+        let key = deserializer("key")?;
+        let value = deserializer("value")?;
+        let headers = deserializer("headers")?;
         let mut text = |key, default: &str| properties.take(key).unwrap_or_else(|| default.to_owned());
         Ok(Self {
             fields,

@@ -85,7 +85,8 @@ struct Statistics {
 }
 
 fn start(args: &Args, io: &mut Io) -> Started {
-    let (topic, count) = (args.required("topic")?.to_owned(), args.required_number("num-records")?);
+    let topic = args.required("topic")?.to_owned();
+    let count = args.required_number("num-records")?;
     let rate = Some(args.required_number::<f64>("throughput")?).filter(|rate| *rate > 0.0).map(|rate| rate.max(0.001));
     let mut properties = Properties::of_command(args)?;
     let id = args.value("transactional-id")?.map(str::to_owned).or(properties.take("transactional.id"));
@@ -128,7 +129,8 @@ impl Job for ProducerPerfTest {
         if let Err(failure) = result {
             return Some(Stop::from(failure).report(&TOOL, &[], io));
         }
-        let (now, producer) = (io.now, io.clients.producer(self.producer));
+        let now = io.now;
+        let producer = io.clients.producer(self.producer);
         if self.sent < self.count || producer.transaction_state().is_some_and(|state| *state != TransactionState::Ready)
         {
             return None;
@@ -159,9 +161,9 @@ impl Job for ProducerPerfTest {
             else {
                 continue;
             };
-            [&mut self.total, &mut self.window]
-                .into_iter()
-                .for_each(|statistics| statistics.add(io.now.since(sent_at), size));
+            for statistics in [&mut self.total, &mut self.window] {
+                statistics.add(io.now.since(sent_at), size);
+            }
         }
         while self.pending.pop_front_if(|oldest| oldest.is_none()).is_some() {
             self.first_pending += 1;
@@ -187,7 +189,8 @@ impl ProducerPerfTest {
     /// Begins and commits transactions. Returns whether records can be sent now.
     fn prepare_transaction(&mut self, io: &mut Io) -> Result<bool, Failure> {
         let Some((duration, end)) = &mut self.transactions else { return Ok(true) };
-        let (now, producer) = (io.now, io.clients.producer(self.producer));
+        let now = io.now;
+        let producer = io.clients.producer(self.producer);
         let is_finished = self.sent == self.count;
         let result = match producer.transaction_state().cloned().unwrap_or(TransactionState::Uninitialized) {
             TransactionState::Uninitialized => producer.init_transactions(now),
@@ -204,7 +207,8 @@ impl ProducerPerfTest {
     }
 
     fn send_due_records(&mut self, io: &mut Io) -> Result<(), Failure> {
-        let (now, timestamp) = (io.now, io.wall_millis());
+        let now = io.now;
+        let timestamp = io.wall_millis();
         let producer = io.clients.producer(self.producer);
         let last = self.count.min(self.sent + RECORDS_PER_STEP);
         while self.sent < last {
@@ -291,7 +295,8 @@ impl Statistics {
 
     fn summary(&self, now: Instant, rate_digits: usize, digits: usize) -> String {
         let seconds = now.since(self.since).as_secs_f64().max(0.001);
-        let (rate, megabytes) = (self.records as f64 / seconds, self.bytes as f64 / seconds / f64::from(1 << 20));
+        let rate = self.records as f64 / seconds;
+        let megabytes = self.bytes as f64 / seconds / f64::from(1 << 20);
         let average = self.latencies.iter().map(|(millis, count)| millis * count).sum::<u64>() as f64
             / self.records.max(1) as f64;
         let max = self.latencies.keys().next_back().map_or(0.0, |millis| *millis as f64);

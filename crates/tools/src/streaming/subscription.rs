@@ -44,8 +44,9 @@ impl Subscription {
         partition: Option<&TopicPartition>,
         io: &mut Io,
     ) -> Result<Self, Stop> {
-        let (now, topic, pattern) =
-            (io.now, args.value("topic")?, args.value("include")?.map(topic_pattern).transpose()?);
+        let now = io.now;
+        let topic = args.value("topic")?;
+        let pattern = args.value("include")?.map(topic_pattern).transpose()?;
         let search = pattern.map(|pattern| {
             let admin = io.clients.open_admin(config.client.clone());
             TopicSearch { admin, pattern, found: Vec::new(), next_at: Some(now) }

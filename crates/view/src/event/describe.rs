@@ -109,7 +109,8 @@ pub fn changes(old: &Screen, new: &Screen) -> Vec<EventEntry> {
         let Some(old_topic) = old.topics.iter().find(|old_topic| old_topic.id == topic.id) else {
             let text = match topic.partitions.first() {
                 Some(first) => {
-                    let (partitions, replicas) = (topic.partitions.len(), first.replicas.len());
+                    let partitions = topic.partitions.len();
+                    let replicas = first.replicas.len();
                     format!("Created with {}, {}", count(partitions, "partition"), count(replicas, "replica"))
                 }
                 // The partitions of internal topics are hidden.
@@ -133,8 +134,12 @@ fn describe_leadership_change(before: &Partition, after: &Partition) -> Option<(
     let in_sync = |partition: &Partition| {
         partition.replicas.iter().filter(|replica| replica.is_in_sync).map(|replica| replica.broker).collect::<Vec<_>>()
     };
-    let (old, new) = (in_sync(before), in_sync(after));
-    let (from, to, old_isr, isr) = (before.leader, after.leader, text::list(&old), text::list(&new));
+    let old = in_sync(before);
+    let new = in_sync(after);
+    let from = before.leader;
+    let to = after.leader;
+    let old_isr = text::list(&old);
+    let isr = text::list(&new);
     let only_in = |one: &[i32], other: &[i32]| one.iter().copied().find(|broker| !other.contains(broker));
     let moved = Kind::LeaderMoved { from, to };
     Some(match (from, to) {
@@ -283,7 +288,8 @@ mod tests {
             records_before: 1_900,
             records_after: 20,
         };
-        let (topic, group) = (std::sync::Arc::<str>::from("orders"), std::sync::Arc::<str>::from("billing"));
+        let topic = std::sync::Arc::<str>::from("orders");
+        let group = std::sync::Arc::<str>::from("billing");
         let node = || Subject::Node(1, "Broker 1".into());
         let cases = [
             (

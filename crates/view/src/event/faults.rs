@@ -112,7 +112,8 @@ fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEnt
 
 pub fn describe_loss(loss: &Loss) -> EventEntry {
     let (noun, verb) = if loss.count == 1 { ("record", "was") } else { ("records", "were") };
-    let (count, producer) = (format_number(loss.count as i64), &loss.producer);
+    let count = format_number(loss.count as i64);
+    let producer = &loss.producer;
     let text = match loss.fate {
         Fate::AcknowledgedThenLost => format!("{count} acknowledged {noun} of {producer} {verb} lost"),
         Fate::NeverStored => format!("{count} {noun} of {producer} {verb} never stored"),

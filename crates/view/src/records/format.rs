@@ -107,7 +107,8 @@ fn is_json(content: &Content) -> bool {
 
 /// Calls `visit` with each byte, and whether it is inside a string literal.
 fn scan_json(bytes: &[u8], mut visit: impl FnMut(u8, bool)) {
-    let (mut in_string, mut is_escaped) = (false, false);
+    let mut in_string = false;
+    let mut is_escaped = false;
     for &byte in bytes {
         let is_quote = byte == b'"' && !is_escaped;
         visit(byte, in_string || is_quote);

@@ -46,7 +46,9 @@ impl RecordList {
     /// Adds the page that ends at the beginning of the list.
     pub fn add_older(&mut self, page: RecordPage) {
         self.removed -= page.records.len() as i64;
-        page.records.into_iter().rev().for_each(|record| self.records.push_front(record));
+        for record in page.records.into_iter().rev() {
+            self.records.push_front(record);
+        }
         self.from = page.from;
         self.starts = page.starts;
         self.ends = page.ends;
@@ -70,7 +72,8 @@ impl RecordList {
     /// Converts a fraction of this list (0.0 is its start, 1.0 its end) to a position among the offsets of all
     /// partitions.
     pub fn position(&self, fraction: f64) -> i64 {
-        let (from, to) = (distance(&self.starts, &self.from), distance(&self.starts, &self.to));
+        let from = distance(&self.starts, &self.from);
+        let to = distance(&self.starts, &self.to);
         from + ((to - from) as f64 * fraction.clamp(0.0, 1.0)).round() as i64
     }
 }

@@ -137,7 +137,9 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
             let Some(last) = candidates.max_by_key(|cursor| cursor.buffer.back().map(|record| record.timestamp)) else {
                 break;
             };
-            last.buffer.pop_back().into_iter().for_each(|record| records.push_front(Rc::new(record)));
+            if let Some(record) = last.buffer.pop_back() {
+                records.push_front(Rc::new(record));
+            }
         }
     }
     let reached = cursors.iter().map(|cursor| (cursor.source.partition, cursor.reached(query.direction))).collect();
@@ -237,7 +239,8 @@ impl Cursor<'_> {
     /// Reads the last records before `position`, at most `limit`. Returns the number of bytes that were read.
     fn read_older(&mut self, filter: &RecordFilter, limit: usize) -> Result<usize, String> {
         let from = (self.position - self.span).max(self.source.start);
-        let (mut next, mut total) = (from, 0);
+        let mut next = from;
+        let mut total = 0;
         let mut decoded = Vec::new();
         while next < self.position {
             let (bytes, after) = self.source.read(next, self.position, READ_BYTES)?;
@@ -274,7 +277,7 @@ impl Cursor<'_> {
             let records =
                 batch.records(MAX_DECOMPRESSED_BYTES).map_err(|error| describe_error(batch.base_offset(), &error))?;
             let id = batch.producer_id();
-            for record in records.iter() {
+            for record in &records {
                 let record = record.map_err(|error| describe_error(batch.base_offset(), &error))?;
                 let offset = record.offset;
                 if !(from..to).contains(&offset) || !matches(filter, &record, batch.is_control()) {
@@ -361,7 +364,8 @@ mod tests {
     }
 
     fn query(from: SeekTarget, direction: Direction, limit: usize) -> RecordQuery {
-        let (topic, filter) = ("orders".into(), RecordFilter::default());
+        let topic = "orders".into();
+        let filter = RecordFilter::default();
         RecordQuery { topic, partition: None, from, direction, limit, filter }
     }
 
@@ -390,7 +394,8 @@ mod tests {
 
     #[test]
     fn partitions_are_merged_by_time() {
-        let (one, two) = (log(&[10, 20, 30]), log(&[15, 25, 26]));
+        let one = log(&[10, 20, 30]);
+        let two = log(&[15, 25, 26]);
         let merged = [(0, 0), (1, 0), (0, 1), (1, 1), (1, 2), (0, 2)];
         let all = run_query(&[&one, &two], &query(SeekTarget::Start, Direction::Newer, 9));
         assert_eq!(offsets(&all), merged);
@@ -441,7 +446,9 @@ mod tests {
     fn records_are_loaded_from_the_disk() {
         let mut log = log(&[1, 2, 3, 4, 5, 6]);
         let mut disk = MemoryStore::default();
-        log.take_ops().into_iter().for_each(|op| disk.apply(op).expect("the disk has space"));
+        for op in log.take_ops() {
+            disk.apply(op).expect("the disk has space");
+        }
         log.mark_stored(log.end_offset());
         log.evict(0);
         let sources = vec![Source::of(0, &log, Some(&disk))];
@@ -501,7 +508,8 @@ mod tests {
 
     #[test]
     fn records_of_a_killed_broker_are_read_from_its_disk() {
-        let (mut world, mut nodes) = (crate::test_node::world(), Nodes::default());
+        let mut world = crate::test_node::world();
+        let mut nodes = Nodes::default();
         world.advance(world.now() + shore_base::Duration::from_secs(2));
         let mut act = |action: &str| {
             world.act(action.parse().expect("an action")).expect("a valid action");

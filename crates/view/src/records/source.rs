@@ -98,7 +98,9 @@ impl<'a> Source<'a> {
     pub fn of(partition: i32, log: &'a Log, disk: Option<&'a MemoryStore>) -> Self {
         let open_transactions =
             log.producers().iter().filter_map(|(id, producer)| Some((id, producer.transaction_start?)));
-        let (start, end, open_transactions) = (log.start_offset(), log.high_watermark(), open_transactions.collect());
+        let start = log.start_offset();
+        let end = log.high_watermark();
+        let open_transactions = open_transactions.collect();
         Self { partition, disk, start, end, open_transactions, log: Cow::Borrowed(log) }
     }
 

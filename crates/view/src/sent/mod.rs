@@ -201,7 +201,8 @@ impl RecordText {
     pub(crate) fn of_entry(entry: &RecordEntry, ledger: &Ledger) -> Option<Self> {
         let (key, value) = entry.details.as_ref()?.content.as_ref()?;
         let content = |preview: &Preview| Content { bytes: preview.bytes.to_vec(), len: preview.len };
-        let (key, value) = (key.as_ref().map(content), value.as_ref().map(content));
+        let key = key.as_ref().map(content);
+        let value = value.as_ref().map(content);
         Some(Self::new(&ledger.records().stream_of(entry).topic, key.as_ref(), value.as_ref(), ledger))
     }
 }

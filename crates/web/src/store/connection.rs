@@ -65,7 +65,10 @@ impl Connection {
     pub async fn put_meta(&self, entries: &[(&str, JsValue)]) -> Result<(), StoreError> {
         self.transact(false, |transaction| {
             let meta = transaction.object_store(META)?;
-            entries.iter().try_for_each(|(key, value)| meta.put_with_key(value, &(*key).into()).map(drop))
+            for (key, value) in entries {
+                meta.put_with_key(value, &(*key).into()).map(drop)?;
+            }
+            Ok(())
         })
         .await
     }
@@ -125,7 +128,9 @@ fn issue(transaction: &IdbTransaction, changes: &[Change]) -> Result<(), JsValue
 /// Aborts the transaction and sets `fenced` if the store no longer has this epoch. Must be the first request.
 fn check_epoch(transaction: &IdbTransaction, epoch: u32, fenced: &Rc<Cell<bool>>) -> Result<(), JsValue> {
     let read = transaction.object_store(META)?.get(&EPOCH.into())?;
-    let (request, transaction, fenced) = (read.clone(), transaction.clone(), fenced.clone());
+    let request = read.clone();
+    let transaction = transaction.clone();
+    let fenced = fenced.clone();
     on_success(&read, move || {
         // A store that was created on a full disk has no epoch yet.
         if request.result().ok().and_then(|value| value.as_f64()).unwrap_or(0.0) != f64::from(epoch) {
@@ -139,7 +144,8 @@ fn check_epoch(transaction: &IdbTransaction, epoch: u32, fenced: &Rc<Cell<bool>>
 /// Shortens a chunk that an earlier transaction wrote.
 fn truncate_chunk(chunks: &IdbObjectStore, key: ChunkKey, len: u32) -> Result<(), JsValue> {
     let read = chunks.get(&js_key(key))?;
-    let (request, chunks) = (read.clone(), chunks.clone());
+    let request = read.clone();
+    let chunks = chunks.clone();
     on_success(&read, move || {
         if let Ok(value) = request.result()
             && let Some(bytes) = value.dyn_ref::<Uint8Array>()

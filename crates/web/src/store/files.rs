@@ -55,7 +55,9 @@ impl Files {
                     }
                     queued_ops += ops.len();
                     queued.push(token);
-                    ops.iter().for_each(|op| self.queue(op));
+                    for op in &ops {
+                        self.queue(op);
+                    }
                 }
                 StoreCall::Load { token, reads } => {
                     self.commit_queue(&mut queued, &mut replies).await;

@@ -129,7 +129,8 @@ impl IndexedStore {
         let reader = Rexie::builder(name).build().await.map_err(|error| describe(&error))?;
         let read = || async {
             let transaction = reader.transaction(&[NAMES, CHUNKS], TransactionMode::ReadOnly)?;
-            let (names, chunks) = (transaction.store(NAMES)?, transaction.store(CHUNKS)?);
+            let names = transaction.store(NAMES)?;
+            let chunks = transaction.store(CHUNKS)?;
             let mut files = BTreeMap::new();
             for name in names.get_all_keys(None, None).await? {
                 let Some(id) = names.get(name.clone()).await?.and_then(|id| id.as_f64()) else { continue };
@@ -243,7 +244,15 @@ impl IndexedStore {
         let mut set = WriteSet::default();
         let planned: Vec<_> = {
             let mut table = self.table.borrow_mut();
-            stores.iter().map(|(_, ops)| ops.iter().try_for_each(|op| table.plan(op.clone(), &mut set))).collect()
+            stores
+                .iter()
+                .map(|(_, ops)| {
+                    for op in ops {
+                        table.plan(op.clone(), &mut set)?;
+                    }
+                    Ok(())
+                })
+                .collect()
         };
         if set.changes.is_empty() && !set.sync {
             return planned;
@@ -296,7 +305,8 @@ impl IndexedStore {
 }
 
 async fn read_chunks(store: &Store, keys: &[ChunkKey]) -> Result<Vec<Uint8Array>, StoreError> {
-    let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(Vec::new()) };
+    let Some(first) = keys.first() else { return Ok(Vec::new()) };
+    let Some(last) = keys.last() else { return Ok(Vec::new()) };
     let range = KeyRange::bound(&js_key(*first), &js_key(*last), None, None).map_err(to_store_error)?;
     let values = store.get_all(Some(range), None).await.map_err(rexie_error)?;
     let chunks: Vec<_> = values.into_iter().filter_map(|value| value.dyn_into::<Uint8Array>().ok()).collect();
@@ -353,8 +363,10 @@ fn open_error(error: &rexie::Error) -> OpenError {
 async fn read_table(reader: &Rexie) -> Result<FileTable, OpenError> {
     let read = || async {
         let transaction = reader.transaction(&[NAMES, CHUNKS], TransactionMode::ReadOnly)?;
-        let (names, chunks) = (transaction.store(NAMES)?, transaction.store(CHUNKS)?);
-        let (keys, ids) = (names.get_all_keys(None, None).await?, names.get_all(None, None).await?);
+        let names = transaction.store(NAMES)?;
+        let chunks = transaction.store(CHUNKS)?;
+        let keys = names.get_all_keys(None, None).await?;
+        let ids = names.get_all(None, None).await?;
         let file_ids: Vec<_> = keys
             .iter()
             .zip(&ids)

@@ -61,7 +61,8 @@ impl Inflater {
         let start = self.filled;
         self.state.init();
         loop {
-            let (output, filled) = (&mut self.output[start..], self.filled - start);
+            let output = &mut self.output[start..];
+            let filled = self.filled - start;
             let (status, read, written) = inflate(&mut self.state, rest, output, filled, LINEAR_OUTPUT);
             rest = &rest[read..];
             self.filled += written;

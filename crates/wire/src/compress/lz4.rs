@@ -86,7 +86,8 @@ fn read_header(reader: &mut Reader<'_>, check_checksum: bool) -> Result<(u8, usi
     }
     let descriptor = reader.rest();
     let flags = take(reader, 2)?;
-    let (flags, block_size) = (flags[0], flags[1]);
+    let block_size = flags[1];
+    let flags = flags[0];
     if flags & VERSION_MASK != VERSION || flags & RESERVED != 0 || block_size & 0x8f != 0 {
         return Err(corrupt(Codec::Lz4, "the version is unsupported or a dictionary is required"));
     }

@@ -74,7 +74,9 @@ fn write_batch(out: &mut Writer, view: &BatchView<'_>, magic: i8, first_offset: 
     let attributes = if is_log_append_time { LOG_APPEND_TIME } else { 0 };
     let records = view.records(MAX_DECOMPRESSED)?;
     let mut inner = Writer::new();
-    let (mut first, mut last, mut max_timestamp) = (None, 0, -1);
+    let mut first = None;
+    let mut last = 0;
+    let mut max_timestamp = -1;
     for record in &records {
         let record = record?;
         if codec == Codec::None && record.offset < first_offset {
@@ -82,7 +84,9 @@ fn write_batch(out: &mut Writer, view: &BatchView<'_>, magic: i8, first_offset: 
         }
         let base = *first.get_or_insert(record.offset);
         let offset = if codec != Codec::None && magic > 0 { record.offset - base } else { record.offset };
-        let (timestamp, key, value) = (record.timestamp, record.key, record.value);
+        let timestamp = record.timestamp;
+        let key = record.key;
+        let value = record.value;
         let target = if codec == Codec::None { &mut *out } else { &mut inner };
         write_message(target, &Message { offset, magic, attributes, timestamp, key, value });
         last = record.offset;

@@ -123,7 +123,8 @@ fn parse(offset: i64, body: &[u8], index: i32) -> Result<Message<'_>, BatchError
     let mut fields = || {
         let attributes = reader.i8()?;
         let timestamp = if magic == 0 { -1 } else { reader.i64()? };
-        let (key, value) = (reader.nullable_bytes()?, reader.nullable_bytes()?);
+        let key = reader.nullable_bytes()?;
+        let value = reader.nullable_bytes()?;
         Ok(Message { offset, magic, attributes, timestamp, key, value })
     };
     fields().map_err(|_: crate::codec::DecodeError| BatchError::BadRecord { index, problem: "a field is truncated" })

@@ -327,7 +327,8 @@ mod tests {
     #[test]
     fn records_match_kafkas_encoding() {
         for (key, value) in KAFKA_RECORDS {
-            let (key, value) = (parse_hex(key), parse_hex(value));
+            let key = parse_hex(key);
+            let value = parse_hex(value);
             let record = GroupRecord::decode(&key, Some(&value)).expect("Kafka's own record");
             assert_eq!(record.encode(), Ok((key.into(), Some(value.into()))), "{record:?}");
         }

@@ -201,7 +201,8 @@ impl MetadataRecord {
                 value: frame_version.into(),
             });
         }
-        let (key, version) = (reader.unsigned_varint()?, reader.unsigned_varint()?);
+        let key = reader.unsigned_varint()?;
+        let version = reader.unsigned_varint()?;
         read(key, version, &mut reader)
     }
 

@@ -111,7 +111,8 @@ impl TransactionValue {
         out.i64(self.start_timestamp);
         // Fields with their default value are left out.
         let id = |id: i64| (id != -1).then_some(id);
-        let (version, epoch) = (self.client_transaction_version, self.next_producer_epoch);
+        let version = self.client_transaction_version;
+        let epoch = self.next_producer_epoch;
         let mut fields = TaggedFields::default();
         fields.add(PREVIOUS_PRODUCER_ID, id(self.previous_producer_id), Writer::i64);
         fields.add(NEXT_PRODUCER_ID, id(self.next_producer_id), Writer::i64);
@@ -241,7 +242,8 @@ mod tests {
     #[test]
     fn records_match_kafkas_encoding() {
         for (id, key, value, expected) in kafka_records() {
-            let (key, value) = (parse_hex(key), parse_hex(value));
+            let key = parse_hex(key);
+            let value = parse_hex(value);
             let record = TransactionRecord::decode(&key, Some(&value)).expect("Kafka's own record");
             let expected = TransactionRecord::Transaction { transactional_id: id.into(), value: Some(expected) };
             assert_eq!(record, expected);
@@ -279,7 +281,8 @@ mod tests {
         let other = TransactionRecord::decode(&parse_hex("0001000174"), Some(b"whatever"));
         assert_eq!(other, Ok(TransactionRecord::Other { record_type: 1 }));
         for (_, key, value, _) in kafka_records() {
-            let (key, value) = (parse_hex(key), parse_hex(value));
+            let key = parse_hex(key);
+            let value = parse_hex(value);
             for length in 0..value.len() {
                 assert!(TransactionRecord::decode(&key, Some(&value[..length])).is_err(), "{length} bytes");
             }

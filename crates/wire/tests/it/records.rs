@@ -32,7 +32,9 @@ const WITH_IGNORED_FIELDS: [(&str, &str); 4] = [
 
 #[test]
 fn metadata_records_match_apache_kafkas_encoding() {
-    let (mut written, mut fields, mut unsupported) = (0, 0, BTreeSet::new());
+    let mut written = 0;
+    let mut fields = 0;
+    let mut unsupported = BTreeSet::new();
     for (file, name) in files(|name| name.ends_with("Record") && !CONTROL_RECORDS.contains(&name)) {
         let key: u32 = file[..2].parse().expect("a key");
         for ((version, _, content), bytes) in vectors(&format!("records/{file}")) {
@@ -105,7 +107,8 @@ fn compare<R: PartialEq + std::fmt::Debug>(
     assert_eq!(encode(&tombstone), (key.clone().into(), None), "{name}: a tombstone");
     assert!(check_named_values(&format!("{tombstone:?}"), name) >= 1, "{tombstone:?}");
 
-    let (mut written, mut only_read) = (0, BTreeSet::new());
+    let mut written = 0;
+    let mut only_read = BTreeSet::new();
     for ((version, _, content), bytes) in values {
         let label = format!("{name} v{version} {content:?}");
         let value = [&version.to_be_bytes(), &*bytes].concat();

@@ -36,12 +36,14 @@ pub fn TerminalPanes(props: &PanesProps) -> Html {
 }
 
 fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Html> {
-    let (terminals, shown) = (&props.terminals, props.terminals.current(numbers)?);
+    let terminals = &props.terminals;
+    let shown = props.terminals.current(numbers)?;
     let view_of = |number| {
         let new = || Rc::new(TerminalView { number, prompt: "$ ".to_owned(), ..TerminalView::default() });
         props.views.iter().find(|view| view.number == number).cloned().unwrap_or_else(new)
     };
-    let (view, is_current) = (view_of(shown), terminals.current(all) == Some(shown));
+    let view = view_of(shown);
+    let is_current = terminals.current(all) == Some(shown);
     let tab = |&number: &u32| {
         let running = view_of(number).running.clone();
         let name = running.as_deref().map_or("shell", |name| name.trim_start_matches("kafka-").trim_end_matches(".sh"));
@@ -61,7 +63,8 @@ fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Htm
         }
     };
     let close = {
-        let (ui, is_in_world) = (ui.clone(), props.views.iter().any(|view| view.number == shown));
+        let ui = ui.clone();
+        let is_in_world = props.views.iter().any(|view| view.number == shown);
         Callback::from(move |_| {
             if is_in_world {
                 ui.command(Action::Terminal(TerminalAction::Close { terminal: shown }));

@@ -1,4 +1,5 @@
-//! The input line of a terminal. It is a text area, so editing, pasting, screen readers and phone keyboards work as usual.
+//! The input line of a terminal. It is a text area, so editing, pasting, screen readers and phone keyboards work as
+//! usual.
 
 use std::rc::Rc;
 
@@ -45,14 +46,16 @@ thread_local! {
 
 #[component]
 pub fn Prompt(props: &PromptProps) -> Html {
-    let (field, chosen) = (use_node_ref(), use_node_ref());
+    let field = use_node_ref();
+    let chosen = use_node_ref();
     let keyboard = Keyboard {
         ui: use_ui(),
         field: field.clone(),
         props: props.clone(),
         recalled: use_mut_ref(|| (0, Rc::default())),
     };
-    let (ui, number) = (&keyboard.ui, props.view.number);
+    let ui = &keyboard.ui;
+    let number = props.view.number;
     // The text area owns its text. If each render set it, a render that lags behind the keyboard would lose keys.
     use_effect_with(props.insertions, {
         let keyboard = keyboard.clone();
@@ -66,10 +69,9 @@ pub fn Prompt(props: &PromptProps) -> Html {
     use_effect_with((props.menu.clone(), chosen.clone()), |(_, chosen)| {
         let options = ScrollIntoViewOptions::new();
         options.set_block(ScrollLogicalPosition::Nearest);
-        chosen
-            .cast::<HtmlElement>()
-            .iter()
-            .for_each(|item| item.scroll_into_view_with_scroll_into_view_options(&options));
+        for item in chosen.cast::<HtmlElement>().iter() {
+            item.scroll_into_view_with_scroll_into_view_options(&options);
+        }
     });
     let onkeydown = {
         let keyboard = keyboard.clone();
@@ -138,7 +140,8 @@ pub fn Prompt(props: &PromptProps) -> Html {
 /// `None` for a key that keeps its usual meaning.
 fn key_of(event: &KeyboardEvent) -> Option<Key> {
     let field = event.target_unchecked_into::<HtmlTextAreaElement>();
-    let (start, end) = (field.selection_start().ok()?? as usize, field.selection_end().ok()?? as usize);
+    let start = field.selection_start().ok()?? as usize;
+    let end = field.selection_end().ok()?? as usize;
     let text: Vec<u16> = field.value().encode_utf16().collect();
     let has_line_break = |text: &[u16]| text.contains(&u16::from(b'\n'));
     Some(match (event.ctrl_key(), event.key().as_str()) {
@@ -169,7 +172,8 @@ struct Keyboard {
 impl Keyboard {
     /// Returns whether the key had a meaning.
     fn press(&self, key: Key) -> bool {
-        let (PromptProps { view, menu, .. }, draft) = (&self.props, self.text());
+        let PromptProps { view, menu, .. } = &self.props;
+        let draft = self.text();
         let terminal = view.number;
         let choose = |menu: &Menu, step: isize| {
             let index = (menu.chosen as isize + step).rem_euclid(menu.completion.candidates.len() as isize);
@@ -207,7 +211,8 @@ impl Keyboard {
     }
 
     fn recall(&self, step: isize) {
-        let (history, (depth, saved)) = (&self.props.view.history, self.recalled.take());
+        let history = &self.props.view.history;
+        let (depth, saved) = self.recalled.take();
         let saved = if depth == 0 { self.text() } else { saved };
         let depth = depth.saturating_add_signed(step).min(history.len());
         self.edit(if depth == 0 { saved.clone() } else { Rc::from(&*history[history.len() - depth]) });

@@ -192,9 +192,11 @@ fn format_described(group: &DescribedGroup, names: &mut Names) -> String {
         .iter()
         .map(|member| {
             let instance = member.group_instance_id.as_deref().map(|id| format!("/{id}")).unwrap_or_default();
-            let (metadata, assignment) = (readable(&member.member_metadata), readable(&member.member_assignment));
+            let metadata = readable(&member.member_metadata);
+            let assignment = readable(&member.member_assignment);
             let id = names.alias(&member.member_id);
-            let (client, host) = (member.client_id.as_str(), member.client_host.as_str());
+            let client = member.client_id.as_str();
+            let host = member.client_host.as_str();
             format!("{id}{instance} {client}@{host} {metadata} {assignment}")
         })
         .collect();
@@ -262,7 +264,8 @@ pub fn format_record(key: &[u8], value: Option<&[u8]>, names: &mut Names) -> Str
                 .members
                 .iter()
                 .map(|member| {
-                    let (metadata, assignment) = (readable(&member.subscription), readable(&member.assignment));
+                    let metadata = readable(&member.subscription);
+                    let assignment = readable(&member.assignment);
                     format!("{}:{metadata}:{assignment}", names.alias(&member.member_id))
                 })
                 .collect();

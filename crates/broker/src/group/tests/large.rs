@@ -22,7 +22,8 @@ fn five_thousand_members_join_in_one_generation() {
         ..GroupConfig::default()
     };
     let mut groups = GroupCoordinator::new(config, Random::stream(1, "members"));
-    let (mut now, wall) = (Instant::ZERO, WallTime::from_millis(1));
+    let mut now = Instant::ZERO;
+    let wall = WallTime::from_millis(1);
     groups.begin_load(now, wall, 0);
     groups.finish_load(now, wall, 0);
     let mut protocol = JoinGroupRequestProtocol::default();

@@ -127,7 +127,8 @@ impl crate::transcript::Harness for Harness {
 
     fn execute(&mut self, text: &str) -> Vec<String> {
         let line = Line::parse(text);
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         if let Some((api, version, frame)) = requests::request(&line, &self.names) {
             let id = RequestId(self.next_request);
             self.next_request += 1;
@@ -205,7 +206,8 @@ impl Harness {
     }
 
     fn send(&mut self, request: RequestId, api: ApiKey, version: i16, frame: Bytes) {
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         let (head, body) = frame::decode_request_head(&frame).expect("our own frame");
         let client_id = head.client_id.unwrap_or_default();
         let caller = Caller { request, version, client_id: &client_id, client_host: "127.0.0.1" };
@@ -261,7 +263,9 @@ impl Harness {
 
     /// The outputs as text: events, then responses ordered by request name, then writes.
     fn drain(&mut self) -> Vec<String> {
-        let (mut events, mut responses, mut writes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut responses = Vec::new();
+        let mut writes = Vec::new();
         while let Some(output) = self.groups.poll() {
             match output {
                 GroupOutput::Append { records, write, producer } => {

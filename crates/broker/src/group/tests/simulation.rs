@@ -44,7 +44,9 @@ fn group_invariants_hold_in_random_runs() {
 fn the_same_seed_repeats_the_same_run() {
     let run = |seed| {
         let mut simulation = Simulation::new(seed);
-        (0..STEPS).for_each(|_| simulation.step());
+        for _ in 0..STEPS {
+            simulation.step();
+        }
         (format!("{:?}", simulation.groups.view()), simulation.log)
     };
     assert_eq!(run(7), run(7));
@@ -436,7 +438,9 @@ impl Simulation {
 
     fn check(&self) {
         let groups = self.groups.shards.values().flat_map(|shard| shard.groups.values());
-        groups.for_each(|group| group.assert_invariants());
+        for group in groups {
+            group.assert_invariants();
+        }
         let view = self.groups.view();
         let offsets: BTreeMap<i32, i64> =
             view.iter().flat_map(|group| &group.offsets).map(|offset| (offset.partition, offset.offset)).collect();

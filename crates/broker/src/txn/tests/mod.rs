@@ -134,7 +134,8 @@ impl crate::transcript::Harness for Harness {
 
     fn execute(&mut self, text: &str) -> Vec<String> {
         let line = Line::parse(text);
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         match line.words[0] {
             "init" => self.init(&line),
             "add" | "verify" => self.add(&line),
@@ -210,7 +211,8 @@ impl Harness {
             request.producer_epoch = line.number("epoch", -1) as i16;
         }
         let (id, version) = self.register(line, 5, &request);
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         self.transactions.init_producer_id(now, wall, (id, version), &request, &mut self.ids);
     }
 
@@ -247,7 +249,9 @@ impl Harness {
             }
             self.register(line, newest as i16, &request)
         };
-        let (now, wall, rejections) = (self.now, self.wall(), transactions.iter().map(|_| None).collect());
+        let now = self.now;
+        let wall = self.wall();
+        let rejections = transactions.iter().map(|_| None).collect();
         self.transactions.add_partitions(now, wall, (id, version), &transactions, rejections);
     }
 
@@ -255,9 +259,10 @@ impl Harness {
     fn offsets(&mut self, line: &Line<'_>) {
         let request = shore_wire::messages::AddOffsetsToTxnRequest::default();
         let (id, version) = self.register(line, 4, &request);
-        let (now, wall) = (self.now, self.wall());
-        let (producer, offsets) =
-            ((number_at(line, 3), number_at(line, 4)), ("__consumer_offsets", number_at(line, 5)));
+        let now = self.now;
+        let wall = self.wall();
+        let producer = (number_at(line, 3), number_at(line, 4));
+        let offsets = ("__consumer_offsets", number_at(line, 5));
         self.transactions.add_offsets(now, wall, (id, version), &transactional_id(line), producer, offsets);
     }
 
@@ -269,7 +274,8 @@ impl Harness {
         request.producer_epoch = number_at(line, 4);
         request.committed = line.word(5) == "commit";
         let (id, version) = self.register(line, 5, &request);
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         self.transactions.end_txn(now, wall, (id, version), &request, &mut self.ids);
     }
 
@@ -279,7 +285,8 @@ impl Harness {
             .map(|word| word.split_once('=').unwrap_or_else(|| panic!("{word} is not PARTITION=ERROR")))
             .map(|(partition, error)| (partition, error_named(error)))
             .collect();
-        let (now, wall) = (self.now, self.wall());
+        let now = self.now;
+        let wall = self.wall();
         for markers in std::mem::take(&mut self.markers) {
             let result = |(topic, index): &(Arc<str>, i32)| {
                 let error = errors.get(&*format!("{topic}:{index}")).copied().unwrap_or(ErrorCode::None);

@@ -121,12 +121,15 @@ impl BrokerState {
             // Versions before 10 have no topic ids.
             let id = Some(Uuid(topic.topic_id.to_bytes())).filter(|id| *id != Uuid::ZERO);
             for partition in topic.partitions {
-                let (index, epoch) = (partition.partition_index, partition.leader_epoch);
+                let index = partition.partition_index;
+                let epoch = partition.leader_epoch;
                 // Versions before 7 have no leader epochs.
                 if let Some(id) = id.filter(|_| epoch >= 0) {
                     broken.extend(self.check_leader_epoch(name, (id, index), epoch));
                 }
-                let (leader, isr, replicas) = (partition.leader_id, &partition.isr_nodes, &partition.replica_nodes);
+                let leader = partition.leader_id;
+                let isr = &partition.isr_nodes;
+                let replicas = &partition.replica_nodes;
                 if !isr.iter().all(|node| replicas.contains(node)) || leader >= 0 && !isr.contains(&leader) {
                     let details = format!("{name}-{index} has leader {leader}, ISR {isr:?} and replicas {replicas:?}");
                     broken.push(("12: the leader is in the ISR, and the ISR consists of replicas", details));

@@ -38,7 +38,8 @@ impl WireChecker {
             }
             let Some((id, name)) = id.and_then(|id| Some((id, self.topics.name(id)?))) else { continue };
             for partition in topic.partitions {
-                let (index, requested) = (partition.partition, partition.current_leader_epoch);
+                let index = partition.partition;
+                let requested = partition.current_leader_epoch;
                 if partition.fetch_offset < broker.log_start(name, index) {
                     state.too_low_offsets.insert((id, index), partition.fetch_offset);
                 }

@@ -142,7 +142,8 @@ impl WireChecker {
             ApiKey::Heartbeat => {
                 let request = decode_request::<HeartbeatRequest>(body, version).ok()?;
                 self.broker(node).groups.on_request(at, &request.group_id, &request.member_id);
-                let (group, member) = (request.group_id.into_string(), request.member_id.into_string());
+                let group = request.group_id.into_string();
+                let member = request.member_id.into_string();
                 RequestDetails::Heartbeat { arrived: at, group, member }
             }
             ApiKey::InitProducerId => RequestDetails::InitProducerId,
@@ -331,7 +332,8 @@ impl WireChecker {
         for topic in topics {
             self.add_topic(node, &topic.name, topic.id);
             for partition in &topic.partitions {
-                let (index, epoch) = (partition.partition, partition.leader_epoch);
+                let index = partition.partition;
+                let epoch = partition.leader_epoch;
                 let broker = self.broker(node);
                 broken.extend(broker.check_leader_epoch(&topic.name, (topic.id, index), epoch));
                 let Some(log) = partition.log.as_ref().filter(|_| partition.leader == node.0) else { continue };
@@ -396,8 +398,8 @@ impl WireChecker {
         self.once_inactive.insert(node);
     }
 
-    /// As in Apache Kafka, DeleteRecords does not wait for an inactive replica. If that replica is elected before it has
-    /// fetched again, the records come back.
+    /// As in Apache Kafka, DeleteRecords does not wait for an inactive replica. If that replica is elected before it
+    /// has fetched again, the records come back.
     pub fn on_leader_elected(&mut self, node: NodeId, topic: &str, partition: i32, log_start: i64) {
         let Some(key) = self.topics.id(topic).map(|id| (id, partition)) else { return };
         if let Some(&deletion) = self.deletions.get(&key).filter(|deletion| self.may_have_missed(node, deletion)) {

@@ -263,7 +263,10 @@ mod tests {
     fn parse_member(word: &str, assignor: Assignor) -> Member {
         let mut parts = word.split('/');
         let mut next = || parts.next().expect("four parts");
-        let (id, instance, topics, previous) = (next(), next(), next(), next());
+        let id = next();
+        let instance = next();
+        let topics = next();
+        let previous = next();
         let mut member = Member {
             id: id.to_owned(),
             instance_id: (instance != "-").then(|| instance.to_owned()),

@@ -20,7 +20,8 @@ pub(super) struct Constrained<'a> {
 
 impl<'a> Constrained<'a> {
     pub fn new(group: &'a Group<'a>) -> Self {
-        let (partitions, members) = (group.partitions.len(), group.members.len());
+        let partitions = group.partitions.len();
+        let members = group.members.len();
         Self {
             group,
             min_share: partitions / members,

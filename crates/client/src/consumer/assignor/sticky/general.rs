@@ -34,7 +34,9 @@ impl<'a> General<'a> {
         }
         let mut owner = vec![None; group.partitions.len()];
         for (member, share) in shares.iter().enumerate() {
-            share.iter().for_each(|partition| owner[*partition] = Some(member));
+            for partition in share {
+                owner[*partition] = Some(member);
+            }
         }
         let by_size = shares.iter().enumerate().map(|(member, share)| (share.len(), member)).collect();
         let latest_generation = group.previous.iter().map(|(generation, _)| *generation).max().unwrap_or(-1);
@@ -106,7 +108,8 @@ impl<'a> General<'a> {
     /// Whether no move can improve the balance: no active member has two partitions more than another one that could
     /// take one of them.
     fn is_balanced(&self) -> bool {
-        let (Some((least, _)), Some((most, _))) = (self.by_size.first(), self.by_size.last()) else { return true };
+        let Some((least, _)) = self.by_size.first() else { return true };
+        let Some((most, _)) = self.by_size.last() else { return true };
         if least + 1 >= *most {
             return true;
         }
