@@ -1,5 +1,5 @@
 //! Prints docs/apis.md.
 
 fn main() {
-    print!("{}", shore_broker::api::apis_markdown());
+    print!("{}", shore_broker::apis_markdown());
 }

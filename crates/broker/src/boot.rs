@@ -8,11 +8,10 @@ use shore_base::{Random, Uuid, WallTime};
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreOp, StoreReply, Token};
 use shore_log::{CLEANER_OFFSET_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, OffsetCheckpoint, START_OFFSET_CHECKPOINT};
 
-use crate::broker::DiskState;
 use crate::controller::bootstrap_checkpoint;
 use crate::features::FEATURES;
 use crate::image::{MetadataImage, assigned_directory, is_reserved_directory};
-use crate::node::{NodeConfig, Role};
+use crate::node_config::{NodeConfig, Role};
 use crate::quorum::{Election, MetadataRecovery, RecoveredMetadata, RecoveryStep};
 
 /// Listing -> Reading -> Recovering. After a disk error, the boot retries the current stage's store call.
@@ -78,6 +77,22 @@ const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 const METADATA_DIR: &str = "__cluster_metadata-0";
 /// The read limit for a state file. Enough for an offset checkpoint with a hundred thousand partitions.
 const MAX_STATE_FILE_BYTES: u64 = 16 << 20;
+
+/// What the boot has read from the disk.
+pub(crate) struct DiskState {
+    pub directory_id: Uuid,
+    /// The topics in the node's own metadata log. It is synced before their directories are created.
+    pub topic_ids: BTreeMap<Arc<str>, Uuid>,
+    pub clean_epoch: i64,
+    /// The files of each partition directory.
+    pub partition_files: BTreeMap<String, Vec<FileEntry>>,
+    /// Start offsets of logs that start within a segment.
+    pub start_offsets: OffsetCheckpoint,
+    /// The last known high watermarks of partitions with several replicas.
+    pub high_watermarks: OffsetCheckpoint,
+    /// The offset up to which each log is clean.
+    pub cleaned_offsets: OffsetCheckpoint,
+}
 
 impl Boot {
     pub fn new(node: Arc<NodeConfig>) -> Self {

@@ -11,8 +11,8 @@ use bytes::Bytes;
 use shore_base::ConnId;
 use shore_wire::frame::Frame;
 
-use crate::api::{RequestContext, RequestId};
-use crate::node::Role;
+use crate::node_config::Role;
+use crate::request::{RequestContext, RequestId};
 use crate::view::ConnectionView;
 
 /// The maximum number of Produce requests that a connection serves together.

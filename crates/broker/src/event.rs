@@ -8,8 +8,8 @@ use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::MetadataRecord;
 
-use crate::group::GroupEvent;
-use crate::txn::TxnEvent;
+use crate::group::event::GroupEvent;
+use crate::txn::event::TxnEvent;
 
 /// Nodes build events only while they are observed.
 #[derive(Clone, Debug, PartialEq)]
@@ -115,4 +115,16 @@ pub enum Event {
         reason: String,
     },
     StoreRecovered,
+}
+
+impl From<GroupEvent> for Event {
+    fn from(event: GroupEvent) -> Self {
+        Self::Group(event)
+    }
+}
+
+impl From<TxnEvent> for Event {
+    fn from(event: TxnEvent) -> Self {
+        Self::Transaction(event)
+    }
 }

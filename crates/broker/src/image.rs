@@ -3,15 +3,15 @@
 //! The controller and the broker each have an image. Only [`MetadataImage::apply`] and
 //! [`MetadataImage::apply_control`] change it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shore_base::Uuid;
 use shore_wire::batch::{ControlKind, Record};
 use shore_wire::records::metadata::{
-    ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
-    RegisterControllerRecord, SupportedFeature,
+    ClientQuotaRecord, ConfigRecord, EndPoint, MetadataRecord, PartitionChangeRecord, PartitionRecord,
+    RegisterBrokerRecord, RegisterControllerRecord, SupportedFeature,
 };
-use std::collections::BTreeMap;
 
 use crate::config::alter::{BROKER, TOPIC};
 use crate::config::{ConfigMap, Dynamic};
@@ -96,35 +96,7 @@ impl MetadataImage {
                 let topic = self.topics.get_mut(&change.topic_id);
                 let index = change.partition.max(0) as usize;
                 if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(index)) {
-                    partition.partition_epoch += 1;
-                    if let Some(isr) = &change.isr {
-                        partition.isr = isr.clone();
-                    }
-                    if let Some(leader) = change.leader {
-                        partition.leader = leader;
-                        partition.leader_epoch += 1;
-                    }
-                    if let Some(replicas) = &change.replicas {
-                        partition.replicas = replicas.clone();
-                    }
-                    if let Some(removing) = &change.removing_replicas {
-                        partition.removing_replicas = removing.clone();
-                    }
-                    if let Some(adding) = &change.adding_replicas {
-                        partition.adding_replicas = adding.clone();
-                    }
-                    if let Some(state) = change.leader_recovery_state {
-                        partition.leader_recovery_state = state;
-                    }
-                    if let Some(eligible) = &change.eligible_leader_replicas {
-                        partition.eligible_leader_replicas = Some(eligible.clone());
-                    }
-                    if let Some(last_known) = &change.last_known_elr {
-                        partition.last_known_elr = Some(last_known.clone());
-                    }
-                    if let Some(directories) = &change.directories {
-                        partition.directories = directories.clone();
-                    }
+                    apply_partition_change(partition, change);
                 }
             }
             MetadataRecord::Config(config) => {
@@ -393,6 +365,38 @@ fn change_flag(flag: bool, change: i8) -> bool {
         1 => true,
         -1 => false,
         _ => flag,
+    }
+}
+
+fn apply_partition_change(partition: &mut PartitionRecord, change: &PartitionChangeRecord) {
+    partition.partition_epoch += 1;
+    if let Some(isr) = &change.isr {
+        partition.isr = isr.clone();
+    }
+    if let Some(leader) = change.leader {
+        partition.leader = leader;
+        partition.leader_epoch += 1;
+    }
+    if let Some(replicas) = &change.replicas {
+        partition.replicas = replicas.clone();
+    }
+    if let Some(removing) = &change.removing_replicas {
+        partition.removing_replicas = removing.clone();
+    }
+    if let Some(adding) = &change.adding_replicas {
+        partition.adding_replicas = adding.clone();
+    }
+    if let Some(state) = change.leader_recovery_state {
+        partition.leader_recovery_state = state;
+    }
+    if let Some(eligible) = &change.eligible_leader_replicas {
+        partition.eligible_leader_replicas = Some(eligible.clone());
+    }
+    if let Some(last_known) = &change.last_known_elr {
+        partition.last_known_elr = Some(last_known.clone());
+    }
+    if let Some(directories) = &change.directories {
+        partition.directories = directories.clone();
     }
 }
 

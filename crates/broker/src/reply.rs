@@ -12,8 +12,8 @@ use shore_wire::messages::{
     BrokerRegistrationResponse, EnvelopeRequest, EnvelopeResponse, KafkaResponse,
 };
 
-use crate::api::RequestId;
 use crate::connection::End;
+use crate::request::RequestId;
 
 /// Where the response of a request goes, and in which version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Rules for topic names.
 
-use crate::api::limits::quoted_topic;
+use crate::limits::quoted_topic;
 
 pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";

@@ -8,7 +8,7 @@ use std::cell::LazyCell;
 use std::time::Duration;
 
 use shore_broker::Role;
-use shore_broker::api::served_apis;
+use shore_broker::served_apis;
 use shore_wire::api::ApiKey;
 use shore_wire::messages::describe_configs_request::DescribeConfigsResource;
 use shore_wire::messages::{DescribeConfigsRequest, DescribeConfigsResponse};

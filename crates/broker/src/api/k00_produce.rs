@@ -10,7 +10,7 @@
 //! The first batch of a transaction in a partition waits until the transaction coordinator has confirmed that the
 //! partition is in the transaction (up to version 11), or has added it (from version 12 on, KIP-890).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use shore_base::{Duration, Instant, Uuid};
@@ -26,16 +26,25 @@ use shore_wire::messages::produce_response::{
 };
 use shore_wire::messages::{ProduceRequest, ProduceResponse, StrBytes};
 
-use super::produce_verification::{UnverifiedProduce, Verified, transactional_batches};
-use super::{RequestContext, RequestId, Served, from_wire, text};
-use crate::broker::{Broker, Parked, Timer};
+use super::produce_verification::{UnverifiedProduce, UnverifiedProduces, Verified, transactional_batches};
+use super::verification::Verifier;
+use crate::env::{Env, Timer};
 use crate::event::Event;
 use crate::image::MetadataImage;
+use crate::protocol::{from_wire, text};
 use crate::replica::{Awaits, PartitionId, Waiter};
+use crate::replica_manager::{ReplicaManager, Replicas};
+use crate::request::{RequestContext, RequestId, Served};
 use crate::topic_name;
 
 /// Only this client may write to internal topics. Kafka uses it to repair them.
 const ADMIN_CLIENT: &str = "__admin_client";
+
+/// The Produce requests that wait for their batches.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Produces {
+    parked: BTreeMap<RequestId, ParkedProduce>,
+}
 
 /// A Produce request that waits until its appended batches are durable.
 #[derive(Clone, Debug)]
@@ -65,27 +74,43 @@ impl ParkedProduce {
     }
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    manager: &mut ReplicaManager,
+    verifier: &mut Verifier,
+    produces: &mut Produces,
+    unverified_produces: &mut UnverifiedProduces,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: ProduceRequest = ctx.decode(body)?;
     if let Some((error, message)) = request_error(&request) {
         return Ok(refuse_all(&ctx, &request, error, message.as_deref()));
     }
-    if let Some(message) = broker.memory_refusal() {
+    if let Some(message) = manager.retention.memory_refusal(env, &mut manager.replicas) {
         // Like a full disk. The error is retriable, because compaction or replication can make room.
         return Ok(refuse_all(&ctx, &request, ErrorCode::KafkaStorageError, Some(&message)));
     }
-    Ok(match transactional_batches(broker, &ctx, &request) {
-        Ok(batches) if batches.is_empty() => produce(broker, ctx, &request, &Verified::new()),
-        Ok(_) => {
-            broker.verify_produce(UnverifiedProduce { started: broker.now, ctx, request, verified: Verified::new() })
+    Ok(match transactional_batches(env, &ctx, &request) {
+        Ok(batches) if batches.is_empty() => {
+            produce(env, &mut manager.replicas, produces, ctx, &request, &Verified::new())
         }
+        Ok(_) => unverified_produces.verify_produce(
+            env,
+            &mut manager.replicas,
+            verifier,
+            produces,
+            UnverifiedProduce { started: env.now, ctx, request, verified: Verified::new() },
+        ),
         Err((error, message)) => refuse_all(&ctx, &request, error, Some(message)),
     })
 }
 
 /// Appends the valid batches. Parks the request if they are not durable yet.
 pub(super) fn produce(
-    broker: &mut Broker,
+    env: &mut Env,
+    replicas: &mut Replicas,
+    produces: &mut Produces,
     ctx: RequestContext,
     request: &ProduceRequest,
     verified: &Verified,
@@ -99,7 +124,7 @@ pub(super) fn produce(
     };
     let mut first_error = None;
     for data in &request.topic_data {
-        let topic = broker.find_topic(&parked.ctx, &data.name, from_wire(data.topic_id));
+        let topic = find_topic(env, &parked.ctx, &data.name, from_wire(data.topic_id));
         let mut topic_response = TopicProduceResponse::default();
         if parked.ctx.has_topic_ids() {
             topic_response.topic_id = data.topic_id;
@@ -111,7 +136,7 @@ pub(super) fn produce(
         for partition in &data.partition_data {
             let result = match &topic {
                 Err(error) => Err(Refusal::of(*error)),
-                Ok(topic) => append(broker, &parked.ctx, request.acks, *topic, partition, verified),
+                Ok(topic) => append(env, replicas, &parked.ctx, request.acks, *topic, partition, verified),
             };
             let indexes = (parked.topics.len(), topic_response.partition_responses.len());
             let (response, waits_for) = partition_response(partition.index, parked.ctx.api_version, result);
@@ -121,7 +146,7 @@ pub(super) fn produce(
             topic_response.partition_responses.push(response);
             if let (Some((id, end)), true) = (waits_for, request.acks != 0) {
                 let awaits = if request.acks == 1 { Awaits::Store } else { Awaits::Commit };
-                parked.wait(broker, indexes, id, end, awaits);
+                parked.wait(replicas, indexes, id, end, awaits);
             }
         }
         // The response leaves out topics without partitions.
@@ -138,11 +163,11 @@ pub(super) fn produce(
         };
     }
     if parked.waiting == 0 {
-        return Served::Response(parked.into_response(broker));
+        return Served::Response(parked.into_response(env));
     }
     let id = parked.ctx.id;
-    broker.set_timer(parked.deadline, Timer::Request(id));
-    broker.parked.insert(id, Parked::Produce(parked));
+    env.set_timer(parked.deadline, Timer::Request(id));
+    produces.parked.insert(id, parked);
     Served::Parked
 }
 
@@ -157,7 +182,8 @@ struct AppendResult {
 }
 
 fn append(
-    broker: &mut Broker,
+    env: &mut Env,
+    replicas: &mut Replicas,
     ctx: &RequestContext,
     acks: i16,
     topic: Uuid,
@@ -166,9 +192,9 @@ fn append(
 ) -> Result<AppendResult, Refusal> {
     let id = PartitionId { topic, partition: data.index };
     let records = data.records.as_deref().ok_or(Refusal::of(ErrorCode::InvalidRecord))?;
-    let wall = broker.wall;
-    let observed = broker.observed;
-    let partition = broker.leader_partition_mut(id).map_err(Refusal::of)?;
+    let wall = env.wall;
+    let observed = env.observed;
+    let partition = replicas.leader_partition_mut(env, id).map_err(Refusal::of)?;
     check_batch(ctx, records)?;
     let guard = match verified.get(&id) {
         Some(Ok(guard)) => *guard,
@@ -196,7 +222,7 @@ fn append(
     let partition = id.partition;
     match appended {
         Ok(appended) => {
-            broker.emit(|| Event::Appended {
+            env.emit(|| Event::Appended {
                 topic,
                 partition,
                 base_offset: appended.base_offset,
@@ -215,7 +241,7 @@ fn append(
         Err(error) => {
             let code = error.code;
             let message = &error.message;
-            broker.emit(|| Event::AppendRefused { topic, partition, error: code, message: message.clone() });
+            env.emit(|| Event::AppendRefused { topic, partition, error: code, message: message.clone() });
             Err(Refusal::from_log(error, log_start_offset))
         }
     }
@@ -402,29 +428,29 @@ fn refuse_all(ctx: &RequestContext, request: &ProduceRequest, error: ErrorCode, 
 
 impl ParkedProduce {
     /// Makes the request wait until the records before `end` are stored or committed.
-    fn wait(&mut self, broker: &mut Broker, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
+    fn wait(&mut self, replicas: &mut Replicas, indexes: (usize, usize), id: PartitionId, end: i64, awaits: Awaits) {
         let waiter = Waiter::Produce { request: self.ctx.id, slot: self.slots.len() };
-        let log = broker.replicas.get_mut_in_memory(id);
+        let log = replicas.get_mut_in_memory(id);
         if log.is_some_and(|log| log.wait(end, awaits, waiter)) {
             self.slots.push(Slot { topic: indexes.0, partition: indexes.1, id, is_complete: false });
             self.waiting += 1;
         }
     }
 
-    fn into_response(self, broker: &Broker) -> shore_wire::frame::Frame {
+    fn into_response(self, env: &Env) -> shore_wire::frame::Frame {
         let mut response = ProduceResponse::default();
         response.responses = self.topics;
         if self.ctx.api_version >= CURRENT_LEADER_VERSION {
-            add_current_leaders(&broker.image, &self.ctx, &mut response);
+            add_current_leaders(&env.metadata, &self.ctx, &mut response);
         }
         self.ctx.encode_response(&response)
     }
 }
 
-impl Broker {
+impl Produces {
     /// Handles a batch that is now durable, or that could not be stored.
-    pub(crate) fn complete_produce_slot(&mut self, request: RequestId, slot: usize, error: ErrorCode) {
-        let Some(Parked::Produce(parked)) = self.parked.get_mut(&request) else { return };
+    pub fn complete_produce_slot(&mut self, env: &mut Env, request: RequestId, slot: usize, error: ErrorCode) {
+        let Some(parked) = self.parked.get_mut(&request) else { return };
         let Slot { topic, partition, .. } = parked.slots[slot];
         parked.slots[slot].is_complete = true;
         parked.waiting -= 1;
@@ -432,13 +458,13 @@ impl Broker {
             set_error(&mut parked.topics[topic].partition_responses[partition], error);
         }
         if parked.waiting == 0 {
-            self.send_produce_response(request);
+            self.send_produce_response(env, request);
         }
     }
 
     /// Times out a request at its deadline. Its batches stay in the log and may still become durable.
-    pub(crate) fn time_out_produce(&mut self, request: RequestId) {
-        let Some(Parked::Produce(parked)) = self.parked.get_mut(&request) else { return };
+    pub fn time_out_produce(&mut self, env: &mut Env, replicas: &mut Replicas, request: RequestId) {
+        let Some(parked) = self.parked.get_mut(&request) else { return };
         let mut incomplete = Vec::new();
         for slot in parked.slots.iter_mut().filter(|slot| !slot.is_complete) {
             slot.is_complete = true;
@@ -447,26 +473,37 @@ impl Broker {
             set_error(response, ErrorCode::RequestTimedOut);
         }
         for id in incomplete {
-            if let Some(partition) = self.replicas.get_mut_in_memory(id) {
+            if let Some(partition) = replicas.get_mut_in_memory(id) {
                 partition.drop_request(request);
             }
         }
-        self.send_produce_response(request);
+        self.send_produce_response(env, request);
     }
 
-    fn send_produce_response(&mut self, request: RequestId) {
-        if let Some(Parked::Produce(parked)) = self.parked.remove(&request) {
-            self.cancel_timer(parked.deadline, Timer::Request(request));
-            let response = parked.into_response(self);
-            self.respond(request, response);
+    fn send_produce_response(&mut self, env: &mut Env, request: RequestId) {
+        if let Some(parked) = self.parked.remove(&request) {
+            env.cancel_timer(parked.deadline, Timer::Request(request));
+            let response = parked.into_response(env);
+            env.respond(request, response);
         }
     }
 
-    /// Finds a topic by name or by id, whichever the request version has.
-    pub(crate) fn find_topic(&self, ctx: &RequestContext, name: &StrBytes, id: Uuid) -> Result<Uuid, ErrorCode> {
-        if ctx.has_topic_ids() {
-            return if self.image.topics.contains_key(&id) { Ok(id) } else { Err(ErrorCode::UnknownTopicId) };
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, env: &mut Env, replicas: &mut Replicas, request: RequestId) {
+        let Some(parked) = self.parked.remove(&request) else { return };
+        env.cancel_timer(parked.deadline, Timer::Request(request));
+        for id in parked.partitions() {
+            if let Some(partition) = replicas.get_mut_in_memory(id) {
+                partition.drop_request(request);
+            }
         }
-        self.image.topic_id(name.as_str()).ok_or(ErrorCode::UnknownTopicOrPartition)
     }
+}
+
+/// Finds a topic by name or by id, whichever the request version has.
+pub(super) fn find_topic(env: &Env, ctx: &RequestContext, name: &StrBytes, id: Uuid) -> Result<Uuid, ErrorCode> {
+    if ctx.has_topic_ids() {
+        return if env.metadata.topics.contains_key(&id) { Ok(id) } else { Err(ErrorCode::UnknownTopicId) };
+    }
+    env.metadata.topic_id(name.as_str()).ok_or(ErrorCode::UnknownTopicOrPartition)
 }

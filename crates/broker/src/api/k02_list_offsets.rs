@@ -6,6 +6,8 @@
 //!
 //! Version 0 returns the start offsets of segments before a timestamp, newest first, up to a given number.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use bytes::Bytes;
 use shore_base::{Uuid, WallTime};
 use shore_log::storage::ReadRange;
@@ -16,11 +18,11 @@ use shore_wire::frame;
 use shore_wire::messages::list_offsets_request::ListOffsetsPartition;
 use shore_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use shore_wire::messages::{ListOffsetsRequest, ListOffsetsResponse};
-use std::collections::BTreeSet;
 
-use super::{RequestContext, RequestId, Served};
-use crate::broker::{Broker, LoadFor, Parked};
+use crate::env::{Env, LoadFor};
 use crate::replica::{Partition, PartitionId};
+use crate::replica_manager::{ReplicaManager, Replicas};
+use crate::request::{RequestContext, RequestId, Served};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -29,6 +31,12 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
+/// The ListOffsets requests that wait.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OffsetLookups {
+    parked: BTreeMap<RequestId, ParkedListOffsets>,
+}
+
 /// A request that waits for a load.
 #[derive(Clone, Debug)]
 pub(crate) struct ParkedListOffsets {
@@ -36,9 +44,15 @@ pub(crate) struct ParkedListOffsets {
     request: ListOffsetsRequest,
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    manager: &mut ReplicaManager,
+    offset_lookups: &mut OffsetLookups,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        return list_segments(broker, &ctx, &body);
+        return list_segments(env, &manager.replicas, &ctx, &body);
     }
     let request: ListOffsetsRequest = ctx.decode(body)?;
     if ctx.api_version >= 2 && !matches!(request.isolation_level, 0 | 1) {
@@ -49,10 +63,10 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         ))));
     }
     let parked = ParkedListOffsets { ctx, request };
-    match broker.list_offsets(&parked) {
+    match list_offsets(env, &manager.replicas, &parked) {
         Ok(response) => Ok(Served::Response(parked.ctx.encode_response(&response))),
         Err(ranges) => {
-            broker.park_list_offsets(parked, ranges);
+            offset_lookups.park_list_offsets(env, manager, parked, ranges);
             Ok(Served::Parked)
         }
     }
@@ -93,102 +107,118 @@ enum Found {
 
 const NOT_FOUND: TimestampOffset = TimestampOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
 
-impl Broker {
-    fn list_offsets(&self, parked: &ParkedListOffsets) -> Result<ListOffsetsResponse, Loads> {
-        let mut response = ListOffsetsResponse::default();
-        let mut loads = Vec::new();
-        // The isolation level applies only to consumers.
-        let is_read_committed = parked.request.isolation_level == 1 && parked.request.replica_id == CONSUMER;
-        for topic in &parked.request.topics {
-            let id = self.image.topic_id(topic.name.as_str());
-            let mut topic_response = ListOffsetsTopicResponse::default();
-            topic_response.name = topic.name.clone();
-            let duplicates = duplicates(&topic.partitions);
-            let mut reported = BTreeSet::new();
-            for requested in &topic.partitions {
-                let is_duplicate = duplicates.contains(&requested.partition_index);
-                if is_duplicate && !reported.insert(requested.partition_index) {
-                    continue;
-                }
-                let rejection = if is_duplicate {
-                    Some(ErrorCode::InvalidRequest)
-                } else {
-                    unsupported_timestamp(parked.ctx.api_version, requested.timestamp)
-                };
-                let found = match (rejection, id) {
-                    (Some(error), _) => Found::Refused(error),
-                    (None, None) => Found::Refused(ErrorCode::UnknownTopicOrPartition),
-                    (None, Some(topic)) => {
-                        self.list_offset(parked.request.replica_id, is_read_committed, topic, requested)
-                    }
-                };
-                let mut partition = ListOffsetsPartitionResponse::default();
-                partition.partition_index = requested.partition_index;
-                let found = match found {
-                    Found::Offset(found) => found,
-                    Found::Refused(error) => {
-                        partition.error_code = error.code();
-                        NOT_FOUND
-                    }
-                    Found::Load(ranges) => {
-                        let topic = id.unwrap_or(Uuid::ZERO);
-                        let id = PartitionId { topic, partition: requested.partition_index };
-                        loads.extend(ranges.into_iter().map(|range| (id, range)));
-                        NOT_FOUND
-                    }
-                };
-                partition.timestamp = found.timestamp;
-                partition.offset = found.offset;
-                if parked.ctx.api_version >= 4 {
-                    partition.leader_epoch = found.leader_epoch;
-                }
-                topic_response.partitions.push(partition);
-            }
-            // The response leaves out topics without partitions.
-            if !topic_response.partitions.is_empty() {
-                response.topics.push(topic_response);
-            }
-        }
-        if loads.is_empty() { Ok(response) } else { Err(loads) }
-    }
-
-    fn list_offset(
-        &self,
-        replica: i32,
-        is_read_committed: bool,
-        topic: Uuid,
-        requested: &ListOffsetsPartition,
-    ) -> Found {
-        let id = PartitionId { topic, partition: requested.partition_index };
-        let partition = self.replica(id, requested.current_leader_epoch);
-        match partition
-            .and_then(|partition| if replica == DEBUGGING_REPLICA { Ok(partition) } else { self.leader_partition(id) })
-        {
-            Ok(partition) => find_offset(partition, replica, is_read_committed, requested.timestamp),
-            Err(error) => Found::Refused(error),
-        }
-    }
-
-    fn park_list_offsets(&mut self, parked: ParkedListOffsets, ranges: Loads) {
+impl OffsetLookups {
+    fn park_list_offsets(
+        &mut self,
+        env: &mut Env,
+        manager: &mut ReplicaManager,
+        parked: ParkedListOffsets,
+        ranges: Loads,
+    ) {
         let request = parked.ctx.id;
         let reads = ranges.iter().map(|(_, range)| range.clone()).collect();
-        self.parked.insert(request, Parked::ListOffsets(parked));
-        self.load(LoadFor::Request { request, ranges }, reads);
+        self.parked.insert(request, parked);
+        manager.load(env, LoadFor::Request { request, ranges }, reads);
     }
 
-    pub(crate) fn resume_list_offsets(&mut self, request: RequestId) {
-        let Some(Parked::ListOffsets(parked)) = self.parked.remove(&request) else { return };
-        match self.list_offsets(&parked) {
-            Ok(response) => self.respond(request, parked.ctx.encode_response(&response)),
-            Err(ranges) => self.park_list_offsets(parked, ranges),
+    pub fn resume_list_offsets(&mut self, env: &mut Env, manager: &mut ReplicaManager, request: RequestId) {
+        let Some(parked) = self.parked.remove(&request) else { return };
+        match list_offsets(env, &manager.replicas, &parked) {
+            Ok(response) => env.respond(request, parked.ctx.encode_response(&response)),
+            Err(ranges) => self.park_list_offsets(env, manager, parked, ranges),
         }
     }
 
     /// Fails a request whose load has failed.
-    pub(crate) fn fail_list_offsets(&mut self, request: RequestId, error: ErrorCode) {
-        let Some(Parked::ListOffsets(parked)) = self.parked.remove(&request) else { return };
+    pub fn fail_list_offsets(&mut self, env: &mut Env, request: RequestId, error: ErrorCode) {
+        let Some(parked) = self.parked.remove(&request) else { return };
         let response = refuse_all(parked.ctx.api_version, &parked.request, error);
-        self.respond(request, parked.ctx.encode_response(&response));
+        env.respond(request, parked.ctx.encode_response(&response));
+    }
+
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, request: RequestId) {
+        self.parked.remove(&request);
+    }
+
+    pub fn is_loading(&self, request: RequestId) -> bool {
+        self.parked.contains_key(&request)
+    }
+}
+
+fn list_offsets(env: &Env, replicas: &Replicas, parked: &ParkedListOffsets) -> Result<ListOffsetsResponse, Loads> {
+    let mut response = ListOffsetsResponse::default();
+    let mut loads = Vec::new();
+    // The isolation level applies only to consumers.
+    let is_read_committed = parked.request.isolation_level == 1 && parked.request.replica_id == CONSUMER;
+    for topic in &parked.request.topics {
+        let id = env.metadata.topic_id(topic.name.as_str());
+        let mut topic_response = ListOffsetsTopicResponse::default();
+        topic_response.name = topic.name.clone();
+        let duplicates = duplicates(&topic.partitions);
+        let mut reported = BTreeSet::new();
+        for requested in &topic.partitions {
+            let is_duplicate = duplicates.contains(&requested.partition_index);
+            if is_duplicate && !reported.insert(requested.partition_index) {
+                continue;
+            }
+            let rejection = if is_duplicate {
+                Some(ErrorCode::InvalidRequest)
+            } else {
+                unsupported_timestamp(parked.ctx.api_version, requested.timestamp)
+            };
+            let found = match (rejection, id) {
+                (Some(error), _) => Found::Refused(error),
+                (None, None) => Found::Refused(ErrorCode::UnknownTopicOrPartition),
+                (None, Some(topic)) => {
+                    list_offset(env, replicas, parked.request.replica_id, is_read_committed, topic, requested)
+                }
+            };
+            let mut partition = ListOffsetsPartitionResponse::default();
+            partition.partition_index = requested.partition_index;
+            let found = match found {
+                Found::Offset(found) => found,
+                Found::Refused(error) => {
+                    partition.error_code = error.code();
+                    NOT_FOUND
+                }
+                Found::Load(ranges) => {
+                    let topic = id.unwrap_or(Uuid::ZERO);
+                    let id = PartitionId { topic, partition: requested.partition_index };
+                    loads.extend(ranges.into_iter().map(|range| (id, range)));
+                    NOT_FOUND
+                }
+            };
+            partition.timestamp = found.timestamp;
+            partition.offset = found.offset;
+            if parked.ctx.api_version >= 4 {
+                partition.leader_epoch = found.leader_epoch;
+            }
+            topic_response.partitions.push(partition);
+        }
+        // The response leaves out topics without partitions.
+        if !topic_response.partitions.is_empty() {
+            response.topics.push(topic_response);
+        }
+    }
+    if loads.is_empty() { Ok(response) } else { Err(loads) }
+}
+
+fn list_offset(
+    env: &Env,
+    replicas: &Replicas,
+    replica: i32,
+    is_read_committed: bool,
+    topic: Uuid,
+    requested: &ListOffsetsPartition,
+) -> Found {
+    let id = PartitionId { topic, partition: requested.partition_index };
+    let partition = replicas.replica(env, id, requested.current_leader_epoch);
+    match partition.and_then(|partition| {
+        if replica == DEBUGGING_REPLICA { Ok(partition) } else { replicas.leader_partition(env, id) }
+    }) {
+        Ok(partition) => find_offset(partition, replica, is_read_committed, requested.timestamp),
+        Err(error) => Found::Refused(error),
     }
 }
 
@@ -234,7 +264,7 @@ fn find_offset(partition: &Partition, replica: i32, is_read_committed: bool, tim
 const MAX_V0_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Serves version 0. Its messages are decoded and encoded here, because they differ from all later versions.
-fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<Served, DecodeError> {
+fn list_segments(env: &Env, replicas: &Replicas, ctx: &RequestContext, body: &Bytes) -> Result<Served, DecodeError> {
     let mut reader = Reader::new(body);
     let mut writer = Writer::new();
     // The replica id of consumers is -1. They may only read up to the high watermark.
@@ -243,7 +273,7 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
     writer.array_len(topics);
     for _ in 0..topics {
         let name = reader.string()?;
-        let topic = broker.image.topic_id(name).ok_or(ErrorCode::UnknownTopicOrPartition);
+        let topic = env.metadata.topic_id(name).ok_or(ErrorCode::UnknownTopicOrPartition);
         writer.string(name);
         let partitions = reader.array_len()?;
         writer.array_len(partitions);
@@ -253,8 +283,8 @@ fn list_segments(broker: &Broker, ctx: &RequestContext, body: &Bytes) -> Result<
             let max_offsets = reader.i32()?;
             let topic_id = if timestamp < EARLIEST { Err(ErrorCode::UnsupportedVersion) } else { topic };
             let found = topic_id.and_then(|topic| {
-                let log = &broker.leader_partition(PartitionId { topic, partition })?.log;
-                Ok(segments_before(log, timestamp, max_offsets, is_consumer, broker.wall))
+                let log = &replicas.leader_partition(env, PartitionId { topic, partition })?.log;
+                Ok(segments_before(log, timestamp, max_offsets, is_consumer, env.wall))
             });
             writer.i32(partition);
             writer.i16(found.as_ref().err().unwrap_or(&ErrorCode::None).code());

@@ -4,6 +4,8 @@
 //! topic ids; then all names in it are ignored. A missing topic is created if the broker and the request allow it
 //! (requests before version 4 always do). The request waits until the topic exists.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_wire::codec::DecodeError;
@@ -12,27 +14,34 @@ use shore_wire::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
 use shore_wire::messages::{MetadataRequest, MetadataResponse};
-use std::collections::BTreeSet;
 
-use super::{CLUSTER_OPERATIONS, NO_OPERATIONS, RequestContext, Served, TOPIC_OPERATIONS, from_wire, text, to_wire};
-use crate::broker::Broker;
+use super::operations::{CLUSTER_OPERATIONS, NO_OPERATIONS, TOPIC_OPERATIONS};
+use super::topic_creation::TopicCreator;
+use crate::env::Env;
 use crate::image::{MetadataImage, Topic};
+use crate::protocol::{from_wire, text, to_wire};
+use crate::request::{RequestContext, Served};
 use crate::topic_name;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    topic_creator: &mut TopicCreator,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: MetadataRequest = ctx.decode(body.clone())?;
     let version = ctx.api_version;
     if let Some(refusal) = topic_id_error_response(version, &request) {
         return Ok(Served::Response(ctx.encode_response(&refusal)));
     }
-    let missing = topics_to_create(broker, &request);
+    let missing = topics_to_create(env, &request);
     if !missing.is_empty() && !ctx.has_waited {
-        return Ok(broker.create_and_wait(ctx, &body, missing));
+        return Ok(topic_creator.create_and_wait(env, ctx, &body, missing));
     }
     let mut response = MetadataResponse::default();
     // librdkafka forgets the brokers that are not listed. After an empty list, it never connects again.
-    let own = broker.image.brokers.get(&broker.id()).filter(|_| broker.image.live_brokers().next().is_none());
-    for (id, registration) in broker.image.live_brokers().chain(own.map(|own| (broker.id(), own))) {
+    let own = env.metadata.brokers.get(&env.id()).filter(|_| env.metadata.live_brokers().next().is_none());
+    for (id, registration) in env.metadata.live_brokers().chain(own.map(|own| (env.id(), own))) {
         let Some(end_point) = registration.end_points.first() else { continue };
         let mut node = MetadataResponseBroker::default();
         node.node_id = id;
@@ -48,13 +57,13 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         response.controller_id = response.brokers.first().map_or(-1, |node| node.node_id);
     }
     if version >= 2 {
-        response.cluster_id = Some(text(&broker.node.cluster_id.to_string()));
+        response.cluster_id = Some(text(&env.node.cluster_id.to_string()));
     }
     if (8..=10).contains(&version) {
         let requested = request.include_cluster_authorized_operations;
         response.cluster_authorized_operations = if requested { CLUSTER_OPERATIONS } else { NO_OPERATIONS };
     }
-    response.topics = topics(broker, version, &request);
+    response.topics = topics(env, version, &request);
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
@@ -85,21 +94,21 @@ fn topic_id_error_response(version: i16, request: &MetadataRequest) -> Option<Me
 }
 
 /// The missing topics that both the broker and the request allow to be created.
-fn topics_to_create(broker: &Broker, request: &MetadataRequest) -> Vec<String> {
+fn topics_to_create(env: &Env, request: &MetadataRequest) -> Vec<String> {
     let requested = request.topics.as_deref().unwrap_or_default();
     let is_by_id = requested.iter().any(|topic| from_wire(topic.topic_id) != Uuid::ZERO);
-    if is_by_id || !request.allow_auto_topic_creation || !broker.settings.flag("auto.create.topics.enable") {
+    if is_by_id || !request.allow_auto_topic_creation || !env.settings.flag("auto.create.topics.enable") {
         return Vec::new();
     }
     let names = requested.iter().filter_map(|topic| topic.name.as_ref()).map(|name| name.as_str());
-    let is_creatable = |name: &&str| broker.image.topic_id(name).is_none() && topic_name::check(name).is_ok();
+    let is_creatable = |name: &&str| env.metadata.topic_id(name).is_none() && topic_name::check(name).is_ok();
     names.filter(is_creatable).map(str::to_owned).collect()
 }
 
-fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<MetadataResponseTopic> {
+fn topics(env: &Env, version: i16, request: &MetadataRequest) -> Vec<MetadataResponseTopic> {
     let with_operations = request.include_topic_authorized_operations;
-    let describer = TopicDescriber { image: Some(&broker.image), version, with_operations };
-    let all = || broker.image.named_topics().map(|(_, id, topic)| describer.topic(id, topic)).collect();
+    let describer = TopicDescriber { image: Some(&env.metadata), version, with_operations };
+    let all = || env.metadata.named_topics().map(|(_, id, topic)| describer.topic(id, topic)).collect();
     let Some(requested) = &request.topics else { return all() };
     if version == 0 && requested.is_empty() {
         return all();
@@ -107,7 +116,7 @@ fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<Metad
     let ids: BTreeSet<Uuid> =
         requested.iter().map(|topic| from_wire(topic.topic_id)).filter(|&id| id != Uuid::ZERO).collect();
     if !ids.is_empty() {
-        let by_id = |id| match broker.image.topics.get(&id) {
+        let by_id = |id| match env.metadata.topics.get(&id) {
             Some(topic) => describer.topic(id, topic),
             None => describer.without_partitions(None, id, ErrorCode::UnknownTopicId),
         };
@@ -119,7 +128,7 @@ fn topics(broker: &Broker, version: i16, request: &MetadataRequest) -> Vec<Metad
         if !seen.insert(name) {
             continue;
         }
-        match broker.image.topic(name) {
+        match env.metadata.topic(name) {
             Some((id, topic)) => described.push(describer.topic(id, topic)),
             None if topic_name::check(name).is_err() => {
                 described.push(describer.without_partitions(Some(name), Uuid::ZERO, ErrorCode::InvalidTopicException));

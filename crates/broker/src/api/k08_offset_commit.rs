@@ -4,37 +4,38 @@
 //! leader epochs, v7 group.instance.id, v9 GROUP_ID_NOT_FOUND for unknown groups, v10 topic ids.
 
 use bytes::Bytes;
-use shore_base::{Instant, Uuid, WallTime};
+use shore_base::Uuid;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_commit_request::OffsetCommitRequestTopic;
 use shore_wire::messages::offset_commit_response::OffsetCommitResponseTopic;
 use shore_wire::messages::{self, OffsetCommitRequest, OffsetCommitResponse};
 
-use super::{GroupRequest, RequestContext, Served, call_group_coordinator, merge_by_key};
-use crate::broker::Broker;
-use crate::group::{Caller, GroupCoordinator, Topics, add_commit_result};
+use super::group_request::{GroupRequest, call_group_coordinator};
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::group::commit::{TOPIC_ID_VERSION, adapt_commit_response};
+use crate::group::{Caller, GroupCoordinator, Groups, Topics, add_commit_result};
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
 
-const TOPIC_ID_VERSION: i16 = 10;
-
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    groups: &mut Coordinator<Groups>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     if ctx.api_version == 0 {
-        let response = without_zookeeper(&ctx.decode(body)?, &*broker.image);
+        let response = without_zookeeper(&ctx.decode(body)?, &*env.metadata);
         return Ok(Served::Response(ctx.encode_response(&response)));
     }
-    call_group_coordinator::<OffsetCommitRequest>(broker, ctx, body)
+    call_group_coordinator::<OffsetCommitRequest>(env, replicas, groups, ctx, body)
 }
 
 /// Rejects unknown topics and partitions, and passes the others to the coordinator.
 impl GroupRequest for OffsetCommitRequest {
-    fn handle(
-        mut self,
-        groups: &mut GroupCoordinator,
-        now: Instant,
-        wall: WallTime,
-        caller: &Caller<'_>,
-        topics: &dyn Topics,
-    ) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, topics: &dyn Topics) {
         let mut response = OffsetCommitResponse::default();
         for topic in &mut self.topics {
             let topic_error = if caller.version >= TOPIC_ID_VERSION {
@@ -73,7 +74,7 @@ impl GroupRequest for OffsetCommitRequest {
             });
         }
         self.topics.retain(|topic| !topic.partitions.is_empty());
-        groups.commit_offsets(now, wall, caller, &self, response);
+        groups.commit_offsets(caller, &self, response);
     }
 }
 
@@ -97,22 +98,5 @@ fn without_zookeeper(request: &OffsetCommitRequest, topics: &dyn Topics) -> Offs
             add_commit_result(&mut response, &topic.name, messages::Uuid::ZERO, partition.partition_index, error);
         }
     }
-    adapt_to_version(response, 0)
-}
-
-/// Merges the results of each topic, and removes the name or the id, whichever the version lacks.
-pub(crate) fn adapt_to_version(mut response: OffsetCommitResponse, version: i16) -> OffsetCommitResponse {
-    response.topics = merge_by_key(
-        response.topics,
-        |topic| (topic.name.clone(), *topic.topic_id.as_bytes()),
-        |first, mut duplicate| first.partitions.append(&mut duplicate.partitions),
-    );
-    for topic in &mut response.topics {
-        if version >= TOPIC_ID_VERSION {
-            topic.name = Default::default();
-        } else {
-            topic.topic_id = messages::Uuid::ZERO;
-        }
-    }
-    response
+    adapt_commit_response(response, 0)
 }

@@ -9,55 +9,46 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::find_coordinator_response::Coordinator as CoordinatorResult;
 use shore_wire::messages::{FindCoordinatorRequest, FindCoordinatorResponse, StrBytes};
 
-use super::{RequestContext, Served};
-use crate::broker::{Broker, Coordinator};
-use crate::group::partition_for;
+use super::topic_creation::TopicCreator;
+use crate::coordinator_topic::CoordinatorTopic;
+use crate::env::Env;
+use crate::image::MetadataImage;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
 const BATCH_VERSION: i16 = 4;
 const SHARE_VERSION: i16 = 6;
 
-const GROUP: i8 = 0;
-const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
-/// What FindCoordinator needs from the metadata image.
-pub(crate) trait Coordinators {
-    /// The number of partitions of a coordinator's topic, if the topic exists.
-    fn partitions(&self, coordinator: Coordinator) -> Option<i32>;
-    /// The id, host and port of the live leader of a partition.
-    fn leader(&self, coordinator: Coordinator, partition: i32) -> Option<(i32, StrBytes, i32)>;
-}
-
 /// Finds coordinators. The first request for a type of coordinator creates its topic, and waits until the topic exists.
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    topic_creator: &mut TopicCreator,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: FindCoordinatorRequest = ctx.decode(body.clone())?;
-    let coordinator = match request.key_type {
-        GROUP => Some(Coordinator::Groups),
-        TRANSACTION => Some(Coordinator::Transactions),
-        _ => None,
-    };
     let has_keys = ctx.api_version < BATCH_VERSION || !request.coordinator_keys.is_empty();
-    if let Some(missing) = coordinator
-        .filter(|&coordinator_type| has_keys && !ctx.has_waited && broker.partitions(coordinator_type).is_none())
+    let missing = topic_of(request.key_type).filter(|topic| env.metadata.topic_id(topic.name).is_none());
+    if let Some(missing) = missing
+        && has_keys
+        && !ctx.has_waited
     {
-        return Ok(broker.create_and_wait(ctx, &body, vec![missing.topic().to_owned()]));
+        return Ok(topic_creator.create_and_wait(env, ctx, &body, vec![missing.name.to_owned()]));
     }
-    Ok(Served::Response(ctx.encode_response(&build_response(ctx.api_version, &request, broker))))
+    Ok(Served::Response(ctx.encode_response(&build_response(ctx.api_version, &request, &env.metadata))))
 }
 
-fn build_response(
-    version: i16,
-    request: &FindCoordinatorRequest,
-    coordinators: &dyn Coordinators,
-) -> FindCoordinatorResponse {
+fn build_response(version: i16, request: &FindCoordinatorRequest, image: &MetadataImage) -> FindCoordinatorResponse {
     let mut response = FindCoordinatorResponse::default();
     if version >= BATCH_VERSION {
         for key in &request.coordinator_keys {
-            response.coordinators.push(find(version, request.key_type, key, coordinators));
+            response.coordinators.push(find(version, request.key_type, key, image));
         }
         return response;
     }
-    let found = find(version, request.key_type, &request.key, coordinators);
+    let found = find(version, request.key_type, &request.key, image);
     response.error_code = found.error_code;
     if version >= 1 {
         let message = ErrorCode::from_code(found.error_code).unwrap_or(ErrorCode::UnknownServerError).message();
@@ -69,17 +60,16 @@ fn build_response(
     response
 }
 
-fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinators) -> CoordinatorResult {
+fn find(version: i16, key_type: i8, key: &StrBytes, image: &MetadataImage) -> CoordinatorResult {
     let mut found = CoordinatorResult::default();
     found.key = key.clone();
     found.node_id = -1;
     found.port = -1;
-    let leader = match key_type {
-        GROUP => leader_for(Coordinator::Groups, key, coordinators),
-        TRANSACTION => leader_for(Coordinator::Transactions, key, coordinators),
+    let leader = match (topic_of(key_type), key_type) {
+        (Some(topic), _) => leader_for(topic, key, image).ok_or(ErrorCode::CoordinatorNotAvailable),
         // Share groups are not supported yet: docs/FIDELITY.md.
-        SHARE if version >= SHARE_VERSION && is_share_key(key) => Err(ErrorCode::CoordinatorNotAvailable),
-        SHARE => Err(ErrorCode::InvalidRequest),
+        (None, SHARE) if version >= SHARE_VERSION && is_share_key(key) => Err(ErrorCode::CoordinatorNotAvailable),
+        (None, SHARE) => Err(ErrorCode::InvalidRequest),
         _ => {
             found.error_message = Some(ErrorCode::InvalidRequest.message().into());
             Err(ErrorCode::InvalidRequest)
@@ -96,14 +86,15 @@ fn find(version: i16, key_type: i8, key: &StrBytes, coordinators: &dyn Coordinat
     found
 }
 
-fn leader_for(
-    coordinator: Coordinator,
-    key: &str,
-    coordinators: &dyn Coordinators,
-) -> Result<(i32, StrBytes, i32), ErrorCode> {
-    let partitions = coordinators.partitions(coordinator).ok_or(ErrorCode::CoordinatorNotAvailable)?;
-    let partition = partition_for(key, partitions);
-    coordinators.leader(coordinator, partition).ok_or(ErrorCode::CoordinatorNotAvailable)
+fn topic_of(key_type: i8) -> Option<&'static CoordinatorTopic> {
+    CoordinatorTopic::ALL.iter().copied().find(|topic| topic.key_type == key_type)
+}
+
+/// The id, host and port of the broker that coordinates a key.
+fn leader_for(topic: &CoordinatorTopic, key: &str, image: &MetadataImage) -> Option<(i32, StrBytes, i32)> {
+    let leader = topic.coordinator_of(image, key)?;
+    let end_point = image.end_point(leader)?;
+    Some((leader, text(&end_point.host), end_point.port.into()))
 }
 
 /// Whether the key has the form `group:topic id:partition`.
@@ -118,18 +109,33 @@ fn is_share_key(key: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// A topic with five partitions. The first one has no leader.
-    struct FivePartitions;
+    const GROUP: i8 = 0;
+    const TRANSACTION: i8 = 1;
 
-    impl Coordinators for FivePartitions {
-        fn partitions(&self, _: Coordinator) -> Option<i32> {
-            Some(5)
+    /// Both topics have five partitions, whose leaders have consecutive ids. The first leader is not registered.
+    fn five_partitions() -> MetadataImage {
+        use shore_wire::records::metadata as records;
+        let mut image = MetadataImage::default();
+        let end_point =
+            records::EndPoint { name: String::new(), host: "host".into(), port: 9092, security_protocol: 0 };
+        for (topic, first_leader) in [(CoordinatorTopic::GROUPS, 0), (CoordinatorTopic::TRANSACTIONS, 10)] {
+            let topic_id = Uuid([first_leader as u8 + 1; 16]);
+            image.apply(&records::MetadataRecord::Topic { name: topic.name.to_owned(), topic_id });
+            for partition in 0..5 {
+                let leader = first_leader + partition;
+                let record = records::PartitionRecord { topic_id, partition, leader, ..Default::default() };
+                image.apply(&records::MetadataRecord::Partition(record));
+                let broker = records::RegisterBrokerRecord {
+                    broker_id: leader,
+                    end_points: vec![end_point.clone()],
+                    ..Default::default()
+                };
+                if partition > 0 {
+                    image.apply(&records::MetadataRecord::RegisterBroker(broker));
+                }
+            }
         }
-
-        fn leader(&self, coordinator: Coordinator, partition: i32) -> Option<(i32, StrBytes, i32)> {
-            let first = if coordinator == Coordinator::Groups { 0 } else { 10 };
-            (partition != 0).then(|| (first + partition, "host".into(), 9092))
-        }
+        image
     }
 
     /// The expected values are those of Apache Kafka 4.3.1, except for share groups.
@@ -157,7 +163,7 @@ mod tests {
             } else {
                 request.key = key.into();
             }
-            let response = build_response(version, &request, &FivePartitions);
+            let response = build_response(version, &request, &five_partitions());
             let found = match response.coordinators.first() {
                 Some(found) => (found.error_code, found.node_id),
                 None => (response.error_code, response.node_id),
@@ -173,7 +179,7 @@ mod tests {
                 let mut request = FindCoordinatorRequest::default();
                 request.key = key.into();
                 request.coordinator_keys = vec![key.into()];
-                let response = build_response(version, &request, &FivePartitions);
+                let response = build_response(version, &request, &five_partitions());
                 shore_wire::frame::encode_response(1, version, &response)
                     .unwrap_or_else(|error| panic!("v{version}: {error}"));
             }

@@ -4,43 +4,16 @@
 //! with its id. v5 adds group.instance.id, v7 the protocol type in the response, v8 a reason, v9 lets a returning
 //! leader skip the assignment.
 
-use shore_base::{Instant, WallTime};
-use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse};
+use shore_wire::messages::JoinGroupRequest;
 
-use super::GroupRequest;
+use super::group_request::GroupRequest;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 impl GroupRequest for JoinGroupRequest {
-    fn handle(
-        mut self,
-        groups: &mut GroupCoordinator,
-        now: Instant,
-        wall: WallTime,
-        caller: &Caller<'_>,
-        _: &dyn Topics,
-    ) {
+    fn handle(mut self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
         if caller.version == 0 {
             self.rebalance_timeout_ms = self.session_timeout_ms;
         }
-        groups.join_group(now, wall, caller, &self);
+        groups.join_group(caller, &self);
     }
-}
-
-/// Removes fields that the version does not have.
-pub(crate) fn adapt_to_version(mut response: JoinGroupResponse, version: i16) -> JoinGroupResponse {
-    if version < 9 {
-        response.skip_assignment = false;
-    }
-    if version >= 7 {
-        response.protocol_name = response.protocol_name.filter(|name| !name.is_empty());
-    } else {
-        response.protocol_type = None;
-        response.protocol_name.get_or_insert_default();
-    }
-    if version < 5 {
-        for member in &mut response.members {
-            member.group_instance_id = None;
-        }
-    }
-    response
 }

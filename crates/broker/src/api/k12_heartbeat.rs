@@ -2,14 +2,13 @@
 //!
 //! v3 adds group.instance.id.
 
-use shore_base::{Instant, WallTime};
 use shore_wire::messages::HeartbeatRequest;
 
-use super::GroupRequest;
+use super::group_request::GroupRequest;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
 impl GroupRequest for HeartbeatRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
-        groups.heartbeat(now, wall, caller, &self);
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
+        groups.heartbeat(caller, &self);
     }
 }

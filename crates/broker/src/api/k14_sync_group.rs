@@ -2,29 +2,18 @@
 //!
 //! v3 adds group.instance.id, v5 the protocol that the member expects. From v5 on, the protocol is required.
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::{SyncGroupRequest, SyncGroupResponse};
+use shore_wire::messages::SyncGroupRequest;
 
-use super::GroupRequest;
+use super::group_request::GroupRequest;
+use crate::group::classic::sync::PROTOCOL_VERSION;
 use crate::group::{Caller, GroupCoordinator, Topics};
 
-const PROTOCOL_VERSION: i16 = 5;
-
 impl GroupRequest for SyncGroupRequest {
-    fn handle(self, groups: &mut GroupCoordinator, now: Instant, wall: WallTime, caller: &Caller<'_>, _: &dyn Topics) {
+    fn handle(self, groups: &mut GroupCoordinator, caller: &Caller<'_>, _: &dyn Topics) {
         if caller.version >= PROTOCOL_VERSION && (self.protocol_type.is_none() || self.protocol_name.is_none()) {
             return groups.reject_sync(caller, ErrorCode::InconsistentGroupProtocol);
         }
-        groups.sync_group(now, wall, caller, &self);
+        groups.sync_group(caller, &self);
     }
-}
-
-/// Removes fields that the version does not have.
-pub(crate) fn adapt_to_version(mut response: SyncGroupResponse, version: i16) -> SyncGroupResponse {
-    if version < PROTOCOL_VERSION {
-        response.protocol_type = None;
-        response.protocol_name = None;
-    }
-    response
 }

@@ -13,14 +13,21 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use shore_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
-use super::{APIS, RequestContext, Served, text};
-use crate::broker::Broker;
+use crate::env::Env;
 use crate::features::FEATURES;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) const MAX_VERSION: i16 = 4;
+
+pub(crate) fn handle(
+    env: &Env,
+    apis: impl Iterator<Item = (ApiKey, Versions)>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: ApiVersionsRequest = ctx.decode(body)?;
-    let apis = APIS.iter().map(|api| (api.key, api.versions));
-    let response = api_versions(&request, ctx.api_version, apis, &broker.image.features, broker.image_end() - 1);
+    let response = api_versions(&request, ctx.api_version, apis, &env.metadata.features, env.metadata.end_offset() - 1);
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
@@ -64,8 +71,7 @@ pub(crate) fn api_versions(
 pub(crate) fn unsupported_version() -> ApiVersionsResponse {
     let mut response = ApiVersionsResponse::default();
     response.error_code = ErrorCode::UnsupportedVersion.code();
-    let supported_api = APIS.iter().filter(|api| api.key == ApiKey::ApiVersions);
-    response.api_keys = supported_api.map(|api| version_range((api.key, api.versions))).collect();
+    response.api_keys = vec![version_range((ApiKey::ApiVersions, Versions::new(0, MAX_VERSION)))];
     response
 }
 

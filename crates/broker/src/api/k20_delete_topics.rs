@@ -6,13 +6,20 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_topics_response::DeletableTopicResult;
 use shore_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
+use super::forwarding::Forwarder;
+use crate::env::Env;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    forwarder: &mut Forwarder,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: DeleteTopicsRequest = ctx.decode(body.clone())?;
-    if broker.settings.flag("delete.topic.enable") {
-        return Ok(broker.forward(&ctx, &body));
+    if env.settings.flag("delete.topic.enable") {
+        return Ok(forwarder.forward(env, &ctx, &body));
     }
     let error = if ctx.api_version < 3 { ErrorCode::InvalidRequest } else { ErrorCode::TopicDeletionDisabled };
     let refuse = |name: Option<&str>, id| {

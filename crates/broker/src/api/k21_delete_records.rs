@@ -3,6 +3,8 @@
 //! The response waits until all live replicas have advanced their log start offset, which followers do with their next
 //! fetches. The next round of retention deletes the segments before that offset.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use shore_base::{Duration, Instant};
 use shore_wire::codec::DecodeError;
@@ -10,11 +12,18 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use shore_wire::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
-use super::{RequestContext, RequestId, Served};
-use crate::broker::{Broker, Parked, Timer};
+use crate::env::{Env, Timer};
 use crate::event::Event;
 use crate::replica::PartitionId;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, RequestId, Served};
 use crate::topic_name;
+
+/// The DeleteRecords requests that wait.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Deletions {
+    parked: BTreeMap<RequestId, ParkedDeletion>,
+}
 
 /// A request that waits for followers.
 #[derive(Clone, Debug)]
@@ -35,9 +44,15 @@ struct Waiting {
     start: i64,
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    deletions: &mut Deletions,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: DeleteRecordsRequest = ctx.decode_detached(&body)?;
-    let deadline = broker.now + Duration::from_millis(request.timeout_ms.max(0) as u64);
+    let deadline = env.now + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let mut response = DeleteRecordsResponse::default();
     let mut waiting = Vec::new();
     // As in Kafka, the response leaves out topics without partitions.
@@ -47,9 +62,9 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             let mut partition = DeleteRecordsPartitionResult::default();
             partition.partition_index = requested.partition_index;
             partition.low_watermark = -1;
-            match delete(broker, &topic.name, requested.partition_index, requested.offset) {
+            match delete(env, replicas, &topic.name, requested.partition_index, requested.offset) {
                 Ok((id, start)) => {
-                    partition.low_watermark = broker.low_watermark(id).unwrap_or(start);
+                    partition.low_watermark = low_watermark(env, replicas, id).unwrap_or(start);
                     if partition.low_watermark < start {
                         partition.error_code = ErrorCode::RequestTimedOut.code();
                         waiting.push(Waiting { indexes: (response.topics.len(), result.partitions.len()), id, start });
@@ -66,18 +81,24 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         return Ok(Served::Response(ctx.encode_response(&response)));
     }
     let request = ctx.id;
-    broker.set_timer(deadline, Timer::Request(request));
-    broker.parked.insert(request, Parked::Deletion(ParkedDeletion { ctx, response, waiting, deadline }));
+    env.set_timer(deadline, Timer::Request(request));
+    deletions.parked.insert(request, ParkedDeletion { ctx, response, waiting, deadline });
     Ok(Served::Parked)
 }
 
-fn delete(broker: &mut Broker, topic: &str, partition: i32, before: i64) -> Result<(PartitionId, i64), ErrorCode> {
-    let id = PartitionId { topic: broker.image.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
-    broker.leader_partition(id)?;
+fn delete(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    topic: &str,
+    partition: i32,
+    before: i64,
+) -> Result<(PartitionId, i64), ErrorCode> {
+    let id = PartitionId { topic: env.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?, partition };
+    replicas.leader_partition(env, id)?;
     if topic_name::is_internal(topic) {
         return Err(ErrorCode::InvalidTopicException);
     }
-    let log = &mut broker.leader_partition_mut(id)?.log;
+    let log = &mut replicas.leader_partition_mut(env, id)?.log;
     let policy = log.config().cleanup_policy;
     if policy.compact && !policy.delete {
         return Err(ErrorCode::PolicyViolation);
@@ -85,30 +106,20 @@ fn delete(broker: &mut Broker, topic: &str, partition: i32, before: i64) -> Resu
     let from = log.start_offset();
     let to = log.delete_records(before)?;
     if to > from {
-        broker.emit(|| Event::LogStartMoved { topic: topic.into(), partition, from, to });
+        env.emit(|| Event::LogStartMoved { topic: topic.into(), partition, from, to });
     }
     Ok((id, to))
 }
 
-impl Broker {
-    /// The smallest log start offset of the leader and its live followers.
-    fn low_watermark(&self, id: PartitionId) -> Result<i64, ErrorCode> {
-        let partition = self.leader_partition(id)?;
-        let leadership = partition.leadership().ok_or(ErrorCode::NotLeaderOrFollower)?;
-        let live = leadership.log_starts().filter(|(follower, _)| self.image.is_active(*follower));
-        Ok(live.map(|(_, start)| start).fold(partition.log.start_offset(), i64::min))
-    }
-
+impl Deletions {
     /// Completes the requests whose records all live replicas have deleted.
-    pub(crate) fn finish_deletions(&mut self) {
-        let parked = self.parked.iter();
-        let deletions = parked.filter(|(_, parked)| matches!(parked, Parked::Deletion(_))).map(|(&request, _)| request);
-        for request in deletions.collect::<Vec<_>>() {
-            let Some(Parked::Deletion(mut parked)) = self.parked.remove(&request) else { continue };
+    pub fn finish_deletions(&mut self, env: &mut Env, replicas: &Replicas) {
+        for request in self.parked.keys().copied().collect::<Vec<_>>() {
+            let Some(mut parked) = self.parked.remove(&request) else { continue };
             let ParkedDeletion { response, waiting, .. } = &mut parked;
             waiting.retain(|Waiting { indexes, id, start }| {
                 let partition = &mut response.topics[indexes.0].partitions[indexes.1];
-                match self.low_watermark(*id) {
+                match low_watermark(env, replicas, *id) {
                     Ok(low_watermark) if low_watermark < *start => return true,
                     Ok(low_watermark) => {
                         partition.error_code = ErrorCode::None.code();
@@ -119,18 +130,32 @@ impl Broker {
                 false
             });
             let is_done = parked.waiting.is_empty();
-            self.parked.insert(request, Parked::Deletion(parked));
+            self.parked.insert(request, parked);
             if is_done {
-                self.send_deletion_response(request);
+                self.send_deletion_response(env, request);
             }
         }
     }
 
     /// Responds to a request once the followers have deleted the records, or on a timeout.
-    pub(crate) fn send_deletion_response(&mut self, request: RequestId) {
-        let Some(Parked::Deletion(parked)) = self.parked.remove(&request) else { return };
-        self.cancel_timer(parked.deadline, Timer::Request(request));
+    pub fn send_deletion_response(&mut self, env: &mut Env, request: RequestId) {
+        let Some(parked) = self.parked.remove(&request) else { return };
+        env.cancel_timer(parked.deadline, Timer::Request(request));
         let frame = parked.ctx.encode_response(&parked.response);
-        self.respond(request, frame);
+        env.respond(request, frame);
     }
+
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, env: &mut Env, request: RequestId) {
+        let Some(parked) = self.parked.remove(&request) else { return };
+        env.cancel_timer(parked.deadline, Timer::Request(request));
+    }
+}
+
+/// The smallest log start offset of the leader and its live followers.
+fn low_watermark(env: &Env, replicas: &Replicas, id: PartitionId) -> Result<i64, ErrorCode> {
+    let partition = replicas.leader_partition(env, id)?;
+    let leadership = partition.leadership().ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let live = leadership.log_starts().filter(|(follower, _)| env.metadata.is_active(*follower));
+    Ok(live.map(|(_, start)| start).fold(partition.log.start_offset(), i64::min))
 }

@@ -3,17 +3,25 @@
 //!
 //! In v3 a producer can send its own id and epoch, and gets the next epoch. v4 adds PRODUCER_FENCED.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::Frame;
-use shore_wire::messages::{
-    AllocateProducerIdsRequest, AllocateProducerIdsResponse, InitProducerIdRequest, InitProducerIdResponse,
-};
+use shore_wire::messages::{AllocateProducerIdsResponse, InitProducerIdRequest, InitProducerIdResponse};
 
-use super::{RequestContext, Served};
-use crate::broker::{Broker, Parked, Purpose};
-use crate::channels::{Destination, Lane};
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, RequestId, Served};
+use crate::txn::Transactions;
+
+/// The InitProducerId requests that wait.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ProducerIdRequests {
+    parked: BTreeMap<RequestId, ParkedProducerId>,
+}
 
 /// A request that waits until the controller has allocated producer ids.
 #[derive(Clone, Debug)]
@@ -22,7 +30,14 @@ pub(crate) struct ParkedProducerId {
     request: InitProducerIdRequest,
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    transactions: &mut Coordinator<Transactions>,
+    id_requests: &mut ProducerIdRequests,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: InitProducerIdRequest = ctx.decode(body)?;
     // A request has both an id and an epoch, or neither.
     if (request.producer_id == -1) != (request.producer_epoch == -1) {
@@ -30,23 +45,26 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     }
     // The coordinator may need a new producer id for the transactional id, so there must be one.
     let is_refused = request.transactional_id.as_deref() == Some("");
-    if broker.producer_ids.is_empty() && !is_refused {
-        broker.parked.insert(ctx.id, Parked::ProducerId(ParkedProducerId { ctx, request }));
-        broker.request_producer_id_block();
+    if transactions.runtime().fx.shared.producer_ids.unused.is_empty() && !is_refused {
+        id_requests.parked.insert(ctx.id, ParkedProducerId { ctx, request });
+        transactions.run(env, replicas, |runtime, env| runtime.fx.shared.producer_ids.refill(env));
         return Ok(Served::Parked);
     }
-    Ok(init(broker, ctx, request))
+    Ok(init(env, replicas, transactions, ctx, request))
 }
 
-fn init(broker: &mut Broker, ctx: RequestContext, request: InitProducerIdRequest) -> Served {
+fn init(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    transactions: &mut Coordinator<Transactions>,
+    ctx: RequestContext,
+    request: InitProducerIdRequest,
+) -> Served {
     if request.transactional_id.is_some() {
         let caller = (ctx.id, ctx.api_version);
-        broker.call_txn_coordinator(ctx, |transactions, now, wall, ids| {
-            transactions.init_producer_id(now, wall, caller, &request, ids);
-        });
-        return Served::Parked;
+        return transactions.serve(env, replicas, &ctx, |runtime, _| runtime.init_producer_id(caller, &request));
     }
-    let id = broker.producer_ids.next().ok_or(ErrorCode::CoordinatorLoadInProgress);
+    let id = transactions.run(env, replicas, |runtime, _| runtime.fx.shared.producer_ids.take());
     Served::Response(encode_response(&ctx, id))
 }
 
@@ -63,40 +81,28 @@ fn encode_response(ctx: &RequestContext, id: Result<i64, ErrorCode>) -> Frame {
     ctx.encode_response(&response)
 }
 
-impl Broker {
-    /// Requests new producer ids from the controller if this broker has none left.
-    pub(crate) fn request_producer_id_block(&mut self) {
-        let Some(epoch) = self.epoch().filter(|_| self.producer_ids.is_empty() && !self.is_requesting_producer_ids)
-        else {
-            return;
-        };
-        self.is_requesting_producer_ids = true;
-        let mut request = AllocateProducerIdsRequest::default();
-        request.broker_id = self.id();
-        request.broker_epoch = epoch;
-        let to = (Destination::Controller, Lane::Forwarding);
-        self.send(to, 0, &request, Purpose::ProducerIds);
-    }
-
+impl ProducerIdRequests {
     /// Handles the controller's response, and continues the requests that waited for it.
-    pub(crate) fn handle_producer_ids(&mut self, block: Option<AllocateProducerIdsResponse>) {
-        self.is_requesting_producer_ids = false;
-        let is_allocated = match block {
-            Some(block) if block.error_code == 0 => {
-                let start = block.producer_id_start;
-                self.producer_ids = start..start + i64::from(block.producer_id_len);
-                true
-            }
-            _ => false,
-        };
-        let waiting = self.parked.iter().filter(|(_, parked)| matches!(parked, Parked::ProducerId(_)));
-        for id in waiting.map(|(&request, _)| request).collect::<Vec<_>>() {
-            let Some(Parked::ProducerId(ParkedProducerId { ctx, request })) = self.parked.remove(&id) else { continue };
+    pub fn handle_producer_ids(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        transactions: &mut Coordinator<Transactions>,
+        block: Option<AllocateProducerIdsResponse>,
+    ) {
+        let is_allocated =
+            transactions.run(env, replicas, |runtime, _| runtime.fx.shared.producer_ids.handle_response(block));
+        for (id, ParkedProducerId { ctx, request }) in std::mem::take(&mut self.parked) {
             let served = match is_allocated {
-                true => init(self, ctx, request),
+                true => init(env, replicas, transactions, ctx, request),
                 false => Served::Response(encode_response(&ctx, Err(ErrorCode::CoordinatorLoadInProgress))),
             };
-            self.finish_request(id, served);
+            env.finish_request(id, served);
         }
+    }
+
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, request: RequestId) {
+        self.parked.remove(&request);
     }
 }

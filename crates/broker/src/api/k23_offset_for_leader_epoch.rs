@@ -8,11 +8,12 @@ use shore_wire::messages::offset_for_leader_epoch_request::OffsetForLeaderPartit
 use shore_wire::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use shore_wire::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use super::{RequestContext, Served};
-use crate::broker::Broker;
+use crate::env::Env;
 use crate::replica::PartitionId;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: OffsetForLeaderEpochRequest = ctx.decode(body)?;
     let mut response = OffsetForLeaderEpochResponse::default();
     for topic in request.topics {
@@ -20,7 +21,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         for requested in &topic.partitions {
             let mut partition = EpochEndOffset::default();
             partition.partition = requested.partition;
-            match end_of_epoch(broker, &topic.topic, requested) {
+            match end_of_epoch(env, replicas, &topic.topic, requested) {
                 Ok((epoch, end)) => {
                     partition.leader_epoch = epoch;
                     partition.end_offset = end;
@@ -35,9 +36,14 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
-fn end_of_epoch(broker: &Broker, topic: &str, requested: &OffsetForLeaderPartition) -> Result<(i32, i64), ErrorCode> {
-    let topic = broker.image.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+fn end_of_epoch(
+    env: &Env,
+    replicas: &Replicas,
+    topic: &str,
+    requested: &OffsetForLeaderPartition,
+) -> Result<(i32, i64), ErrorCode> {
+    let topic = env.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let id = PartitionId { topic, partition: requested.partition };
-    broker.replica(id, requested.current_leader_epoch)?;
-    Ok(broker.leader_partition(id)?.log.end_offset_for_epoch(requested.leader_epoch))
+    replicas.replica(env, id, requested.current_leader_epoch)?;
+    Ok(replicas.leader_partition(env, id)?.log.end_offset_for_epoch(requested.leader_epoch))
 }

@@ -13,14 +13,22 @@ use shore_wire::messages::AddPartitionsToTxnRequest;
 use shore_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use shore_wire::messages::add_partitions_to_txn_response::AddPartitionsToTxnResult;
 
-use super::{RequestContext, Served};
-use crate::broker::Broker;
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
 use crate::topic_name;
-use crate::txn::result_by_partition;
+use crate::txn::{Transactions, result_by_partition};
 
 const BATCH_VERSION: i16 = 4;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    transactions: &mut Coordinator<Transactions>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let mut request: AddPartitionsToTxnRequest = ctx.decode(body)?;
     if ctx.api_version < BATCH_VERSION {
         let mut transaction = AddPartitionsToTxnTransaction::default();
@@ -31,26 +39,24 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         request.transactions = vec![transaction];
     }
     let from_client = ctx.api_version < BATCH_VERSION;
-    let rejections =
-        request.transactions.iter().map(|transaction| rejection(broker, transaction, from_client)).collect();
+    let rejections = request.transactions.iter().map(|transaction| rejection(env, transaction, from_client)).collect();
     let caller = (ctx.id, ctx.api_version);
-    broker.call_txn_coordinator(ctx, |transactions, now, wall, _| {
-        transactions.add_partitions(now, wall, caller, &request.transactions, rejections);
-    });
-    Ok(Served::Parked)
+    Ok(transactions.serve(env, replicas, &ctx, |runtime, _| {
+        runtime.add_partitions(caller, &request.transactions, rejections);
+    }))
 }
 
 /// The response for a transaction with unknown partitions or internal topics.
 fn rejection(
-    broker: &Broker,
+    env: &Env,
     requested: &AddPartitionsToTxnTransaction,
     from_client: bool,
 ) -> Option<AddPartitionsToTxnResult> {
     let error = |topic: &str, partition| {
-        let id = broker.image.topic_id(topic);
+        let id = env.metadata.topic_id(topic);
         if from_client && topic_name::is_internal(topic) {
             Some(ErrorCode::TopicAuthorizationFailed)
-        } else if id.is_some_and(|id| broker.image.partition(id, partition).is_some()) {
+        } else if id.is_some_and(|id| env.metadata.partition(id, partition).is_some()) {
             None
         } else {
             Some(ErrorCode::UnknownTopicOrPartition)

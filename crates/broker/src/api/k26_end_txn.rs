@@ -5,15 +5,22 @@ use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::messages::EndTxnRequest;
 
-use super::{RequestContext, Served};
-use crate::broker::Broker;
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
+use crate::txn::Transactions;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    transactions: &mut Coordinator<Transactions>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: EndTxnRequest = ctx.decode(body)?;
     let caller = (ctx.id, ctx.api_version);
-    broker.call_txn_coordinator(ctx, |transactions, now, wall, ids| {
-        transactions.end_txn(now, wall, caller, &request, ids);
-    });
-    broker.request_producer_id_block();
-    Ok(Served::Parked)
+    Ok(transactions.serve(env, replicas, &ctx, |runtime, _| {
+        runtime.end_txn(caller, &request);
+    }))
 }

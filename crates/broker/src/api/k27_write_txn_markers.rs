@@ -1,6 +1,7 @@
 //! WriteTxnMarkers (key 27): ends transactions in partitions that this broker leads. Transaction coordinators send it,
 //! and administrators to abort a transaction. Version 2 adds the transaction version (KIP-1228).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,13 +12,21 @@ use shore_wire::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use shore_wire::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
-use std::collections::BTreeMap;
 
-use super::{RequestContext, RequestId, Served, text};
-use crate::broker::{Broker, Coordinator, Parked};
-use crate::event::Event;
-use crate::group::GroupMarker;
-use crate::replica::{Awaits, PartitionId, Waiter};
+use crate::coordinator::{Coordinator, Marker};
+use crate::coordinator_topic::CoordinatorTopic;
+use crate::env::Env;
+use crate::group::Groups;
+use crate::protocol::text;
+use crate::replica::{PartitionId, Waiter};
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, RequestId, Served};
+
+/// The WriteTxnMarkers requests that wait.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MarkerWrites {
+    parked: BTreeMap<RequestId, ParkedMarkers>,
+}
 
 /// A request that waits until its markers are durable.
 #[derive(Clone, Debug)]
@@ -45,7 +54,14 @@ impl ParkedMarkers {
     }
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    replicas: &mut Replicas,
+    groups: &mut Coordinator<Groups>,
+    marker_writes: &mut MarkerWrites,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request: WriteTxnMarkersRequest = ctx.decode(body)?;
     let id = ctx.id;
     let mut writes = Vec::new();
@@ -54,8 +70,8 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         for topic in &marker.topics {
             let name: Arc<str> = topic.name.as_str().into();
             for &partition in &topic.partition_indexes {
-                let partition_id = broker.image.topic_id(&name).map(|topic| PartitionId { topic, partition });
-                let partition_id = partition_id.filter(|id| broker.replicas.get(*id).is_some());
+                let partition_id = env.metadata.topic_id(&name).map(|topic| PartitionId { topic, partition });
+                let partition_id = partition_id.filter(|id| replicas.get(*id).is_some());
                 let error = if partition_id.is_some() { ErrorCode::None } else { ErrorCode::UnknownTopicOrPartition };
                 if let Some(partition_id) = partition_id {
                     writes.push((marker, partition_id, slots.len()));
@@ -75,64 +91,66 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     if waiting == 0 {
         return Ok(Served::Response(parked.into_response()));
     }
-    broker.parked.insert(id, Parked::Markers(parked));
+    marker_writes.parked.insert(id, parked);
     for (marker, partition, slot) in writes {
-        broker.write_marker(id, slot, partition, marker);
+        marker_writes.write_marker(env, replicas, groups, (id, slot), partition, marker);
     }
     Ok(Served::Parked)
 }
 
-impl Broker {
-    fn write_marker(&mut self, request: RequestId, slot: usize, id: PartitionId, marker: &WritableTxnMarker) {
-        let wall = self.wall;
-        let marker = GroupMarker {
+impl MarkerWrites {
+    fn write_marker(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        groups: &mut Coordinator<Groups>,
+        (request, slot): (RequestId, usize),
+        id: PartitionId,
+        marker: &WritableTxnMarker,
+    ) {
+        let wall = env.wall;
+        let marker = Marker {
             producer_id: marker.producer_id,
             producer_epoch: marker.producer_epoch,
             coordinator_epoch: marker.coordinator_epoch,
             commit: marker.transaction_result,
             transaction_version: marker.transaction_version.into(),
         };
-        if self.internal_partition(Coordinator::Groups, id.partition) == Some(id) {
+        if CoordinatorTopic::GROUPS.contains(&env.metadata, id) {
             // The group coordinator keeps offsets that the transaction commits, so it writes the marker.
-            let caller = (request, slot);
-            self.groups.complete_transaction(self.now, wall, id.partition, marker, caller);
-            return self.drain_groups();
+            return groups
+                .run(env, replicas, |groups, _| groups.complete_transaction(id.partition, marker, request, slot));
         }
-        let batch = marker.batch(wall);
-        let appended = self.leader_partition_mut(id).and_then(|partition| {
-            if !partition.has_min_isr() {
-                return Err(ErrorCode::NotEnoughReplicas);
-            }
-            let appended =
-                partition.append_marker(&batch, marker.transaction_version, wall).map_err(|error| error.code)?;
-            partition.wait(appended.last_offset + 1, Awaits::Commit, Waiter::Marker { request, slot });
-            Ok((partition.topic.clone(), appended))
-        });
-        match appended {
-            Ok((topic, appended)) => self.emit(|| Event::Appended {
-                topic,
-                partition: id.partition,
-                base_offset: appended.base_offset,
-                last_offset: appended.last_offset,
-                bytes: appended.bytes,
-                request: None,
-            }),
-            Err(error) => self.complete_marker(request, slot, Some(error)),
+        let waiter = Waiter::Marker { request, slot };
+        if let Err(error) =
+            replicas.append_and_await_commit(env, id, waiter, |partition| marker.append_to(partition, wall))
+        {
+            self.complete_marker(env, request, slot, Some(error));
         }
     }
 
     /// Handles a marker that is now durable, or has failed.
-    pub(crate) fn complete_marker(&mut self, request: RequestId, slot: usize, error: Option<ErrorCode>) {
-        let Some(Parked::Markers(parked)) = self.parked.get_mut(&request) else { return };
+    pub fn complete_marker(&mut self, env: &mut Env, request: RequestId, slot: usize, error: Option<ErrorCode>) {
+        let Some(parked) = self.parked.get_mut(&request) else { return };
         if let Some(error) = error {
             parked.slots[slot].error = error;
         }
         parked.slots[slot].id = None;
         parked.waiting -= 1;
         if parked.waiting == 0
-            && let Some(Parked::Markers(parked)) = self.parked.remove(&request)
+            && let Some(parked) = self.parked.remove(&request)
         {
-            self.respond(request, parked.into_response());
+            env.respond(request, parked.into_response());
+        }
+    }
+
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, replicas: &mut Replicas, request: RequestId) {
+        let Some(parked) = self.parked.remove(&request) else { return };
+        for id in parked.partitions() {
+            if let Some(partition) = replicas.get_mut_in_memory(id) {
+                partition.drop_request(request);
+            }
         }
     }
 }

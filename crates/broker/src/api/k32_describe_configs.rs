@@ -13,21 +13,22 @@ use shore_wire::messages::describe_configs_response::{
 };
 use shore_wire::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 
-use super::limits::check_repeats;
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
 use crate::config::alter::{BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, TOPIC};
 use crate::config::{
     BROKER_CONFIGS, BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigMap, Dynamic, GROUP_CONFIGS, GroupConfig, Kind,
     Settings, Source, THROTTLES, TOPIC_CONFIGS, TopicConfig, broker_config, topic_value,
 };
+use crate::env::Env;
 use crate::image::MetadataImage;
+use crate::limits::check_repeats;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 use crate::topic_name;
 
 /// The limit for resources other than topics. Any name is a group with configs, so their number has no other bound.
 const MAX_OTHER_RESOURCES: usize = 10_000;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeConfigsRequest = ctx.decode(body)?;
     check_repeats(request.resources.iter().map(|resource| (resource.resource_type, &resource.resource_name)))?;
     let is_other = |resource: &&DescribeConfigsResource| resource.resource_type != TOPIC;
@@ -35,7 +36,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
     if count > MAX_OTHER_RESOURCES {
         return Err(DecodeError::Invalid { what: "number of resources", value: count as i64 });
     }
-    let cluster = Cluster { image: &broker.image, settings: &broker.settings, node_id: broker.id() };
+    let cluster = Cluster { image: &env.metadata, settings: &env.settings, node_id: env.id() };
     Ok(Served::Response(ctx.encode_response(&describe(&cluster, &request))))
 }
 

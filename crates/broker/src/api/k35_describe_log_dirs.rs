@@ -2,25 +2,28 @@
 //!
 //! The size of the disk and its free space are unknown, which is -1.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use shore_wire::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use std::collections::{BTreeMap, BTreeSet};
 
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
+use crate::env::Env;
+use crate::protocol::text;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeLogDirsRequest = ctx.decode(body)?;
     let requested: Option<BTreeSet<(&str, i32)>> = request.topics.as_ref().map(|topics| {
         let partitions = topics.iter().map(|topic| topic.partitions.iter().map(|&index| (topic.topic.as_str(), index)));
         partitions.flatten().collect()
     });
     let mut topics: BTreeMap<&str, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
-    for partition in broker.replicas.iter() {
+    for partition in replicas.iter() {
         let index = partition.id.partition;
         if requested.as_ref().is_some_and(|requested| !requested.contains(&(&*partition.topic, index))) {
             continue;
@@ -31,7 +34,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         topics.entry(&partition.topic).or_default().push(described);
     }
     let mut directory = DescribeLogDirsResult::default();
-    directory.log_dir = text(broker.node.directory.as_str());
+    directory.log_dir = text(env.node.directory.as_str());
     directory.total_bytes = -1;
     directory.usable_bytes = -1;
     for (name, partitions) in topics {

@@ -3,6 +3,8 @@
 //! The broker checks the configs of brokers. It forwards the resources without errors to the controller, which checks
 //! the other configs and stores the changes. The response has the results of both, in the order of the request.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use bytes::Bytes;
 use shore_wire::api::ApiKey;
 use shore_wire::codec::DecodeError;
@@ -11,14 +13,15 @@ use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{
     AlterConfigsRequest, AlterConfigsResponse, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
-use std::collections::{BTreeMap, BTreeSet};
 
-use super::{RequestContext, Served, text};
-use crate::broker::{Broker, Purpose};
+use super::forwarding::Forwarder;
 use crate::config::alter::{Alteration, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Operation, TOPIC};
 use crate::config::dynamic::{check_dynamic, check_reconfiguration};
 use crate::config::{ConfigMap, Dynamic};
 use crate::controller::{Altered, ApiError, incremental_response, legacy_response};
+use crate::env::Env;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
 /// A request after the checks of the broker.
 #[derive(Clone, Debug)]
@@ -27,27 +30,37 @@ pub(crate) struct PreparedAlteration {
     resources: Vec<(Alteration, Result<(), ApiError>)>,
 }
 
-pub(super) fn handle_legacy(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle_legacy(
+    env: &mut Env,
+    forwarder: &mut Forwarder,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let mut request: AlterConfigsRequest = ctx.decode(body)?;
-    let prepared = prepare(broker, request.resources.iter().map(Alteration::from).collect());
+    let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
     prepared.retain_forwarded(&mut request.resources);
-    Ok(broker.forward_part(&ctx, &request, Purpose::ConfigChange(ctx.clone(), prepared)))
+    Ok(forwarder.forward_part(env, &ctx, &request, prepared))
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &mut Env,
+    forwarder: &mut Forwarder,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let mut request: IncrementalAlterConfigsRequest = ctx.decode(body)?;
-    let prepared = prepare(broker, request.resources.iter().map(Alteration::from).collect());
+    let prepared = prepare(env, request.resources.iter().map(Alteration::from).collect());
     if !prepared.needs_controller() {
         return Ok(Served::Response(prepared.encode_response(&ctx)));
     }
     prepared.retain_forwarded(&mut request.resources);
-    Ok(broker.forward_part(&ctx, &request, Purpose::ConfigChange(ctx.clone(), prepared)))
+    Ok(forwarder.forward_part(env, &ctx, &request, prepared))
 }
 
-fn prepare(broker: &Broker, alterations: Vec<Alteration>) -> PreparedAlteration {
+fn prepare(env: &Env, alterations: Vec<Alteration>) -> PreparedAlteration {
     let mut counts = BTreeMap::new();
     for alteration in &alterations {
         *counts.entry((alteration.resource_type, alteration.resource_name.clone())).or_insert(0) += 1;
@@ -57,14 +70,14 @@ fn prepare(broker: &Broker, alterations: Vec<Alteration>) -> PreparedAlteration 
         let result = if is_duplicate {
             Err((ErrorCode::InvalidRequest, "Each resource must appear at most once.".to_owned()))
         } else {
-            check(broker, &alteration)
+            check(env, &alteration)
         };
         (alteration, result)
     });
     PreparedAlteration { resources: resources.collect() }
 }
 
-fn check(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
+fn check(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
     let invalid = |message: String| Err((ErrorCode::InvalidRequest, message));
     let mut names = BTreeSet::new();
     if !alteration.changes.iter().all(|change| names.insert(&change.name)) {
@@ -81,22 +94,22 @@ fn check(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
     }
     match alteration.resource_type {
         TOPIC | CLIENT_METRICS | GROUP => Ok(()),
-        BROKER => check_broker(broker, alteration),
-        BROKER_LOGGER if !alteration.replaces => check_loggers(broker, alteration),
+        BROKER => check_broker(env, alteration),
+        BROKER_LOGGER if !alteration.replaces => check_loggers(env, alteration),
         other => invalid(format!("Unknown resource type {other}")),
     }
 }
 
-fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
+fn check_broker(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
     let name = alteration.resource_name.as_str();
     let invalid = |message: String| (ErrorCode::InvalidRequest, message);
     if !name.is_empty() {
-        check_broker_id(broker, name)?;
+        check_broker_id(env, name)?;
     }
     if let Some(operation) = alteration.changes.iter().find_map(|change| change.operation.err()) {
         return Err(invalid(format!("Unknown operations type {operation}")));
     }
-    let current = broker.image.configs(BROKER, name).cloned().unwrap_or_default();
+    let current = env.metadata.configs(BROKER, name).cloned().unwrap_or_default();
     let outcome = alteration.outcome(&current).map_err(|message| (ErrorCode::InvalidConfig, message))?;
     let mut configs = if alteration.replaces { ConfigMap::new() } else { current };
     for (name, value) in outcome {
@@ -106,28 +119,26 @@ fn check_broker(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError
         };
     }
     check_dynamic(&configs, !name.is_empty()).map_err(invalid)?;
-    let current_dynamic = broker.image.dynamic_configs(broker.id());
+    let current_dynamic = env.metadata.dynamic_configs(env.id());
     let dynamic = match name {
         "" => Dynamic { cluster_wide: Some(&configs), ..current_dynamic },
         _ => Dynamic { per_broker: Some(&configs), ..current_dynamic },
     };
-    check_reconfiguration(&broker.settings, &broker.settings.with_dynamic(dynamic), dynamic).map_err(invalid)
+    check_reconfiguration(&env.settings, &env.settings.with_dynamic(dynamic), dynamic).map_err(invalid)
 }
 
-fn check_broker_id(broker: &Broker, name: &str) -> Result<(), ApiError> {
+fn check_broker_id(env: &Env, name: &str) -> Result<(), ApiError> {
     let refuse = |message: String| Err((ErrorCode::InvalidRequest, message));
     match name.parse::<i32>() {
         Err(_) => refuse(format!("Node id must be an integer, but it is: {name}")),
-        Ok(id) if id != broker.id() => {
-            refuse(format!("Unexpected broker id, expected {}, but received {name}", broker.id()))
-        }
+        Ok(id) if id != env.id() => refuse(format!("Unexpected broker id, expected {}, but received {name}", env.id())),
         Ok(_) => Ok(()),
     }
 }
 
 /// This broker has no loggers, so there is no log level to change.
-fn check_loggers(broker: &Broker, alteration: &Alteration) -> Result<(), ApiError> {
-    check_broker_id(broker, &alteration.resource_name)?;
+fn check_loggers(env: &Env, alteration: &Alteration) -> Result<(), ApiError> {
+    check_broker_id(env, &alteration.resource_name)?;
     match alteration.changes.first() {
         Some(change) => Err((ErrorCode::InvalidConfig, format!("Logger {} does not exist!", change.name))),
         None => Ok(()),

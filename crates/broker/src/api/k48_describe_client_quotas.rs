@@ -1,16 +1,18 @@
 //! DescribeClientQuotas (key 48): describes the quotas that match a filter on users, client ids and addresses.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_client_quotas_request::ComponentData;
 use shore_wire::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use shore_wire::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
-use std::collections::BTreeMap;
 
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
+use crate::env::Env;
 use crate::image::QuotaEntity;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
 /// The condition for one part of an entity.
 #[derive(Clone, Copy)]
@@ -20,7 +22,7 @@ enum Match<'a> {
     Any,
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClientQuotasRequest = ctx.decode(body)?;
     let mut response = DescribeClientQuotasResponse::default();
     match filter(&request.components) {
@@ -45,7 +47,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
             };
             let mut entries: Vec<EntryData> = Vec::new();
             let mut last = None;
-            for ((entity, key), &value) in broker.image.quotas.iter().filter(|((entity, _), _)| matches_filter(entity))
+            for ((entity, key), &value) in env.metadata.quotas.iter().filter(|((entity, _), _)| matches_filter(entity))
             {
                 if last.replace(entity) != Some(entity) {
                     entries.push(entry(entity));

@@ -9,8 +9,10 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_cluster_response::DescribeClusterBroker;
 use shore_wire::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::{CLUSTER_OPERATIONS, RequestContext, Served, text};
-use crate::broker::Broker;
+use super::operations::CLUSTER_OPERATIONS;
+use crate::env::Env;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
 const BROKER_ENDPOINT: i8 = 1;
 pub(crate) const CONTROLLER_ENDPOINT: i8 = 2;
@@ -39,18 +41,18 @@ pub(crate) fn refuse_endpoint_type(requested: i8, actual: i8) -> Option<Describe
     Some(refusal)
 }
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeClusterRequest = ctx.decode(body)?;
     if let Some(refusal) = refuse_endpoint_type(request.endpoint_type, BROKER_ENDPOINT) {
         return Ok(Served::Response(ctx.encode_response(&refusal)));
     }
     let mut response = DescribeClusterResponse::default();
-    response.cluster_id = text(&broker.node.cluster_id.to_string());
-    response.controller_id = broker.image.live_brokers().next().map_or(-1, |(id, _)| id);
+    response.cluster_id = text(&env.node.cluster_id.to_string());
+    response.controller_id = env.metadata.live_brokers().next().map_or(-1, |(id, _)| id);
     if request.include_cluster_authorized_operations {
         response.cluster_authorized_operations = CLUSTER_OPERATIONS;
     }
-    for (&id, registration) in &broker.image.brokers {
+    for (&id, registration) in &env.metadata.brokers {
         if registration.fenced && !request.include_fenced_brokers {
             continue;
         }

@@ -6,13 +6,15 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_producers_response::{PartitionResponse, ProducerState, TopicResponse};
 use shore_wire::messages::{DescribeProducersRequest, DescribeProducersResponse};
 
-use super::limits::check_repeats;
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
+use crate::env::Env;
+use crate::limits::check_repeats;
+use crate::protocol::text;
 use crate::replica::{Partition, PartitionId};
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, Served};
 use crate::topic_name;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, replicas: &Replicas, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeProducersRequest = ctx.decode(body)?;
     let topics = request.topics.iter();
     check_repeats(topics.flat_map(|topic| topic.partition_indexes.iter().map(|index| (index, topic.name.as_str()))))?;
@@ -22,7 +24,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         topic.name = requested.name.clone();
         let id = match topic_name::check(&requested.name) {
             Err(message) => Err((ErrorCode::InvalidTopicException, message)),
-            Ok(()) => broker.image.topic_id(&requested.name).ok_or_else(|| {
+            Ok(()) => env.metadata.topic_id(&requested.name).ok_or_else(|| {
                 let error = ErrorCode::UnknownTopicOrPartition;
                 (error, error.message().to_owned())
             }),
@@ -35,7 +37,7 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
                     partition.error_code = error.code();
                     partition.error_message = Some(text(message));
                 }
-                Ok(topic) => match broker.replica(PartitionId { topic: *topic, partition: index }, -1) {
+                Ok(topic) => match replicas.replica(env, PartitionId { topic: *topic, partition: index }, -1) {
                     Ok(replica) => partition.active_producers = producers(replica),
                     Err(error) => partition.error_code = error.code(),
                 },

@@ -5,10 +5,17 @@
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 
-use super::{RequestContext, Served};
-use crate::broker::Broker;
+use crate::coordinator::Coordinator;
+use crate::env::Env;
+use crate::request::{RequestContext, Served};
+use crate::txn::Transactions;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(
+    env: &Env,
+    transactions: &Coordinator<Transactions>,
+    ctx: RequestContext,
+    body: Bytes,
+) -> Result<Served, DecodeError> {
     let request = ctx.decode(body)?;
-    Ok(Served::Response(ctx.encode_response(&broker.transactions.list(broker.wall, &request))))
+    Ok(Served::Response(ctx.encode_response(&transactions.runtime().list(env.wall, &request))))
 }

@@ -6,11 +6,12 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::list_config_resources_response::ConfigResource;
 use shore_wire::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
 use crate::config::alter::{BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, TOPIC};
+use crate::env::Env;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: ListConfigResourcesRequest = ctx.decode(body)?;
     let mut response = ListConfigResourcesResponse::default();
     let supported: &[i8] = match ctx.api_version {
@@ -33,17 +34,17 @@ pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> R
         };
         match kind {
             TOPIC => {
-                for (name, ..) in broker.image.named_topics() {
+                for (name, ..) in env.metadata.named_topics() {
                     list(name);
                 }
             }
             BROKER | BROKER_LOGGER => {
-                for (id, _) in broker.image.live_brokers() {
+                for (id, _) in env.metadata.live_brokers() {
                     list(&id.to_string());
                 }
             }
             _ => {
-                for name in broker.image.configured_resources(kind) {
+                for name in env.metadata.configured_resources(kind) {
                     list(name);
                 }
             }

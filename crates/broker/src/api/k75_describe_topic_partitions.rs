@@ -1,6 +1,8 @@
 //! DescribeTopicPartitions (key 75): describes topics and their partitions by name. A response has a limited number of
 //! partitions, and a cursor for the next request.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use shore_base::Uuid;
 use shore_wire::codec::DecodeError;
@@ -10,26 +12,27 @@ use shore_wire::messages::describe_topic_partitions_response::{
 };
 use shore_wire::messages::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
 use shore_wire::records::metadata::PartitionRecord;
-use std::collections::BTreeSet;
 
-use super::{RequestContext, Served, TOPIC_OPERATIONS, text, to_wire};
-use crate::broker::Broker;
+use super::operations::TOPIC_OPERATIONS;
+use crate::env::Env;
 use crate::image::MetadataImage;
+use crate::protocol::{text, to_wire};
+use crate::request::{RequestContext, Served};
 use crate::topic_name;
 
-pub(super) fn handle(broker: &mut Broker, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
+pub(crate) fn handle(env: &Env, ctx: RequestContext, body: Bytes) -> Result<Served, DecodeError> {
     let request: DescribeTopicPartitionsRequest = ctx.decode(body)?;
-    Ok(Served::Response(ctx.encode_response(&describe(broker, &request))))
+    Ok(Served::Response(ctx.encode_response(&describe(env, &request))))
 }
 
-fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
+fn describe(env: &Env, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
     let is_all_topics = request.topics.is_empty();
     let (first_topic, first_partition) = match &request.cursor {
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),
         None => ("", 0),
     };
-    let existing = broker.image.named_topics().map(|(name, ..)| &**name);
+    let existing = env.metadata.named_topics().map(|(name, ..)| &**name);
     let requested = request.topics.iter().map(|topic| topic.name.as_str());
     let names: BTreeSet<&str> = if is_all_topics { existing.collect() } else { requested.collect() };
     let is_cursor_invalid = request.cursor.is_some() && !is_all_topics && !names.contains(first_topic);
@@ -47,14 +50,14 @@ fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> Descri
         response.topics = request.topics.iter().map(|topic| empty_topic(&topic.name, Uuid::ZERO, error)).collect();
         return response;
     }
-    let limit = request.response_partition_limit.min(broker.settings.int("max.request.partition.size.limit"));
+    let limit = request.response_partition_limit.min(env.settings.int("max.request.partition.size.limit"));
     let mut remaining = usize::try_from(limit).unwrap_or(0).max(1);
     for &name in names.range(first_topic..) {
         if remaining == 0 {
             response.next_cursor = Some(cursor(name, 0));
             break;
         }
-        let Some((id, topic)) = broker.image.topic(name) else {
+        let Some((id, topic)) = env.metadata.topic(name) else {
             if !is_all_topics {
                 let is_valid = topic_name::check(name).is_ok();
                 let unknown = ErrorCode::UnknownTopicOrPartition;
@@ -68,7 +71,7 @@ fn describe(broker: &Broker, request: &DescribeTopicPartitionsRequest) -> Descri
         let partitions = topic.partitions.get(first_partition..).unwrap_or_default();
         let page = &partitions[..remaining.min(partitions.len())];
         let mut described = empty_topic(name, id, ErrorCode::None);
-        described.partitions = page.iter().map(|record| partition(&broker.image, record)).collect();
+        described.partitions = page.iter().map(|record| partition(&env.metadata, record)).collect();
         described.topic_authorized_operations = TOPIC_OPERATIONS;
         response.topics.push(described);
         if page.len() < partitions.len() {

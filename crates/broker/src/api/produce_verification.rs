@@ -1,6 +1,7 @@
 //! Verifies a Produce request with the transaction coordinator, before the first batch of a transaction is appended to
 //! a partition.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use shore_base::{Duration, Instant};
@@ -8,16 +9,24 @@ use shore_log::VerificationGuard;
 use shore_wire::batch::BatchView;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::ProduceRequest;
-use std::collections::BTreeMap;
 
-use super::k00_produce::{batches_of, check_batch, produce};
-use super::{RequestContext, RequestId, Served, from_wire};
-use crate::broker::{Broker, Parked, Timer, TransactionSupport, Unverified, Verification};
+use super::k00_produce::{Produces, batches_of, check_batch, find_topic, produce};
+use super::verification::{TransactionSupport, Verification, Verifier, begin_verification};
+use crate::env::{Env, Timer, Unverified};
+use crate::protocol::from_wire;
 use crate::replica::PartitionId;
+use crate::replica_manager::Replicas;
+use crate::request::{RequestContext, RequestId, Served};
 
 /// The state of partitions with transactional batches: a guard for the append, `None` if the transaction is already
 /// open in the partition, or an error.
 pub(super) type Verified = BTreeMap<PartitionId, Result<Option<VerificationGuard>, (ErrorCode, Option<String>)>>;
+
+/// The Produce requests that wait for the transaction coordinator.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnverifiedProduces {
+    parked: BTreeMap<RequestId, UnverifiedProduce>,
+}
 
 /// A Produce request that waits for the verification of its partitions.
 #[derive(Clone, Debug)]
@@ -38,7 +47,7 @@ pub(super) struct TransactionalBatch {
 
 /// Returns the transactional batches of a request. All of them must have the same producer.
 pub(super) fn transactional_batches(
-    broker: &Broker,
+    env: &Env,
     ctx: &RequestContext,
     request: &ProduceRequest,
 ) -> Result<Vec<TransactionalBatch>, (ErrorCode, &'static str)> {
@@ -47,12 +56,12 @@ pub(super) fn transactional_batches(
         return Ok(found);
     }
     for data in &request.topic_data {
-        let Ok(topic) = broker.find_topic(ctx, &data.name, from_wire(data.topic_id)) else { continue };
-        let name = &broker.image.topics[&topic].name;
+        let Ok(topic) = find_topic(env, ctx, &data.name, from_wire(data.topic_id)) else { continue };
+        let name = &env.metadata.topics[&topic].name;
         for partition in &data.partition_data {
             let records = partition.records.as_deref().unwrap_or_default();
             let Ok(batch) = BatchView::parse(records) else { continue };
-            let exists = broker.image.partition(topic, partition.index).is_some();
+            let exists = env.metadata.partition(topic, partition.index).is_some();
             let is_valid = check_batch(ctx, records).is_ok();
             if exists && is_valid && batch.is_transactional() && batch.producer_id() >= 0 {
                 found.push(TransactionalBatch {
@@ -80,16 +89,23 @@ fn support(version: i16) -> TransactionSupport {
     }
 }
 
-impl Broker {
+impl UnverifiedProduces {
     /// Verifies the partitions of a request. If the coordinator is not needed for that, appends at once.
-    pub(super) fn verify_produce(&mut self, mut parked: UnverifiedProduce) -> Served {
+    pub(super) fn verify_produce(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        verifier: &mut Verifier,
+        produces: &mut Produces,
+        mut parked: UnverifiedProduce,
+    ) -> Served {
         let support = support(parked.ctx.api_version);
-        let batches = transactional_batches(self, &parked.ctx, &parked.request).unwrap_or_default();
-        let is_needed = support.adds_partitions() || self.settings.flag("transaction.partition.verification.enable");
+        let batches = transactional_batches(env, &parked.ctx, &parked.request).unwrap_or_default();
+        let is_needed = support.adds_partitions() || env.settings.flag("transaction.partition.verification.enable");
         let mut partitions = Vec::new();
         let mut producer = None;
         for batch in batches.into_iter().filter(|_| is_needed) {
-            let result = self.begin_verification(batch.id, batch.producer, batch.base_sequence, support);
+            let result = begin_verification(env, replicas, batch.id, batch.producer, batch.base_sequence, support);
             if let Ok(Some(_)) = result {
                 partitions.push((batch.topic, batch.id.partition));
                 producer = Some(batch.producer);
@@ -97,57 +113,75 @@ impl Broker {
             parked.verified.insert(batch.id, result.map_err(|error| (error, None)));
         }
         let Some((producer_id, producer_epoch)) = producer else {
-            return produce(self, parked.ctx, &parked.request, &parked.verified);
+            return produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
         };
         let request = parked.ctx.id;
         let transactional_id = parked.request.transactional_id.clone().unwrap_or_default();
-        self.parked.insert(request, Parked::UnverifiedProduce(parked));
-        self.set_blocking(request, true);
-        self.verify(Verification { request, transactional_id, producer_id, producer_epoch, support, partitions });
+        self.parked.insert(request, parked);
+        env.set_blocking(request, true);
+        verifier
+            .verify(env, Verification { request, transactional_id, producer_id, producer_epoch, support, partitions });
         Served::Parked
     }
 
     /// Appends the verified batches, or retries the verification.
-    pub(crate) fn continue_produce(&mut self, request: RequestId, unverified: Unverified) {
-        let Some(Parked::UnverifiedProduce(mut parked)) = self.parked.remove(&request) else { return };
+    pub fn continue_produce(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        produces: &mut Produces,
+        request: RequestId,
+        unverified: Unverified,
+    ) {
+        let Some(mut parked) = self.parked.remove(&request) else { return };
         let support = support(parked.ctx.api_version);
         // The coordinator is still completing the previous transaction. Waiting here is usually faster than a client
         // retry.
         let is_concurrent = unverified.values().any(|error| *error == ErrorCode::ConcurrentTransactions);
-        if support.adds_partitions()
-            && is_concurrent
-            && self.now.since(parked.started) < self.verification_retry_timeout()
+        if support.adds_partitions() && is_concurrent && env.now.since(parked.started) < verification_retry_timeout(env)
         {
-            let backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.ms");
-            self.set_timer(self.now + backoff, Timer::Request(request));
-            self.parked.insert(request, Parked::UnverifiedProduce(parked));
+            let backoff = env.settings.millis("add.partitions.to.txn.retry.backoff.ms");
+            env.set_timer(env.now + backoff, Timer::Request(request));
+            self.parked.insert(request, parked);
             return;
         }
         for ((topic, partition), error) in unverified {
-            let Some(topic) = self.image.topic_id(&topic) else { continue };
+            let Some(topic) = env.metadata.topic_id(&topic) else { continue };
             parked.verified.insert(PartitionId { topic, partition }, Err(append_error(error, support)));
         }
-        let served = produce(self, parked.ctx, &parked.request, &parked.verified);
-        self.set_blocking(request, false);
-        self.finish_request(request, served);
+        let served = produce(env, replicas, produces, parked.ctx, &parked.request, &parked.verified);
+        env.set_blocking(request, false);
+        env.finish_request(request, served);
     }
 
-    pub(crate) fn retry_produce_verification(&mut self, request: RequestId) {
-        let Some(Parked::UnverifiedProduce(mut parked)) = self.parked.remove(&request) else { return };
+    pub fn retry_produce_verification(
+        &mut self,
+        env: &mut Env,
+        replicas: &mut Replicas,
+        verifier: &mut Verifier,
+        produces: &mut Produces,
+        request: RequestId,
+    ) {
+        let Some(mut parked) = self.parked.remove(&request) else { return };
         parked.verified.clear();
-        match self.verify_produce(parked) {
+        match self.verify_produce(env, replicas, verifier, produces, parked) {
             Served::Parked => {}
             served => {
-                self.set_blocking(request, false);
-                self.finish_request(request, served);
+                env.set_blocking(request, false);
+                env.finish_request(request, served);
             }
         }
     }
 
-    fn verification_retry_timeout(&self) -> Duration {
-        let max_backoff = self.settings.millis("add.partitions.to.txn.retry.backoff.max.ms");
-        max_backoff.min(self.settings.millis("request.timeout.ms"))
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, request: RequestId) {
+        self.parked.remove(&request);
     }
+}
+
+fn verification_retry_timeout(env: &Env) -> Duration {
+    let max_backoff = env.settings.millis("add.partitions.to.txn.retry.backoff.max.ms");
+    max_backoff.min(env.settings.millis("request.timeout.ms"))
 }
 
 /// The error code for the Produce response. Old clients get NOT_ENOUGH_REPLICAS for transient errors, because they

@@ -1,6 +1,8 @@
 //! Responses of a broker without security: SASL (keys 17 and 36), ACLs (29 to 31), delegation tokens (38 to 41), SCRAM
 //! credentials (50).
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;
 use shore_wire::error::ErrorCode;
@@ -15,10 +17,9 @@ use shore_wire::messages::{
     RenewDelegationTokenRequest, RenewDelegationTokenResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use std::collections::BTreeMap;
 
-use super::{RequestContext, Served, text};
-use crate::broker::Broker;
+use crate::protocol::text;
+use crate::request::{RequestContext, Served};
 
 type Handled = Result<Served, DecodeError>;
 
@@ -39,7 +40,7 @@ fn check_acl_types(kinds: &[i8]) -> Result<(), DecodeError> {
     if kinds.contains(&0) { Err(DecodeError::Invalid { what: "kind of an ACL", value: 0 }) } else { Ok(()) }
 }
 
-pub(super) fn sasl_handshake(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn sasl_handshake(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: SaslHandshakeRequest| {
         let mut response = SaslHandshakeResponse::default();
         response.error_code = ErrorCode::IllegalSaslState.code();
@@ -47,7 +48,7 @@ pub(super) fn sasl_handshake(_: &mut Broker, ctx: RequestContext, body: Bytes) -
     })
 }
 
-pub(super) fn sasl_authenticate(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn sasl_authenticate(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: SaslAuthenticateRequest| {
         let mut response = SaslAuthenticateResponse::default();
         response.error_code = ErrorCode::IllegalSaslState.code();
@@ -56,7 +57,7 @@ pub(super) fn sasl_authenticate(_: &mut Broker, ctx: RequestContext, body: Bytes
     })
 }
 
-pub(super) fn describe_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn describe_acls(ctx: RequestContext, body: Bytes) -> Handled {
     let requested: DescribeAclsRequest = ctx.decode(body)?;
     check_acl_types(&[
         requested.pattern_type_filter,
@@ -70,7 +71,7 @@ pub(super) fn describe_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) ->
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
-pub(super) fn create_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn create_acls(ctx: RequestContext, body: Bytes) -> Handled {
     let request: CreateAclsRequest = ctx.decode(body)?;
     for acl in &request.creations {
         check_acl_types(&[acl.resource_pattern_type, acl.resource_type, acl.permission_type, acl.operation])?;
@@ -83,7 +84,7 @@ pub(super) fn create_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
     Ok(Served::Response(ctx.encode_response(&response)))
 }
 
-pub(super) fn delete_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn delete_acls(ctx: RequestContext, body: Bytes) -> Handled {
     let request: DeleteAclsRequest = ctx.decode(body)?;
     for filter in &request.filters {
         let kinds = [filter.pattern_type_filter, filter.resource_type_filter, filter.permission_type, filter.operation];
@@ -100,7 +101,7 @@ pub(super) fn delete_acls(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
 /// Only authenticated clients get delegation tokens.
 const TOKEN_NOT_ALLOWED: i16 = ErrorCode::DelegationTokenRequestNotAllowed as i16;
 
-pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn create_token(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |version, request: CreateDelegationTokenRequest| {
         let mut response = CreateDelegationTokenResponse::default();
         response.error_code = TOKEN_NOT_ALLOWED;
@@ -128,7 +129,7 @@ pub(super) fn create_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
     })
 }
 
-pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn renew_token(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: RenewDelegationTokenRequest| {
         let mut response = RenewDelegationTokenResponse::default();
         response.error_code = TOKEN_NOT_ALLOWED;
@@ -137,7 +138,7 @@ pub(super) fn renew_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> H
     })
 }
 
-pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn expire_token(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: ExpireDelegationTokenRequest| {
         let mut response = ExpireDelegationTokenResponse::default();
         response.error_code = TOKEN_NOT_ALLOWED;
@@ -146,7 +147,7 @@ pub(super) fn expire_token(_: &mut Broker, ctx: RequestContext, body: Bytes) -> 
     })
 }
 
-pub(super) fn describe_tokens(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn describe_tokens(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, _: DescribeDelegationTokenRequest| {
         let mut response = DescribeDelegationTokenResponse::default();
         response.error_code = TOKEN_NOT_ALLOWED;
@@ -154,7 +155,7 @@ pub(super) fn describe_tokens(_: &mut Broker, ctx: RequestContext, body: Bytes) 
     })
 }
 
-pub(super) fn describe_scram_credentials(_: &mut Broker, ctx: RequestContext, body: Bytes) -> Handled {
+pub(crate) fn describe_scram_credentials(ctx: RequestContext, body: Bytes) -> Handled {
     respond_with(&ctx, body, |_, request: DescribeUserScramCredentialsRequest| {
         let mut requested: BTreeMap<String, usize> = BTreeMap::new();
         for user in request.users.unwrap_or_default() {

@@ -8,41 +8,14 @@ use shore_wire::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
 };
 
-use super::{Broker, BrokerOutput, Purpose, Timer};
-use crate::api::{text, to_wire};
+use super::Broker;
 use crate::channels::{Destination, Lane};
+use crate::env::{BrokerOutput, Lifecycle, Timer};
 use crate::features::FEATURES;
 use crate::log_ends::{self, LogEnd, LogEnds};
+use crate::outgoing::Purpose;
+use crate::protocol::{text, to_wire};
 use crate::replica::Partition;
-
-/// Starting -> Registering -> CatchingUp -> Running -> ShuttingDown. A broker with a stale epoch returns to
-/// Registering.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lifecycle {
-    Starting,
-    Registering,
-    /// Registered and fenced. The broker applies the metadata log and opens its partitions.
-    CatchingUp {
-        epoch: i64,
-    },
-    Running {
-        epoch: i64,
-    },
-    /// Controlled shutdown: the broker sends heartbeats until the controller allows it to stop.
-    ShuttingDown {
-        epoch: i64,
-        has_response: bool,
-    },
-}
-
-impl Lifecycle {
-    fn epoch(self) -> Option<i64> {
-        match self {
-            Self::Starting | Self::Registering => None,
-            Self::CatchingUp { epoch } | Self::Running { epoch } | Self::ShuttingDown { epoch, .. } => Some(epoch),
-        }
-    }
-}
 
 const REGISTRATION_VERSION: i16 = 4;
 const HEARTBEAT_VERSION: i16 = 1;
@@ -51,50 +24,39 @@ const REGISTRATION_BACKOFF: Duration = Duration::from_millis(100);
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Broker {
-    pub fn is_running(&self) -> bool {
-        matches!(self.lifecycle, Lifecycle::Running { .. })
-    }
-
-    /// The epoch of the registration. `None` before the first one.
-    pub fn epoch(&self) -> Option<i64> {
-        self.lifecycle.epoch()
-    }
-
-    /// Whether another process has registered with this broker's id, so that the metadata refers to that process.
-    pub(super) fn is_replaced(&self) -> bool {
-        let registration = self.image.brokers.get(&self.id()).filter(|_| self.has_caught_up);
-        let is_other_process = registration.is_some_and(|broker| broker.incarnation_id != self.incarnation_id);
-        is_other_process || self.duplicate_since.is_some()
-    }
-
     /// Describes the startup step that the broker is waiting for. Assumes that it can reach the active controller.
     pub fn describe_start(&self) -> String {
-        match self.lifecycle {
-            Lifecycle::Registering if self.duplicate_since.is_some() => {
-                format!("the end of the session of another process with the broker id {}", self.id())
+        match self.env.registration.lifecycle {
+            Lifecycle::Registering if self.env.registration.duplicate_since.is_some() => {
+                format!("the end of the session of another process with the broker id {}", self.env.id())
             }
             Lifecycle::Starting | Lifecycle::Registering => {
                 "the controller to store its registration; a majority of the controllers must run".to_owned()
             }
-            Lifecycle::CatchingUp { epoch } if !self.has_caught_up => {
-                format!("the metadata log up to offset {epoch}, and has it up to offset {}", self.image_end - 1)
+            Lifecycle::CatchingUp { epoch } if !self.env.registration.has_caught_up => {
+                format!(
+                    "the metadata log up to offset {epoch}, and has it up to offset {}",
+                    self.env.metadata.end_offset() - 1
+                )
             }
             _ if self.is_store_failing => "its store to work again".to_owned(),
-            _ if !self.opening.is_empty() => format!("the recovery of {} partitions", self.opening.len()),
+            _ if self.manager.recovering_logs() > 0 => {
+                format!("the recovery of {} partitions", self.manager.recovering_logs())
+            }
             _ => "the controller to unfence it".to_owned(),
         }
     }
 
     pub fn register(&mut self) {
-        self.lifecycle = Lifecycle::Registering;
+        self.env.registration.lifecycle = Lifecycle::Registering;
         let mut request = BrokerRegistrationRequest::default();
-        request.broker_id = self.id();
-        request.cluster_id = text(&self.node.cluster_id.to_string());
-        request.incarnation_id = to_wire(self.incarnation_id);
+        request.broker_id = self.env.id();
+        request.cluster_id = text(&self.env.node.cluster_id.to_string());
+        request.incarnation_id = to_wire(self.env.registration.incarnation_id);
         let mut listener = Listener::default();
         listener.name = text("PLAINTEXT");
-        listener.host = text(&self.node.advertised_host);
-        listener.port = self.node.advertised_port;
+        listener.host = text(&self.env.node.advertised_host);
+        listener.port = self.env.node.advertised_port;
         request.listeners = vec![listener];
         request.features = FEATURES
             .iter()
@@ -106,20 +68,22 @@ impl Broker {
                 range
             })
             .collect();
-        request.rack = self.settings.static_value("broker.rack").map(text);
-        request.log_dirs = vec![to_wire(self.directory_id)];
-        request.previous_broker_epoch = self.clean_epoch;
+        request.rack = self.env.settings.static_value("broker.rack").map(text);
+        request.log_dirs = vec![to_wire(self.env.registration.directory_id)];
+        request.previous_broker_epoch = self.env.registration.clean_epoch;
         let to = (Destination::Controller, Lane::Lifecycle);
-        self.send(to, REGISTRATION_VERSION, &request, Purpose::Registration);
+        self.env.send(to, REGISTRATION_VERSION, &request, Purpose::Registration);
     }
 
     pub(super) fn handle_registration(&mut self, response: Option<BrokerRegistrationResponse>) {
-        let Some(response) = response else { return self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register) };
-        let id = self.id();
+        let Some(response) = response else {
+            return self.env.set_timer(self.env.now + REGISTRATION_BACKOFF, Timer::Register);
+        };
+        let id = self.env.id();
         let problem = match ErrorCode::from_code(response.error_code) {
             Some(ErrorCode::None) => {
-                self.duplicate_since = None;
-                self.lifecycle = Lifecycle::CatchingUp { epoch: response.broker_epoch };
+                self.env.registration.duplicate_since = None;
+                self.env.registration.lifecycle = Lifecycle::CatchingUp { epoch: response.broker_epoch };
                 return self.continue_catching_up();
             }
             Some(ErrorCode::InconsistentClusterId) => {
@@ -130,58 +94,61 @@ impl Broker {
             }
             Some(ErrorCode::InvalidRegistration) => format!(
                 "another broker has the same directory.id {}; start the broker with an empty directory",
-                self.directory_id
+                self.env.registration.directory_id
             ),
             Some(ErrorCode::DuplicateBrokerRegistration) if self.has_waited_for_other_process() => {
                 format!("another running broker has the id {id}; stop it, or choose another id")
             }
-            _ => return self.set_timer(self.now + REGISTRATION_BACKOFF, Timer::Register),
+            _ => return self.env.set_timer(self.env.now + REGISTRATION_BACKOFF, Timer::Register),
         };
-        self.outputs
-            .push_back(BrokerOutput::Fail(format!("the controller refuses to register broker {id}: {problem}")));
+        self.env.output(BrokerOutput::Fail(format!("the controller refuses to register broker {id}: {problem}")));
     }
 
     /// Whether the other process with this broker's id must be alive. After a kill, it is this broker's own
     /// predecessor, whose session will expire.
     fn has_waited_for_other_process(&mut self) -> bool {
-        let timeout = self.settings.millis("initial.broker.registration.timeout.ms");
-        let timeout = timeout.max(self.settings.interval("broker.session.timeout.ms").saturating_mul(2));
-        self.now >= *self.duplicate_since.get_or_insert(self.now) + timeout
+        let timeout = self.env.settings.millis("initial.broker.registration.timeout.ms");
+        let timeout = timeout.max(self.env.settings.interval("broker.session.timeout.ms").saturating_mul(2));
+        self.env.now >= *self.env.registration.duplicate_since.get_or_insert(self.env.now) + timeout
     }
 
     /// Opens the partitions once the image contains the registration, and reports the progress to the controller.
     pub(super) fn continue_catching_up(&mut self) {
-        let Lifecycle::CatchingUp { epoch } = self.lifecycle else { return };
-        if self.image_end > epoch && !std::mem::replace(&mut self.has_caught_up, true) {
+        let Lifecycle::CatchingUp { epoch } = self.env.registration.lifecycle else { return };
+        if self.env.metadata.end_offset() > epoch && !std::mem::replace(&mut self.env.registration.has_caught_up, true)
+        {
             self.apply_image();
         }
         // The registration may have interrupted a repair.
-        self.repair_replicas();
+        self.manager.repair_replicas(&mut self.env);
         self.heartbeat();
     }
 
     pub(super) fn heartbeat(&mut self) {
-        let Some(epoch) = self.lifecycle.epoch() else { return };
+        let Some(epoch) = self.env.registration.lifecycle.epoch() else { return };
         let mut request = BrokerHeartbeatRequest::default();
-        request.broker_id = self.id();
+        request.broker_id = self.env.id();
         request.broker_epoch = epoch;
-        request.current_metadata_offset = self.image_end - 1;
-        let is_catching_up = matches!(self.lifecycle, Lifecycle::CatchingUp { .. });
-        let is_behind =
-            is_catching_up && (!self.opening.is_empty() || self.image_end <= epoch || self.has_any_unreported_damage());
+        request.current_metadata_offset = self.env.metadata.end_offset() - 1;
+        let is_catching_up = matches!(self.env.registration.lifecycle, Lifecycle::CatchingUp { .. });
+        let is_behind = is_catching_up
+            && (self.manager.recovering_logs() > 0
+                || self.env.metadata.end_offset() <= epoch
+                || self.manager.repairs.has_any_unreported_damage(&self.env, &self.manager.replicas));
         // The only live broker stays unfenced while its store fails, so that clients can still read.
-        let can_be_replaced = self.image.live_brokers().any(|(id, _)| id != self.id());
+        let can_be_replaced = self.env.metadata.live_brokers().any(|(id, _)| id != self.env.id());
         request.want_fence = is_behind || (self.is_store_failing && can_be_replaced);
-        request.want_shut_down = matches!(self.lifecycle, Lifecycle::ShuttingDown { .. });
+        request.want_shut_down = matches!(self.env.registration.lifecycle, Lifecycle::ShuttingDown { .. });
         request.unknown_tagged_fields = log_ends::encode(&self.leaderless_log_ends());
-        self.timers.retain(|(_, timer)| *timer != Timer::Heartbeat);
-        self.set_timer(self.now + self.settings.interval("broker.heartbeat.interval.ms"), Timer::Heartbeat);
+        self.env.timers.retain(|(_, timer)| *timer != Timer::Heartbeat);
+        self.env.set_timer(self.env.now + self.env.settings.interval("broker.heartbeat.interval.ms"), Timer::Heartbeat);
         let to = (Destination::Controller, Lane::Lifecycle);
-        self.send(to, HEARTBEAT_VERSION, &request, Purpose::Heartbeat);
+        self.env.send(to, HEARTBEAT_VERSION, &request, Purpose::Heartbeat);
     }
 
     fn leaderless_log_ends(&self) -> LogEnds {
-        let leaderless = self.replicas.iter().filter(|partition| partition.is_replicated && partition.leader_id < 0);
+        let leaderless =
+            self.manager.replicas.iter().filter(|partition| partition.is_replicated && partition.leader_id < 0);
         let log_end = |partition: &Partition| {
             let offset = partition.log.trusted_end();
             let uncommitted = partition.log.high_watermark()..offset;
@@ -202,33 +169,34 @@ impl Broker {
 
     /// Gives up the leadership of partitions while the store fails.
     pub fn set_store_failing(&mut self, is_failing: bool) {
-        if std::mem::replace(&mut self.is_store_failing, is_failing) != is_failing && self.is_running() {
+        if std::mem::replace(&mut self.is_store_failing, is_failing) != is_failing && self.env.is_running() {
             self.heartbeat();
         }
     }
 
     pub(super) fn handle_heartbeat_response(&mut self, response: Option<BrokerHeartbeatResponse>) {
         let Some(response) = response else { return };
-        match (self.lifecycle, ErrorCode::from_code(response.error_code)) {
+        match (self.env.registration.lifecycle, ErrorCode::from_code(response.error_code)) {
             (Lifecycle::ShuttingDown { epoch, has_response }, Some(ErrorCode::None)) if !response.should_shut_down => {
-                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: true };
+                self.env.registration.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: true };
                 if has_response {
-                    self.set_timer(self.now + SHUTDOWN_INTERVAL, Timer::Heartbeat);
+                    self.env.set_timer(self.env.now + SHUTDOWN_INTERVAL, Timer::Heartbeat);
                 } else {
                     self.heartbeat();
                 }
             }
             (Lifecycle::ShuttingDown { epoch, .. }, error) => {
                 let is_clean = error == Some(ErrorCode::None);
-                self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch: is_clean.then_some(epoch) });
+                self.env.output(BrokerOutput::ShutDown { clean_epoch: is_clean.then_some(epoch) });
             }
             (_, Some(ErrorCode::StaleBrokerEpoch)) => self.register(),
             (Lifecycle::CatchingUp { epoch }, Some(ErrorCode::None)) if !response.is_fenced => {
-                self.lifecycle = Lifecycle::Running { epoch };
-                self.check_stray_directories();
-                let delay = self.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
-                self.set_timer(self.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
-                self.outputs.push_back(BrokerOutput::Ready);
+                self.env.registration.lifecycle = Lifecycle::Running { epoch };
+                self.manager.directories.check_stray_directories(&mut self.env, &mut self.manager.replicas);
+                let delay =
+                    self.env.settings.static_value("log.initial.task.delay.ms").and_then(|text| text.parse().ok());
+                self.env.set_timer(self.env.now + Duration::from_millis(delay.unwrap_or(30_000)), Timer::Maintenance);
+                self.env.output(BrokerOutput::Ready);
             }
             _ => {}
         }
@@ -236,27 +204,18 @@ impl Broker {
 
     /// Asks the controller to hand over the partitions and to fence this broker. [`BrokerOutput::ShutDown`] follows.
     pub fn shut_down(&mut self) {
-        match self.lifecycle.epoch() {
-            Some(epoch) if self.settings.flag("controlled.shutdown.enable") => {
-                self.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: false };
+        match self.env.registration.lifecycle.epoch() {
+            Some(epoch) if self.env.settings.flag("controlled.shutdown.enable") => {
+                self.env.registration.lifecycle = Lifecycle::ShuttingDown { epoch, has_response: false };
                 self.heartbeat();
             }
-            clean_epoch => self.outputs.push_back(BrokerOutput::ShutDown { clean_epoch }),
+            clean_epoch => self.env.output(BrokerOutput::ShutDown { clean_epoch }),
         }
     }
 
     /// Whether some logs may still be as a crash has left them.
     pub fn has_unrecovered_logs(&self) -> bool {
-        self.clean_epoch < 0 && !(self.has_caught_up && self.opening.is_empty())
-    }
-
-    /// Writes the state that recovery would otherwise compute from the records.
-    pub fn close_logs(&mut self) {
-        self.save_high_watermarks();
-        for id in self.replicas.ids_after(None).collect::<Vec<_>>() {
-            if let Some(partition) = self.replicas.get_mut(id) {
-                partition.log.close();
-            }
-        }
+        self.env.registration.clean_epoch < 0
+            && !(self.env.registration.has_caught_up && self.manager.recovering_logs() == 0)
     }
 }

@@ -1,299 +1,79 @@
-//! The broker. It applies the committed metadata, and serves clients from the partitions that it leads.
+//! The broker. It owns its parts, and routes requests, responses, timers and store replies to them.
 //!
-//! - `lifecycle`, `metadata`: registration, heartbeats, and the partitions and configs that the metadata log describes
-//! - `outgoing`: requests to the controller and to brokers
-//! - `replication`, `in_sync`: the two sides of a partition with several replicas, follower and leader
-//! - `repair`, `salvage`: replicas that are damaged, or on a new disk
-//! - `strays`: directories of partitions that the broker no longer has
-//! - `serving`: the store replies that parked requests wait for
-//! - `coordinators`, `groups`, `transactions`, `verification`: what the two coordinators need from the broker
-//! - `retention`, `cleaner`, `loads`: what is deleted, compacted, and dropped from memory
-//! - `topic_creation`: topics that are created because a client needs them
+//! A part calls only the parts below it, and informs those above it with a [`Notice`]:
+//!
+//! 1. `api`: the handlers, and the requests that wait
+//! 2. `group` and `txn`, on the runtime in `coordinator`
+//! 3. `replica_manager`
+//! 4. `env`: the configs, the time, the metadata cache and the outputs
 
-mod cleaner;
+mod apis;
 mod coordinators;
-mod groups;
-mod in_sync;
 mod lifecycle;
-mod loads;
 mod metadata;
-mod outgoing;
-mod repair;
-mod replication;
-mod retention;
-mod salvage;
-mod serving;
-mod strays;
-mod topic_creation;
-mod transactions;
-mod verification;
+mod store;
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_base::{ConnId, Duration, Instant, Random, Uuid, WallTime};
-use shore_log::storage::{FileEntry, FileName, ReadRange, StoreOp};
-use shore_log::{OffsetCheckpoint, Recovery};
+use shore_base::{ConnId, Instant, Random, Uuid, WallTime};
 use shore_wire::error::ErrorCode;
-use shore_wire::frame::Frame;
 
-use crate::api::{
-    self, ParkedDeletion, ParkedFetch, ParkedListOffsets, ParkedMarkers, ParkedProduce, ParkedProducerId,
-    RequestContext, RequestId, Served, UnverifiedOffsets, UnverifiedProduce,
-};
-use crate::channels::Outgoing;
+use crate::api::forwarding::Forwarder;
+use crate::api::k00_produce::Produces;
+use crate::api::k02_list_offsets::OffsetLookups;
+use crate::api::k21_delete_records::Deletions;
+use crate::api::k22_init_producer_id::ProducerIdRequests;
+use crate::api::k27_write_txn_markers::MarkerWrites;
+use crate::api::k28_txn_offset_commit::UnverifiedCommits;
+use crate::api::produce_verification::UnverifiedProduces;
+use crate::api::topic_creation::TopicCreator;
+use crate::api::verification::Verifier;
+use crate::boot::DiskState;
+use crate::channels::Completion;
 use crate::config::Settings;
-use crate::event::Event;
-use crate::group::GroupCoordinator;
-use crate::image::MetadataImage;
-use crate::node::NodeConfig;
+use crate::coordinator::AnyCoordinator;
+use crate::env::{BrokerOutput, CoordinatorNotice, Env, MetadataCache, Notice, Registration, Timer, Unverified};
+use crate::node_config::NodeConfig;
+use crate::outgoing::{Purpose, decode};
 use crate::quorum::MetadataReplay;
-use crate::replica::session::FetchSessions;
-use crate::replica::{Partition, PartitionId, Replicas};
-use crate::txn::{Markers, TxnCoordinator};
+use crate::replica::Waiter;
+use crate::replica_manager::ReplicaManager;
+use crate::request::{RequestContext, RequestId};
+use coordinators::Coordinators;
 
-pub(crate) use cleaner::Cleaner;
-pub(crate) use coordinators::Coordinator;
-pub(crate) use lifecycle::Lifecycle;
-pub(crate) use outgoing::Purpose;
-pub(crate) use verification::{TransactionSupport, Unverified, Verification};
+pub use apis::{apis_markdown, served_apis};
 
 #[derive(Clone)]
 pub(crate) struct Broker {
-    pub node: Arc<NodeConfig>,
-    pub settings: Arc<Settings>,
-    pub directory_id: Uuid,
-    incarnation_id: Uuid,
-    /// The epoch of the last registration before a clean shutdown, or -1.
-    clean_epoch: i64,
-    pub now: Instant,
-    pub wall: WallTime,
-    pub observed: bool,
-    replication: replication::ReplicationConfig,
-    lifecycle: Lifecycle,
-    /// Since when the controller refuses the registration, because another process has this broker's id.
-    duplicate_since: Option<Instant>,
-    /// The result of applying the metadata records before `image_end`.
-    pub image: Arc<MetadataImage>,
-    image_end: i64,
-    metadata_transaction: metadata::MetadataTransaction,
-    pub replicas: Replicas,
-    /// Whether the broker has applied the metadata log up to its registration. Until then it opens no partition: an
-    /// old image could make it delete the files of a newer topic with the same name, or lead in an old epoch.
-    has_caught_up: bool,
-    repairs: repair::Repairs,
-    salvages: BTreeMap<PartitionId, salvage::Salvage>,
-    /// The files of partition directories that existed at the start, until their partitions are opened.
-    unopened: BTreeMap<String, Vec<FileEntry>>,
-    /// Topics with directories in `unopened` whose deletion the broker has seen while it caught up.
-    deleted_topics: BTreeSet<Uuid>,
-    /// See [`DiskState::topic_ids`].
-    topic_ids_at_start: BTreeMap<Arc<str>, Uuid>,
-    /// Partitions whose logs are being recovered.
-    opening: BTreeMap<PartitionId, Recovery>,
-    /// Partitions whose logs will be truncated, once the store has listed their files.
-    reopening: BTreeMap<PartitionId, replication::Reopening>,
-    /// The replica fetchers, by leader id.
-    fetchers: BTreeMap<i32, replication::Fetcher>,
+    pub env: Env,
+    pub manager: ReplicaManager,
+    pub coordinators: Coordinators,
+    forwarder: Forwarder,
+    topic_creator: TopicCreator,
+    verifier: Verifier,
+    parked: ParkedRequests,
     /// Whether the last write to the store has failed.
     is_store_failing: bool,
-    /// Whether the timer of [`Timer::InSyncReplicas`] is set.
-    is_isr_check_scheduled: bool,
-    /// Whether the timer of [`Timer::HighWatermarks`] is set.
-    is_checkpoint_scheduled: bool,
-    /// Whether an AlterPartition request is in flight.
-    is_altering_partitions: bool,
-    /// Whether a load for `opening` is in flight.
-    is_recovering: bool,
-    cleaner: Cleaner,
-    pub groups: GroupCoordinator,
-    pub transactions: TxnCoordinator,
-    /// Loads of coordinators that wait until their records are committed, or for a retry.
-    paused_loads: BTreeMap<PartitionId, coordinators::CoordinatorLoad>,
-    /// Partition verifications, batched by transaction coordinator.
-    verifications: outgoing::Batcher<Verification>,
-    /// Transaction markers, by the leader of their partitions.
-    markers: outgoing::Batcher<Markers>,
-    pub sessions: FetchSessions,
-    pub parked: BTreeMap<RequestId, Parked>,
-    /// The parked fetches of followers. There are few, and each waits for stored records of many partitions.
-    pub follower_fetches: BTreeSet<RequestId>,
-    timers: BTreeSet<(Instant, Timer)>,
-    /// Producer ids that the controller allocated to this broker.
-    pub producer_ids: std::ops::Range<i64>,
-    /// Whether a request for more producer ids is in flight.
-    pub is_requesting_producer_ids: bool,
-    /// Topics that the broker is creating for clients, until the metadata log has them.
-    creating: BTreeSet<String>,
-    recent_deletions: topic_creation::RecentDeletions,
-    /// The partition that retention checked last. `None` between rounds.
-    last_maintained: Option<PartitionId>,
-    /// Bytes stored since the last check of the memory limits.
-    unchecked_bytes: u64,
-    /// Whether the logs exceeded the memory ceiling at the last check, although everything possible was deleted.
-    is_memory_full: bool,
-    /// Records that were loaded and are still in memory.
-    loads: loads::Loads,
-    outputs: VecDeque<BrokerOutput>,
 }
 
-/// What the boot has read from the disk.
-pub(crate) struct DiskState {
-    pub directory_id: Uuid,
-    /// The topics in the node's own metadata log. It is synced before their directories are created.
-    pub topic_ids: BTreeMap<Arc<str>, Uuid>,
-    pub clean_epoch: i64,
-    /// The files of each partition directory.
-    pub partition_files: BTreeMap<String, Vec<FileEntry>>,
-    /// Start offsets of logs that start within a segment.
-    pub start_offsets: OffsetCheckpoint,
-    /// The last known high watermarks of partitions with several replicas.
-    pub high_watermarks: OffsetCheckpoint,
-    /// The offset up to which each log is clean.
-    pub cleaned_offsets: OffsetCheckpoint,
+/// The requests that API handlers hold. The other parts hold those that wait for them.
+#[derive(Clone, Default)]
+struct ParkedRequests {
+    produces: Produces,
+    unverified_produces: UnverifiedProduces,
+    unverified_commits: UnverifiedCommits,
+    offset_lookups: OffsetLookups,
+    deletions: Deletions,
+    marker_writes: MarkerWrites,
+    id_requests: ProducerIdRequests,
 }
-
-/// A request that waits, and what it waits for.
-#[derive(Clone, Debug)]
-pub(crate) enum Parked {
-    /// Its batches are not durable yet.
-    Produce(ParkedProduce),
-    /// There are too few records, or some must be loaded.
-    Fetch(ParkedFetch),
-    /// Records must be loaded.
-    ListOffsets(ParkedListOffsets),
-    /// Followers have not deleted the records of DeleteRecords yet.
-    Deletion(ParkedDeletion),
-    /// The transaction coordinator verifies the partitions.
-    UnverifiedProduce(UnverifiedProduce),
-    UnverifiedOffsets(UnverifiedOffsets),
-    /// The markers of WriteTxnMarkers are not durable yet.
-    Markers(ParkedMarkers),
-    /// The controller allocates producer ids for InitProducerId.
-    ProducerId(ParkedProducerId),
-    /// The controller creates missing topics.
-    Topics(topic_creation::AwaitedTopics),
-    /// The controller will respond.
-    Forwarded,
-    /// The group coordinator will respond.
-    Group(RequestContext),
-    /// The transaction coordinator will respond.
-    Transaction(RequestContext),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Timer {
-    Register,
-    Heartbeat,
-    Maintenance,
-    /// Delete the files of a partition's deleted segments.
-    Deletion(PartitionId),
-    /// Run the log cleaner's next tick.
-    Cleaner,
-    /// Open partitions again after a failed load.
-    Recovery,
-    /// Take the next steps for damaged replicas.
-    Repair,
-    /// Continue a search in kept files after a failed load.
-    Salvage(PartitionId),
-    /// Continue the load of a coordinator's partition after a failure.
-    CoordinatorLoad(PartitionId),
-    /// Continue fetches from leaders.
-    Replication,
-    /// Look for followers that have fallen behind.
-    InSyncReplicas,
-    /// Retry the AlterPartition request.
-    AlterPartition,
-    /// Write the high watermarks of partitions with several replicas.
-    HighWatermarks,
-    /// A parked request has reached its deadline.
-    Request(RequestId),
-}
-
-/// The purpose of a load, which decides how the loaded bytes are used.
-#[derive(Clone, Debug)]
-pub(crate) enum LoadFor {
-    Cleaner {
-        call: u64,
-    },
-    Recovery(Vec<(PartitionId, usize)>),
-    /// The files of a log that is being truncated. The store lists them.
-    Reopening(PartitionId),
-    /// The topic ids in the directories with these names.
-    StrayDirectories(Vec<String>),
-    /// A search in the kept files of a partition.
-    Salvage {
-        id: PartitionId,
-        range: ReadRange,
-    },
-    /// A parked request that needs ranges of these partitions.
-    Request {
-        request: RequestId,
-        ranges: Vec<(PartitionId, ReadRange)>,
-    },
-    Coordinator {
-        load: coordinators::CoordinatorLoad,
-        ranges: Vec<ReadRange>,
-    },
-}
-
-#[derive(Clone, Debug)]
-pub(crate) enum BrokerOutput {
-    Respond {
-        request: RequestId,
-        frame: Frame,
-    },
-    Close {
-        request: RequestId,
-        reason: String,
-    },
-    /// The request has no response.
-    NoResponse {
-        request: RequestId,
-    },
-    /// Whether the requests behind this one on its connection have to wait.
-    Block {
-        request: RequestId,
-        is_blocking: bool,
-    },
-    Load {
-        purpose: LoadFor,
-        reads: Vec<ReadRange>,
-    },
-    /// List the files of a partition, once the earlier [`BrokerOutput::Store`] ops on them have succeeded.
-    List {
-        id: PartitionId,
-        directory: FileName,
-    },
-    Store(StoreOp),
-    /// The cleaner's writes. The node passes `call` back when they complete.
-    Clean {
-        ops: Vec<StoreOp>,
-        call: u64,
-    },
-    /// A request to another node, or to this one.
-    Send(Outgoing<Purpose>),
-    /// Send a request again: the node that received it does not lead the quorum.
-    Retry(Outgoing<Purpose>),
-    Event(Event),
-    Log(String),
-    /// The broker cannot be part of the cluster, for this reason.
-    Fail(String),
-    Ready,
-    /// The broker can stop. After a clean shutdown, `clean_epoch` is the epoch of its registration.
-    ShutDown {
-        clean_epoch: Option<i64>,
-    },
-}
-
-/// The pause after the store has failed to load something that no request waits for.
-const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 
 impl Broker {
+    /// `epoch` is that of the quorum. It makes the random ids differ between starts.
     pub fn new(
         node: Arc<NodeConfig>,
         settings: Arc<Settings>,
@@ -303,81 +83,23 @@ impl Broker {
         now: Instant,
         wall: WallTime,
     ) -> Self {
-        let mut random = Random::stream(node.seed, &format!("incarnation {epoch}"));
-        let slots = settings.long("max.incremental.fetch.session.cache.slots").max(0) as usize;
-        let DiskState {
-            directory_id,
-            topic_ids,
-            clean_epoch,
-            partition_files,
-            start_offsets,
-            high_watermarks,
-            cleaned_offsets,
-        } = disk;
+        let seed = node.seed;
+        let random = |name: &str| Random::stream(seed, &format!("{name} {epoch}"));
+        let incarnation_id = Uuid::random(&mut random("incarnation"));
+        let registration = Registration::new(disk.directory_id, incarnation_id, disk.clean_epoch);
+        let env = Env::new(node, settings, MetadataCache::new(base), registration, now, wall);
         let mut broker = Self {
-            directory_id,
-            incarnation_id: Uuid::random(&mut random),
-            clean_epoch,
-            now,
-            wall,
-            observed: false,
-            replication: replication::ReplicationConfig::new(&settings),
-            lifecycle: Lifecycle::Starting,
-            duplicate_since: None,
-            image: Arc::new(base.image),
-            image_end: base.next_offset,
-            metadata_transaction: metadata::MetadataTransaction::default(),
-            replicas: Replicas::new(node.directory.clone(), start_offsets, high_watermarks),
-            has_caught_up: false,
-            repairs: repair::Repairs::default(),
-            salvages: BTreeMap::new(),
-            unopened: partition_files,
-            deleted_topics: BTreeSet::new(),
-            topic_ids_at_start: topic_ids,
-            recent_deletions: topic_creation::RecentDeletions::default(),
-            opening: BTreeMap::new(),
-            reopening: BTreeMap::new(),
-            fetchers: BTreeMap::new(),
+            manager: ReplicaManager::new(&env, disk, random("fetch sessions of epoch")),
+            coordinators: Coordinators::new(&env.settings, random("members of epoch")),
+            forwarder: Forwarder::default(),
+            topic_creator: TopicCreator::default(),
+            verifier: Verifier::default(),
+            parked: ParkedRequests::default(),
             is_store_failing: false,
-            is_isr_check_scheduled: false,
-            is_checkpoint_scheduled: false,
-            is_altering_partitions: false,
-            is_recovering: false,
-            cleaner: Cleaner::new(cleaned_offsets),
-            groups: GroupCoordinator::new(
-                groups::group_config(&settings),
-                Random::stream(node.seed, &format!("members of epoch {epoch}")),
-            ),
-            transactions: TxnCoordinator::new(transactions::txn_config(&settings)),
-            paused_loads: BTreeMap::new(),
-            verifications: outgoing::Batcher::default(),
-            markers: outgoing::Batcher::default(),
-            sessions: FetchSessions::new(slots, Random::stream(node.seed, &format!("fetch sessions of epoch {epoch}"))),
-            parked: BTreeMap::new(),
-            follower_fetches: BTreeSet::new(),
-            timers: BTreeSet::new(),
-            producer_ids: 0..0,
-            is_requesting_producer_ids: false,
-            creating: BTreeSet::new(),
-            last_maintained: None,
-            unchecked_bytes: 0,
-            is_memory_full: false,
-            loads: loads::Loads::default(),
-            outputs: VecDeque::new(),
-            node,
-            settings,
+            env,
         };
         broker.apply_image();
         broker
-    }
-
-    pub fn id(&self) -> i32 {
-        self.node.node_id.0
-    }
-
-    /// The offset after the last applied record of the metadata log.
-    pub fn image_end(&self) -> i64 {
-        self.image_end
     }
 
     /// Serves one request. If the request has to wait, it is parked under `id`.
@@ -388,143 +110,213 @@ impl Broker {
         client_host: &Arc<str>,
         request: &Bytes,
     ) -> Option<RequestContext> {
-        let (ctx, served) = api::serve(self, id, conn, client_host, request);
-        self.finish_request(id, served);
+        let (ctx, served) = apis::serve(self, id, conn, client_host, request);
+        self.env.finish_request(id, served);
+        self.handle_notices();
         ctx
     }
 
-    /// Responds to a request or closes its connection, unless the request is parked.
-    pub fn finish_request(&mut self, id: RequestId, served: Served) {
-        match served {
-            Served::Response(frame) => self.respond(id, frame),
-            Served::Parked => {}
-            Served::NoResponse => self.outputs.push_back(BrokerOutput::NoResponse { request: id }),
-            Served::Close(reason) => self.close(id, reason),
+    /// Drops a request whose connection is closed.
+    pub fn drop_request(&mut self, request: RequestId) {
+        self.manager.drop_fetch(&mut self.env, request);
+        self.forwarder.drop_request(request);
+        self.topic_creator.drop_request(&mut self.env, request);
+        self.parked.produces.drop_request(&mut self.env, &mut self.manager.replicas, request);
+        self.parked.unverified_produces.drop_request(request);
+        self.parked.unverified_commits.drop_request(request);
+        self.parked.offset_lookups.drop_request(request);
+        self.parked.deletions.drop_request(&mut self.env, request);
+        self.parked.marker_writes.drop_request(&mut self.manager.replicas, request);
+        self.parked.id_requests.drop_request(request);
+        for coordinator in self.coordinators.all_mut() {
+            coordinator.drop_request(request);
         }
     }
 
-    /// A partition that this broker leads.
-    pub fn leader_partition(&self, id: PartitionId) -> Result<&Partition, ErrorCode> {
-        self.check_leadership(id)?;
-        self.replicas.get(id).ok_or(ErrorCode::NotLeaderOrFollower)
+    pub fn rebalance_group(&mut self, group: &str) {
+        self.coordinators
+            .groups
+            .run(&mut self.env, &mut self.manager.replicas, |groups, _| groups.force_rebalance(group));
+        self.handle_notices();
     }
 
-    /// A partition that this broker leads or follows, checked against the client's leader epoch (-1 skips the check).
-    pub fn replica(&self, id: PartitionId, leader_epoch: i32) -> Result<&Partition, ErrorCode> {
-        let Some(partition) = self.replicas.get(id) else {
-            let exists = self.image.partition(id.topic, id.partition).is_some();
-            return Err(if exists { ErrorCode::NotLeaderOrFollower } else { ErrorCode::UnknownTopicOrPartition });
-        };
-        partition.check_epoch(leader_epoch)?;
-        Ok(partition)
-    }
-
-    /// A partition that this broker leads, for an append.
-    pub fn leader_partition_mut(&mut self, id: PartitionId) -> Result<&mut Partition, ErrorCode> {
-        self.check_leadership(id)?;
-        self.replicas.get_mut(id).ok_or(ErrorCode::NotLeaderOrFollower)
-    }
-
-    fn check_leadership(&self, id: PartitionId) -> Result<(), ErrorCode> {
-        match self.image.partition(id.topic, id.partition) {
-            None => Err(ErrorCode::UnknownTopicOrPartition),
-            Some(record) if record.leader != self.id() => Err(ErrorCode::NotLeaderOrFollower),
-            Some(_) if self.is_replaced() => Err(ErrorCode::NotLeaderOrFollower),
-            Some(_) => Ok(()),
+    /// Handles the response to one of this broker's requests, or its loss.
+    pub fn handle_completion(&mut self, Completion { request, response }: Completion<Purpose>) {
+        let version = request.version;
+        match request.purpose {
+            Purpose::Quorum(_) => {}
+            Purpose::Registration => self.handle_registration(decode(version, response)),
+            Purpose::Heartbeat => self.handle_heartbeat_response(decode(version, response)),
+            Purpose::DirectoryAssignment => self.manager.repairs.handle_assignment_response(&mut self.env),
+            Purpose::ProducerIds => self.parked.id_requests.handle_producer_ids(
+                &mut self.env,
+                &mut self.manager.replicas,
+                &mut self.coordinators.transactions,
+                decode(version, response),
+            ),
+            Purpose::AutoCreation { topics } => {
+                self.topic_creator.handle_created_topics(&mut self.env, decode(version, response), &topics)
+            }
+            Purpose::Markers { leader } => self.coordinators.transactions.handle_marker_response(
+                &mut self.env,
+                &mut self.manager.replicas,
+                leader,
+                decode(version, response),
+            ),
+            Purpose::ReplicaFetch { leader } => {
+                self.manager.handle_replica_fetch(&mut self.env, leader, decode(version, response))
+            }
+            Purpose::PeerFetch { peer, id, position } => {
+                self.manager.handle_peer_fetch(&mut self.env, peer, id, position, decode(version, response))
+            }
+            Purpose::LeaderOffset { leader, id, epoch, timestamp } => self.manager.handle_leader_offset(
+                &mut self.env,
+                (leader, epoch),
+                id,
+                timestamp,
+                decode(version, response),
+            ),
+            Purpose::InSyncReplicas { changed } => {
+                self.manager.handle_alter_partition_response(&mut self.env, &changed, decode(version, response))
+            }
+            Purpose::Verification { coordinator } => {
+                self.verifier.handle_verification_response(&mut self.env, coordinator, decode(version, response))
+            }
+            Purpose::Forwarded(id) => {
+                self.forwarder.handle_envelope(&mut self.env, id, request, decode(version, response))
+            }
         }
-    }
-
-    pub fn respond(&mut self, request: RequestId, frame: Frame) {
-        self.outputs.push_back(BrokerOutput::Respond { request, frame });
-    }
-
-    pub fn close(&mut self, request: RequestId, reason: String) {
-        self.outputs.push_back(BrokerOutput::Close { request, reason });
-    }
-
-    /// Sets whether the requests behind this one on its connection have to wait.
-    pub fn set_blocking(&mut self, request: RequestId, is_blocking: bool) {
-        self.outputs.push_back(BrokerOutput::Block { request, is_blocking });
-    }
-
-    pub fn emit(&mut self, event: impl FnOnce() -> Event) {
-        if self.observed {
-            self.outputs.push_back(BrokerOutput::Event(event()));
-        }
-    }
-
-    pub fn log_line(&mut self, line: String) {
-        self.outputs.push_back(BrokerOutput::Log(line));
-    }
-
-    pub fn load(&mut self, purpose: LoadFor, reads: Vec<ReadRange>) {
-        if self.must_defer_load(&purpose, &reads) {
-            self.defer_load(purpose);
-        } else {
-            self.outputs.push_back(BrokerOutput::Load { purpose, reads });
-        }
+        self.handle_notices();
     }
 
     pub fn poll(&mut self) -> Option<BrokerOutput> {
-        self.outputs.pop_front()
-    }
-
-    pub fn set_timer(&mut self, at: Instant, timer: Timer) {
-        self.timers.insert((at, timer));
-    }
-
-    pub fn cancel_timer(&mut self, at: Instant, timer: Timer) {
-        self.timers.remove(&(at, timer));
+        self.env.poll()
     }
 
     pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
-        let others = [self.groups.next_wake(), self.transactions.next_wake()];
-        let earliest = others.into_iter().flatten().min_by_key(|(at, _)| *at);
-        let Some((at, timer)) = self.timers.first().filter(|(at, _)| earliest.is_none_or(|(due, _)| *at <= due)) else {
-            return earliest;
-        };
-        let reason = match timer {
-            Timer::Register => "retry of the registration",
-            Timer::Heartbeat => "broker heartbeat",
-            Timer::Maintenance => "retention",
-            Timer::Deletion(_) => "deletion of old segments",
-            Timer::Cleaner => "log cleaner",
-            Timer::Recovery => "retry of opening partitions",
-            Timer::CoordinatorLoad(_) => "retry of a coordinator's load",
-            Timer::Repair | Timer::Salvage(_) => "repair of damaged replicas",
-            Timer::Replication => "fetch from a leader",
-            Timer::InSyncReplicas => "check of followers",
-            Timer::AlterPartition => "retry of a change of in-sync replicas",
-            Timer::HighWatermarks => "checkpoint of high watermarks",
-            Timer::Request(_) => "deadline of a request",
-        };
-        Some((*at, reason))
+        let own = self.env.timers.first().map(|(due, timer)| (*due, timer.reason()));
+        let of_coordinators = self.coordinators.all().filter_map(AnyCoordinator::next_wake);
+        own.into_iter().chain(of_coordinators).min_by_key(|(due, _)| *due)
     }
 
     pub fn wake(&mut self) {
-        while let Some(&(at, timer)) = self.timers.first().filter(|(at, _)| *at <= self.now) {
-            self.timers.remove(&(at, timer));
-            match timer {
-                Timer::Register => self.register(),
-                Timer::Heartbeat => self.heartbeat(),
-                Timer::Maintenance => self.maintain(),
-                Timer::Deletion(id) => self.delete_due_files(id),
-                Timer::Cleaner => self.clean(),
-                Timer::Recovery => {
-                    self.retry_reopening();
-                    self.recover();
-                }
-                Timer::Repair => self.repair_replicas(),
-                Timer::CoordinatorLoad(id) => self.resume_coordinator_load(id),
-                Timer::Salvage(id) => self.continue_salvage(id),
-                Timer::Replication => self.continue_fetches(),
-                Timer::InSyncReplicas => self.shrink_isrs(),
-                Timer::AlterPartition => self.send_alter_partition(),
-                Timer::HighWatermarks => self.save_high_watermarks(),
-                Timer::Request(id) => self.handle_deadline(id),
+        while let Some(timer) = self.env.pop_due_timer() {
+            self.handle_timer(timer);
+            self.handle_notices();
+        }
+        for coordinator in self.coordinators.all_mut() {
+            coordinator.wake(&mut self.env, &mut self.manager.replicas);
+        }
+        self.handle_notices();
+    }
+
+    fn handle_timer(&mut self, timer: Timer) {
+        match timer {
+            Timer::Register => self.register(),
+            Timer::Heartbeat => self.heartbeat(),
+            Timer::Maintenance => self.manager.retention.maintain(&mut self.env, &mut self.manager.replicas),
+            Timer::Deletion(id) => self.manager.delete_due_files(&mut self.env, id),
+            Timer::Cleaner => {
+                self.manager.cleaner.clean(&mut self.env, &mut self.manager.replicas, &mut self.manager.repairs)
+            }
+            Timer::Recovery => {
+                self.manager.retry_reopening(&mut self.env);
+                self.manager.recover(&mut self.env);
+            }
+            Timer::Repair => self.manager.repair_replicas(&mut self.env),
+            Timer::CoordinatorLoad(id) => self.notify_coordinators(&CoordinatorNotice::ResumeLoad(id)),
+            Timer::Salvage(id) => self.manager.continue_salvage(&mut self.env, id),
+            Timer::Replication => self.manager.continue_fetches(&mut self.env),
+            Timer::InSyncReplicas => self.manager.shrink_isrs(&mut self.env),
+            Timer::AlterPartition => self.manager.send_alter_partition(&mut self.env),
+            Timer::HighWatermarks => self.manager.save_high_watermarks(&mut self.env),
+            Timer::Request(id) => self.handle_deadline(id),
+        }
+    }
+
+    /// Only the part that holds the request acts.
+    fn handle_deadline(&mut self, request: RequestId) {
+        self.manager.finish_fetch(&mut self.env, request);
+        self.topic_creator.retry_parked(&mut self.env, request);
+        self.parked.deletions.send_deletion_response(&mut self.env, request);
+        self.parked.produces.time_out_produce(&mut self.env, &mut self.manager.replicas, request);
+        // This comes last, because it can pass the request on to `produces`.
+        self.parked.unverified_produces.retry_produce_verification(
+            &mut self.env,
+            &mut self.manager.replicas,
+            &mut self.verifier,
+            &mut self.parked.produces,
+            request,
+        );
+    }
+
+    /// Passes on the notices of the parts, and then those that each of them causes.
+    fn handle_notices(&mut self) {
+        for queued in self.env.take_notices() {
+            self.handle_notice(queued.notice);
+            self.handle_notices();
+            for output in queued.later_outputs {
+                self.env.output(output);
             }
         }
-        self.wake_groups();
-        self.wake_transactions();
+    }
+
+    fn handle_notice(&mut self, notice: Notice) {
+        match notice {
+            Notice::AppendFinished { waiter, result } => self.finish_append(waiter, result),
+            Notice::FollowerLogStartMoved => {
+                self.parked.deletions.finish_deletions(&mut self.env, &self.manager.replicas)
+            }
+            Notice::RecoveryFinished => self.continue_catching_up(),
+            Notice::LoadOutdated(purpose) => self.handle_load(purpose, Ok(Vec::new())),
+            Notice::Verified { request, unverified } => self.continue_verified(request, unverified),
+            Notice::RetryRequest { ctx, body } => {
+                let id = ctx.id;
+                let served = apis::retry_parked(self, RequestContext { has_waited: true, ..ctx }, body);
+                self.env.finish_request(id, served);
+            }
+            Notice::Coordinators(notice) => self.notify_coordinators(&notice),
+        }
+    }
+
+    fn finish_append(&mut self, waiter: Waiter, result: Result<(), ErrorCode>) {
+        match waiter {
+            Waiter::Produce { request, slot } => self.parked.produces.complete_produce_slot(
+                &mut self.env,
+                request,
+                slot,
+                result.err().unwrap_or(ErrorCode::None),
+            ),
+            Waiter::Marker { request, slot } => {
+                self.parked.marker_writes.complete_marker(&mut self.env, request, slot, result.err())
+            }
+            Waiter::Coordinator { topic, write, .. } => {
+                self.notify_coordinators(&CoordinatorNotice::WriteFinished { topic, write, result })
+            }
+        }
+    }
+
+    /// The request is either a TxnOffsetCommit or a Produce request.
+    fn continue_verified(&mut self, request: RequestId, unverified: Unverified) {
+        self.parked.unverified_commits.continue_offset_commit(
+            &mut self.env,
+            &mut self.manager.replicas,
+            &mut self.coordinators.groups,
+            request,
+            unverified.values().next().copied(),
+        );
+        self.parked.unverified_produces.continue_produce(
+            &mut self.env,
+            &mut self.manager.replicas,
+            &mut self.parked.produces,
+            request,
+            unverified,
+        );
+    }
+
+    fn notify_coordinators(&mut self, notice: &CoordinatorNotice) {
+        for coordinator in self.coordinators.all_mut() {
+            coordinator.handle_notice(&mut self.env, &mut self.manager, notice);
+        }
     }
 }

@@ -9,13 +9,17 @@ use shore_wire::messages::{AddPartitionsToTxnRequest, KafkaRequest, WriteTxnMark
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord, RegisterBrokerRecord};
 use shore_wire::records::transaction::{TransactionPartitions, TransactionRecord, TransactionValue};
 
-use super::{Broker, BrokerOutput, DiskState, Purpose, TransactionSupport, Verification};
-use crate::api::RequestId;
+use super::Broker;
+use crate::api::verification::{TransactionSupport, Verification};
+use crate::boot::DiskState;
 use crate::channels::{Completion, Destination, Outgoing};
 use crate::config::Settings;
+use crate::env::BrokerOutput;
 use crate::image::MetadataImage;
-use crate::node::{Durability, NodeConfig};
+use crate::node_config::{Durability, NodeConfig};
+use crate::outgoing::Purpose;
 use crate::quorum::MetadataReplay;
+use crate::request::RequestId;
 use crate::topic_name::TRANSACTIONS_TOPIC;
 use crate::txn::TransactionState;
 
@@ -83,14 +87,17 @@ fn decode<M: KafkaRequest>(request: &Outgoing<Purpose>) -> M {
 fn the_next_verification_is_sent_after_a_lost_one() {
     let mut broker = broker(&[TRANSACTIONS_TOPIC]);
     for (request, id) in [(1, "first"), (2, "second")] {
-        broker.verify(Verification {
-            request: RequestId(request),
-            transactional_id: id.into(),
-            producer_id: 7,
-            producer_epoch: 0,
-            support: TransactionSupport::AddsPartitions,
-            partitions: vec![("t".into(), 0)],
-        });
+        broker.verifier.verify(
+            &mut broker.env,
+            Verification {
+                request: RequestId(request),
+                transactional_id: id.into(),
+                producer_id: 7,
+                producer_epoch: 0,
+                support: TransactionSupport::AddsPartitions,
+                partitions: vec![("t".into(), 0)],
+            },
+        );
     }
     let transaction = |request: &Outgoing<Purpose>| {
         decode::<AddPartitionsToTxnRequest>(request).transactions[0].transactional_id.to_string()
@@ -121,11 +128,11 @@ fn load_prepared_transaction(broker: &mut Broker, coordinator_epoch: i32) {
         }),
     };
     let (key, value) = prepared.encode().expect("encodes");
-    broker.transactions.set_partitions(1);
-    broker.transactions.begin_load(0, coordinator_epoch);
-    broker.transactions.apply(0, &key, value.as_deref()).expect("a readable record");
-    broker.transactions.finish_load(broker.now, broker.wall, 0);
-    broker.drain_transactions();
+    broker.coordinators.transactions.run(&mut broker.env, &mut broker.manager.replicas, |runtime, _| {
+        runtime.begin_load(0, coordinator_epoch, 1);
+        runtime.replay(0, None, &key, value.as_deref()).expect("a readable record");
+        runtime.finish_load(0);
+    });
 }
 
 #[test]
@@ -151,7 +158,7 @@ fn lost_markers_are_resent() {
         assert_eq!(decode::<WriteTxnMarkersRequest>(&request).markers[0].topics[0].name.as_str(), "t");
         broker.handle_completion(Completion { request, response: None });
         assert!(next_request(&mut broker).is_none(), "no markers without a backoff");
-        broker.now = broker.now + Duration::from_millis(50);
+        broker.env.now = broker.env.now + Duration::from_millis(50);
         broker.wake();
     }
 }

@@ -11,10 +11,10 @@ use shore_wire::messages::{
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
 
 use super::{ApiError, Controller, STORAGE_ERROR, error_message};
-use crate::api::text;
 use crate::config::alter::{Alteration, BROKER, CLIENT_METRICS, GROUP, TOPIC};
 use crate::config::{check_broker_config, check_client_metrics, check_group_configs, check_topic_configs};
 use crate::features::ELIGIBLE_LEADER_REPLICAS;
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 use crate::topic_name;
 

@@ -8,8 +8,8 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::Election;
 use super::{Controller, STORAGE_ERROR};
-use crate::api::from_wire;
 use crate::image::{LOST_DIRECTORY, assigned_directory};
+use crate::protocol::from_wire;
 use crate::reply::ReplyTo;
 
 const RECOVERED: i8 = 0;

@@ -17,10 +17,10 @@ use super::batches::check_size;
 use super::best_replica::{Candidate, Report, best_replica};
 use super::partition_change::{Election, PartitionChange};
 use super::{Controller, STORAGE_ERROR};
-use crate::api::{from_wire, text};
 use crate::features::METADATA_VERSION;
 use crate::image::{LOST_DIRECTORY, assigned_directory, is_reserved_directory};
 use crate::log_ends::{self, LogEnds};
+use crate::protocol::{from_wire, text};
 use crate::replica::PartitionId;
 use crate::reply::ReplyTo;
 

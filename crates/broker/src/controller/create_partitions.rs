@@ -1,16 +1,17 @@
 //! CreatePartitions: adds partitions to topics.
 
+use std::collections::BTreeSet;
+
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_partitions_request::CreatePartitionsTopic;
 use shore_wire::messages::create_partitions_response::CreatePartitionsTopicResult;
 use shore_wire::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use shore_wire::records::metadata::MetadataRecord;
-use std::collections::BTreeSet;
 
 use super::create_topics::duplicate_names;
 use super::placement::partition_record;
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
-use crate::api::text;
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 
 impl Controller {

@@ -1,19 +1,20 @@
 //! CreateTopics: checks names and configs, and places replicas.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::create_topics_request::CreatableTopic;
 use shore_wire::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
 use shore_wire::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::placement::partition_record;
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
-use crate::api::{text, to_wire};
 use crate::config::alter::TOPIC;
 use crate::config::{ConfigMap, TOPIC_CONFIGS, check_topic_configs, topic_value};
 use crate::image::MetadataImage;
+use crate::protocol::{text, to_wire};
 use crate::reply::ReplyTo;
 use crate::topic_name::{self, METADATA_TOPIC};
 

@@ -1,14 +1,15 @@
 //! DeleteTopics: deletes topics by name or id.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_topics_response::DeletableTopicResult;
 use shore_wire::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use shore_wire::records::metadata::MetadataRecord;
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, too_many_records};
-use crate::api::{from_wire, text, to_wire};
+use crate::protocol::{from_wire, text, to_wire};
 use crate::reply::ReplyTo;
 
 impl Controller {

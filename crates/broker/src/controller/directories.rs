@@ -6,7 +6,7 @@ use shore_wire::messages::assign_replicas_to_dirs_response::{DirectoryData, Part
 use shore_wire::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 
 use super::{Controller, STORAGE_ERROR};
-use crate::api::from_wire;
+use crate::protocol::from_wire;
 use crate::reply::ReplyTo;
 
 impl Controller {

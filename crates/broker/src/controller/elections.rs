@@ -8,8 +8,8 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, NO_LEADER};
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message};
-use crate::api::limits::quoted_topic;
-use crate::api::text;
+use crate::limits::quoted_topic;
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 
 const PREFERRED: i8 = 0;

@@ -35,15 +35,16 @@ use shore_wire::frame::{self, Frame};
 use shore_wire::messages::KafkaResponse;
 use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
-use crate::api::{RequestId, text};
 use crate::config::{Settings, topic_config, topic_value};
 use crate::connection::End;
 use crate::event::Event;
 use crate::features::ELIGIBLE_LEADER_REPLICAS;
 use crate::image::{MetadataImage, Topic};
-use crate::node::NodeConfig;
+use crate::node_config::NodeConfig;
+use crate::protocol::text;
 use crate::quorum::Quorum;
 use crate::reply::{Received, ReplyTo};
+use crate::request::RequestId;
 
 pub(crate) use alter_configs::{Altered, incremental_response, legacy_response};
 use batches::{MAX_RECORDS_PER_BATCH, too_many_records};

@@ -9,8 +9,8 @@ use shore_wire::messages::describe_quorum_response::{Listener, Node, PartitionDa
 use shore_wire::messages::{DescribeQuorumRequest, DescribeQuorumResponse};
 
 use super::Controller;
-use crate::api::{text, to_wire};
 use crate::features::KRAFT_VERSION;
+use crate::protocol::{text, to_wire};
 use crate::quorum::{Quorum, Replica, apply_batches};
 use crate::reply::ReplyTo;
 use crate::topic_name::METADATA_TOPIC;

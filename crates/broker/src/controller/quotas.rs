@@ -1,15 +1,16 @@
 //! AlterClientQuotas: sets quotas for users, client ids and addresses. Nothing enforces them yet.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::alter_client_quotas_request::EntryData as RequestedEntry;
 use shore_wire::messages::alter_client_quotas_response::{EntityData, EntryData};
 use shore_wire::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use shore_wire::records::metadata::{ClientQuotaRecord, MetadataRecord};
-use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ApiError, Controller, STORAGE_ERROR, error_message};
-use crate::api::text;
 use crate::image::QuotaEntity;
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 
 impl Controller {

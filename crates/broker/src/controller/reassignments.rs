@@ -19,9 +19,9 @@ use shore_wire::records::metadata::{MetadataRecord, PartitionRecord};
 
 use super::partition_change::{Election, without};
 use super::{ApiError, Controller, MAX_RECORDS_PER_BATCH, STORAGE_ERROR, error_message, too_many_records};
-use crate::api::limits::quoted_topic;
-use crate::api::text;
 use crate::image::Topic;
+use crate::limits::quoted_topic;
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 
 impl Controller {

@@ -1,16 +1,17 @@
 //! UpdateFeatures: changes the levels of features. One invalid update fails the whole request.
 
+use std::collections::BTreeMap;
+
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::update_features_response::UpdatableFeatureResult;
 use shore_wire::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use shore_wire::records::metadata::{ConfigRecord, MetadataRecord};
-use std::collections::BTreeMap;
 
 use super::{Controller, STORAGE_ERROR};
-use crate::api::text;
 use crate::config::ConfigMap;
 use crate::config::alter::BROKER;
 use crate::features::{ELIGIBLE_LEADER_REPLICAS, FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION};
+use crate::protocol::text;
 use crate::reply::ReplyTo;
 
 const UPGRADE: i8 = 1;

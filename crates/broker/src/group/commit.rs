@@ -1,36 +1,36 @@
 //! OffsetCommit.
 
-use shore_base::{Instant, Uuid, WallTime};
+use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
-use shore_wire::messages::{OffsetCommitRequest, OffsetCommitResponse, StrBytes};
+use shore_wire::messages::{self, OffsetCommitRequest, OffsetCommitResponse, StrBytes};
 use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 
-use super::classic::Group;
-use super::coordinator::GroupCoordinator;
+use super::classic::ClassicGroup;
+use super::classic::state::StateName;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::input::Caller;
-use super::output::GroupResponse;
+use super::response::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
-use super::state::StateName;
+use super::state_machine::GroupCoordinator;
+use crate::protocol::merge_by_key;
 
 /// From this version on, an unknown group gets GROUP_ID_NOT_FOUND.
 const GROUP_ID_NOT_FOUND_VERSION: i16 = 9;
+
+pub const TOPIC_ID_VERSION: i16 = 10;
 
 impl GroupCoordinator {
     /// Handles OffsetCommit. `request` has both the name and the id of each topic, whatever its version, and only
     /// partitions that exist. `response` contains the results of the others.
     pub fn commit_offsets(
         &mut self,
-        now: Instant,
-        wall: WallTime,
         caller: &Caller<'_>,
         request: &OffsetCommitRequest,
         mut response: OffsetCommitResponse,
     ) {
-        self.set_time(now, wall);
         if request.topics.is_empty() {
             // Nothing is left to commit, so the group is not checked.
             return self.fx.respond(caller.request, group_response(response, caller.version));
@@ -53,7 +53,7 @@ impl Shard {
         request: &OffsetCommitRequest,
         mut response: OffsetCommitResponse,
     ) {
-        let allowed = match self.groups.get_mut(request.group_id.as_str()) {
+        let allowed = match self.state.groups.latest_mut(request.group_id.as_str()) {
             Some(group) => group.check_commit(fx, request),
             // The client does not use group membership. The commit creates the group.
             None if request.generation_id_or_member_epoch < 0 => Ok(()),
@@ -77,10 +77,10 @@ impl Shard {
     }
 }
 
-impl Group {
+impl ClassicGroup {
     /// Checks that the client may commit: members of the current generation may, once the assignment is available, and
     /// anyone while the group is empty. A commit keeps the member's session alive.
-    fn check_commit(&mut self, fx: &mut Effects, request: &OffsetCommitRequest) -> Result<(), ErrorCode> {
+    pub fn check_commit(&mut self, fx: &mut Effects, request: &OffsetCommitRequest) -> Result<(), ErrorCode> {
         let generation = request.generation_id_or_member_epoch;
         let instance = request.group_instance_id.as_deref();
         if generation < 0 && self.is(StateName::Empty) {
@@ -178,7 +178,7 @@ pub(crate) fn add_commit_result(
 
 /// Adapts the response to the request's version, which identifies topics by name or by id.
 fn group_response(response: OffsetCommitResponse, version: i16) -> GroupResponse {
-    GroupResponse::OffsetCommit(crate::api::k08_offset_commit::adapt_to_version(response, version))
+    GroupResponse::OffsetCommit(adapt_commit_response(response, version))
 }
 
 /// Reports a failed write for all partitions that have no other error.
@@ -190,4 +190,21 @@ fn add_write_error(response: GroupResponse, error: ErrorCode) -> GroupResponse {
         }
     }
     GroupResponse::OffsetCommit(response)
+}
+
+/// Merges the results of each topic, and removes the name or the id, whichever the version lacks.
+pub(crate) fn adapt_commit_response(mut response: OffsetCommitResponse, version: i16) -> OffsetCommitResponse {
+    response.topics = merge_by_key(
+        response.topics,
+        |topic| (topic.name.clone(), *topic.topic_id.as_bytes()),
+        |first, mut duplicate| first.partitions.append(&mut duplicate.partitions),
+    );
+    for topic in &mut response.topics {
+        if version >= TOPIC_ID_VERSION {
+            topic.name = Default::default();
+        } else {
+            topic.topic_id = messages::Uuid::ZERO;
+        }
+    }
+    response
 }

@@ -2,6 +2,8 @@
 
 use shore_base::Duration;
 
+use crate::config::Settings;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
     /// `group.initial.rebalance.delay.ms`
@@ -18,8 +20,20 @@ pub struct GroupConfig {
     pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`
     pub offsets_retention_check_interval: Duration,
-    /// `offsets.topic.num.partitions`
-    pub offsets_topic_partitions: i32,
+}
+
+impl GroupConfig {
+    pub fn new(settings: &Settings) -> Self {
+        Self {
+            initial_rebalance_delay: settings.millis("group.initial.rebalance.delay.ms"),
+            min_session_timeout_ms: settings.int("group.min.session.timeout.ms"),
+            max_session_timeout_ms: settings.int("group.max.session.timeout.ms"),
+            max_size: settings.long("group.max.size").max(0) as usize,
+            offset_metadata_max_bytes: settings.long("offset.metadata.max.bytes").max(0) as usize,
+            offsets_retention: settings.millis("offsets.retention.minutes") * 60_000,
+            offsets_retention_check_interval: settings.millis("offsets.retention.check.interval.ms"),
+        }
+    }
 }
 
 impl Default for GroupConfig {
@@ -32,7 +46,6 @@ impl Default for GroupConfig {
             offset_metadata_max_bytes: 4_096,
             offsets_retention: Duration::from_secs(7 * 24 * 3_600),
             offsets_retention_check_interval: Duration::from_secs(600),
-            offsets_topic_partitions: 50,
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_delete_request::OffsetDeleteRequestTopic;
@@ -10,22 +9,22 @@ use shore_wire::messages::offset_delete_response::{OffsetDeleteResponsePartition
 use shore_wire::messages::{DeleteGroupsRequest, OffsetDeleteRequest, OffsetDeleteResponse, StrBytes};
 use shore_wire::records::group::GroupRecord;
 
-use super::classic::Group;
-use super::coordinator::GroupCoordinator;
+use super::classic::ClassicGroup;
+use super::classic::state::StateName;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::expire::propose_tombstones;
 use super::gather::GroupResults;
 use super::input::{Caller, Topics};
-use super::output::GroupResponse;
+use super::response::GroupResponse;
 use super::shard::{FollowUp, Proposal, Shard};
-use super::state::StateName;
+use super::state_machine::GroupCoordinator;
+use super::types::Group;
 
 impl GroupCoordinator {
     /// Handles DeleteGroups. A group that is named twice gets one result.
-    pub fn delete_groups(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &DeleteGroupsRequest) {
-        self.set_time(now, wall);
+    pub fn delete_groups(&mut self, caller: &Caller<'_>, request: &DeleteGroupsRequest) {
         let mut seen = BTreeSet::new();
         let mut results: Vec<DeletableGroupResult> = Vec::new();
         let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
@@ -49,15 +48,7 @@ impl GroupCoordinator {
         self.gather(caller, GroupResults::Deletions(results), shards);
     }
 
-    pub fn delete_offsets(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        caller: &Caller<'_>,
-        request: &OffsetDeleteRequest,
-        topics: &dyn Topics,
-    ) {
-        self.set_time(now, wall);
+    pub fn delete_offsets(&mut self, caller: &Caller<'_>, request: &OffsetDeleteRequest, topics: &dyn Topics) {
         let error = if request.group_id.is_empty() {
             ErrorCode::InvalidGroupId
         } else {
@@ -74,18 +65,16 @@ impl Shard {
     /// Adds the tombstones for a group and its offsets. The group's own tombstone is the last, so that a deletion that
     /// was written only in part can be repeated.
     fn add_group_tombstones(&self, id: &StrBytes, tombstones: &mut Vec<GroupRecord>) -> Result<(), ErrorCode> {
-        let group = self.groups.get(id.as_str()).ok_or(ErrorCode::GroupIdNotFound)?;
-        if !group.is(StateName::Empty) {
+        let group = self.state.groups.latest(id.as_str()).ok_or(ErrorCode::GroupIdNotFound)?;
+        if !group.is_empty() {
             return Err(ErrorCode::NonEmptyGroup);
         }
-        for (topic, partitions) in self.offsets.of_group(&group.id).into_iter().flatten() {
-            for (partition, _) in partitions.iter().filter(|(_, slot)| slot.latest().is_some()) {
-                tombstones.push(offset_tombstone(&group.id, topic, *partition));
-            }
+        for (topic, partition, _) in self.state.offsets.iter_group(group.id()) {
+            tombstones.push(offset_tombstone(group.id(), topic, partition));
         }
-        for (topic, partition) in self.pending.of_group(&group.id) {
-            if self.offsets.latest(&group.id, topic, partition).is_none() {
-                tombstones.push(offset_tombstone(&group.id, topic, partition));
+        for (topic, partition) in self.state.pending.of_group(group.id()) {
+            if self.state.offsets.latest(group.id(), topic, partition).is_none() {
+                tombstones.push(offset_tombstone(group.id(), topic, partition));
             }
         }
         tombstones.push(group_tombstone(group));
@@ -99,7 +88,7 @@ impl Shard {
         request: &OffsetDeleteRequest,
         metadata: &dyn Topics,
     ) {
-        let group = self.groups.get(request.group_id.as_str()).ok_or(ErrorCode::GroupIdNotFound);
+        let group = self.state.groups.latest(request.group_id.as_str()).ok_or(ErrorCode::GroupIdNotFound);
         let group = match group.and_then(|group| group.check_offset_delete().map(|()| group)) {
             Ok(group) => group,
             Err(error) => return fx.respond(caller.request, error_response(error)),
@@ -151,8 +140,10 @@ impl Shard {
             } else if subscribed {
                 existing.push(result(index, ErrorCode::GroupSubscribedToTopic));
             } else {
-                if self.offsets.latest(&group.id, name, index).is_some() || self.pending.has(&group.id, name, index) {
-                    records.push(offset_tombstone(&group.id, name, index));
+                if self.state.offsets.latest(group.id(), name, index).is_some()
+                    || self.state.pending.has(group.id(), name, index)
+                {
+                    records.push(offset_tombstone(group.id(), name, index));
                 }
                 existing.push(result(index, ErrorCode::None));
             }
@@ -166,10 +157,10 @@ impl Shard {
     }
 }
 
-impl Group {
+impl ClassicGroup {
     /// Checks that offsets may be deleted: either the group is empty, or its members are consumers, whose subscriptions
     /// show which offsets they need.
-    fn check_offset_delete(&self) -> Result<(), ErrorCode> {
+    pub fn check_offset_delete(&self) -> Result<(), ErrorCode> {
         if self.is(StateName::Empty) || self.uses_consumer_protocol() { Ok(()) } else { Err(ErrorCode::NonEmptyGroup) }
     }
 }
@@ -179,7 +170,7 @@ pub(super) fn offset_tombstone(group: &str, topic: &str, partition: i32) -> Grou
 }
 
 pub(super) fn group_tombstone(group: &Group) -> GroupRecord {
-    GroupRecord::GroupMetadata { group: (&*group.id).into(), value: None }
+    GroupRecord::GroupMetadata { group: (&**group.id()).into(), value: None }
 }
 
 fn result(index: i32, error: ErrorCode) -> OffsetDeleteResponsePartition {

@@ -1,82 +1,77 @@
 //! DescribeGroups and ListGroups.
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use shore_wire::messages::list_groups_response::ListedGroup;
-use shore_wire::messages::{DescribeGroupsRequest, ListGroupsRequest, ListGroupsResponse, StrBytes};
+use shore_wire::messages::{
+    DescribeGroupsRequest, DescribeGroupsResponse, ListGroupsRequest, ListGroupsResponse, StrBytes,
+};
 
-use super::classic::{Creation, Group};
-use super::coordinator::GroupCoordinator;
+use super::classic::ClassicGroup;
+use super::classic::member::Member;
+use super::classic::state::StateName;
 use super::input::Caller;
-use super::member::Member;
-use super::output::GroupResponse;
-use super::state::StateName;
-use crate::api::{k15_describe_groups, k16_list_groups};
+use super::response::GroupResponse;
+use super::state_machine::GroupCoordinator;
+use super::types::Group;
+use crate::coordinator::timeline::Versioned;
 
-/// The group type in ListGroups. All groups here are classic.
+/// The group type in ListGroups.
 const CLASSIC: &str = "classic";
 
+pub const NOT_FOUND_VERSION: i16 = 6;
+pub const OPERATIONS_VERSION: i16 = 3;
+/// All operations on groups, as a bit set: read, delete, describe, describe configs and alter configs. Without an
+/// authorizer, all of them are allowed.
+pub const ALL_GROUP_OPERATIONS: i32 = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
+
 impl GroupCoordinator {
-    pub fn describe_groups(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        caller: &Caller<'_>,
-        request: &DescribeGroupsRequest,
-    ) {
-        self.set_time(now, wall);
+    pub fn describe_groups(&mut self, caller: &Caller<'_>, request: &DescribeGroupsRequest) {
         let groups = request.groups.iter().map(|id| self.describe(id, caller.version)).collect();
-        let response = k15_describe_groups::adapt_to_version(groups, request, caller.version);
+        let response = describe_response(groups, request, caller.version);
         self.fx.respond(caller.request, GroupResponse::DescribeGroups(response));
     }
 
     fn describe(&self, id: &StrBytes, version: i16) -> DescribedGroup {
         let mut described = DescribedGroup::default();
         described.group_id = id.clone();
-        match self.shard(id).map(|shard| shard.groups.get(id.as_str()).filter(|group| group.is_visible())) {
+        // A group is visible to clients once it is in the log.
+        match self.shard(id).map(|shard| shard.state.groups.get(id.as_str())?.stable()) {
             Err(error) => described.error_code = error.code(),
             Ok(None) => {
                 described.group_state = StateName::Dead.as_str().into();
-                if version >= k15_describe_groups::NOT_FOUND_VERSION {
+                if version >= NOT_FOUND_VERSION {
                     described.error_code = ErrorCode::GroupIdNotFound.code();
                     described.error_message = Some(format!("Group {} not found.", id.as_str()).into());
                 }
             }
-            Ok(Some(group)) => group.describe(&mut described),
+            Ok(Some(Group::Classic(group))) => group.describe(&mut described),
         }
         described
     }
 
-    pub fn list_groups(&mut self, now: Instant, wall: WallTime, caller: &Caller<'_>, request: &ListGroupsRequest) {
-        self.set_time(now, wall);
+    pub fn list_groups(&mut self, caller: &Caller<'_>, request: &ListGroupsRequest) {
         let states = &request.states_filter;
         let types = &request.types_filter;
-        let has_state =
-            |group: &Group, state: &StrBytes| state.trim().eq_ignore_ascii_case(group.state.name().as_str());
-        let is_listed = |group: &&Group| {
-            group.is_visible()
-                && (states.is_empty() || states.iter().any(|state| has_state(group, state)))
-                && (types.is_empty() || types.iter().any(|name| name.eq_ignore_ascii_case(CLASSIC)))
+        let is_listed = |group: &ListedGroup| {
+            let has_state =
+                states.is_empty() || states.iter().any(|state| state.trim().eq_ignore_ascii_case(&group.group_state));
+            let has_type = types.is_empty() || types.iter().any(|name| name.eq_ignore_ascii_case(&group.group_type));
+            has_state && has_type
         };
         let mut response = ListGroupsResponse::default();
-        if self.shards.values().any(|shard| shard.loading) {
+        if self.shards.values().any(|shard| shard.is_loading) {
             response.error_code = ErrorCode::CoordinatorLoadInProgress.code();
         } else {
-            let groups = self.shards.values().flat_map(|shard| shard.groups.values());
-            response.groups = groups.filter(is_listed).map(Group::list).collect();
+            let groups = self.shards.values().flat_map(|shard| shard.state.groups.entries().values());
+            response.groups = groups.filter_map(Versioned::stable).map(Group::list).filter(is_listed).collect();
         }
-        let response = k16_list_groups::adapt_to_version(response, caller.version);
+        let response = adapt_list_response(response, caller.version);
         self.fx.respond(caller.request, GroupResponse::ListGroups(response));
     }
 }
 
-impl Group {
-    /// A group is visible to clients once it is in the log.
-    fn is_visible(&self) -> bool {
-        self.creation == Creation::Written
-    }
-
+impl ClassicGroup {
     fn describe(&self, described: &mut DescribedGroup) {
         described.group_state = self.state.name().as_str().into();
         described.protocol_type = self.protocol_type.as_deref().unwrap_or_default().into();
@@ -99,7 +94,7 @@ impl Group {
         described.members = self.members.values().map(member).collect();
     }
 
-    fn list(&self) -> ListedGroup {
+    pub fn list(&self) -> ListedGroup {
         let mut listed = ListedGroup::default();
         listed.group_id = (&*self.id).into();
         listed.protocol_type = self.protocol_type.as_deref().unwrap_or_default().into();
@@ -107,4 +102,38 @@ impl Group {
         listed.group_type = CLASSIC.into();
         listed
     }
+}
+
+/// Adds the requested operations, and removes fields that the version does not have.
+pub(crate) fn describe_response(
+    mut groups: Vec<DescribedGroup>,
+    request: &DescribeGroupsRequest,
+    version: i16,
+) -> DescribeGroupsResponse {
+    for group in &mut groups {
+        if version >= OPERATIONS_VERSION && request.include_authorized_operations && group.error_code == 0 {
+            group.authorized_operations = ALL_GROUP_OPERATIONS;
+        }
+        if version < 4 {
+            for member in &mut group.members {
+                member.group_instance_id = None;
+            }
+        }
+    }
+    let mut response = DescribeGroupsResponse::default();
+    response.groups = groups;
+    response
+}
+
+/// Removes fields that the version does not have.
+pub(crate) fn adapt_list_response(mut response: ListGroupsResponse, version: i16) -> ListGroupsResponse {
+    for group in &mut response.groups {
+        if version < 4 {
+            group.group_state = Default::default();
+        }
+        if version < 5 {
+            group.group_type = Default::default();
+        }
+    }
+    response
 }

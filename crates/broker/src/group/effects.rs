@@ -1,83 +1,61 @@
 //! What all shards of the group coordinator share.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Instant, Random, WallTime};
+use shore_base::Random;
 use shore_wire::frame::MAX_STRING_BYTES;
 use shore_wire::messages::{JoinGroupResponse, SyncGroupResponse};
 
-use super::config::GroupConfig;
-use super::event::GroupEvent;
+use super::classic::join::adapt_join_response;
+use super::classic::member::Waiting;
+use super::classic::sync::adapt_sync_response;
 use super::gather::GatheredResponse;
-use super::member::Waiting;
-use super::output::{GroupOutput, GroupResponse, WriteId};
-use super::timer::Timers;
-use crate::api::limits::truncate;
-use crate::api::{RequestId, k11_join_group, k14_sync_group};
+use super::response::GroupResponse;
+use super::shard::Groups;
+use super::timer::Timer;
+use crate::coordinator;
+use crate::limits::truncate;
+use crate::request::RequestId;
 
-/// What all shards share: config, time, timers, and the queue of outputs.
+pub type Effects = coordinator::Effects<Groups>;
+
 #[derive(Clone, Debug)]
-pub(super) struct Effects {
-    pub config: GroupConfig,
-    pub now: Instant,
-    pub wall: WallTime,
-    pub timers: Timers,
-    pub outputs: VecDeque<GroupOutput>,
-    /// Whether to emit events.
-    pub observed: bool,
+pub struct Shared {
     /// Responses that wait for writes of several shards.
     pub gathered: BTreeMap<RequestId, GatheredResponse>,
+    /// The checks of the offset retention begin when the first partition is loaded.
+    pub is_retention_scheduled: bool,
     random: Random,
-    next_write: u64,
+}
+
+impl Shared {
+    /// `random` generates the ids of new members.
+    pub fn new(random: Random) -> Self {
+        Self { gathered: BTreeMap::new(), is_retention_scheduled: false, random }
+    }
 }
 
 impl Effects {
-    pub fn new(config: GroupConfig, random: Random) -> Self {
-        Self {
-            config,
-            now: Instant::ZERO,
-            wall: WallTime::default(),
-            timers: Timers::default(),
-            outputs: VecDeque::new(),
-            observed: false,
-            gathered: BTreeMap::new(),
-            random,
-            next_write: 0,
-        }
-    }
-
-    pub fn respond(&mut self, request: RequestId, response: GroupResponse) {
-        self.outputs.push_back(GroupOutput::Respond { request, response });
+    pub fn schedule_retention(&mut self) {
+        self.shared.is_retention_scheduled = true;
+        self.timers.set(self.now + self.config.offsets_retention_check_interval, Timer::Retention);
     }
 
     pub fn respond_join(&mut self, waiting: Waiting, response: JoinGroupResponse) {
-        let response = k11_join_group::adapt_to_version(response, waiting.version);
+        let response = adapt_join_response(response, waiting.version);
         self.respond(waiting.request, GroupResponse::JoinGroup(response));
     }
 
     pub fn respond_sync(&mut self, waiting: Waiting, response: SyncGroupResponse) {
-        let response = k14_sync_group::adapt_to_version(response, waiting.version);
+        let response = adapt_sync_response(response, waiting.version);
         self.respond(waiting.request, GroupResponse::SyncGroup(response));
-    }
-
-    /// Emits an event. `event` is not called while nobody observes the coordinator.
-    pub fn emit(&mut self, event: impl FnOnce() -> GroupEvent) {
-        if self.observed {
-            self.outputs.push_back(GroupOutput::Event(event()));
-        }
-    }
-
-    pub fn new_write_id(&mut self, partition: i32) -> WriteId {
-        let number = self.next_write;
-        self.next_write += 1;
-        WriteId { partition, number }
     }
 
     /// Creates a member id like Kafka's: the client id or instance id, a dash, and a random UUID.
     pub fn new_member_id(&mut self, prefix: &str) -> Arc<str> {
         let mut bytes = [0; 16];
-        self.random.fill(&mut bytes);
+        self.shared.random.fill(&mut bytes);
         bytes[6] = (bytes[6] & 0x0f) | 0x40;
         bytes[8] = (bytes[8] & 0x3f) | 0x80;
         let uuid = format!("{:032x}", u128::from_be_bytes(bytes));

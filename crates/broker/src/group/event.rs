@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::state::StateName;
+use super::classic::state::StateName;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupEvent {

@@ -3,39 +3,35 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, Uuid, WallTime};
+use shore_base::{Duration, Uuid, WallTime};
 use shore_wire::records::group::GroupRecord;
 
-use super::classic::Group;
-use super::coordinator::GroupCoordinator;
+use super::classic::ClassicGroup;
+use super::classic::state::StateName;
 use super::delete::{group_tombstone, offset_tombstone};
 use super::effects::Effects;
 use super::event::GroupEvent;
 use super::input::Topics;
 use super::offset_store::{OffsetKey, StoredOffset};
 use super::shard::{FollowUp, Proposal, Shard};
-use super::state::StateName;
-use super::timer::Timer;
+use super::state_machine::GroupCoordinator;
+use super::types::Group;
+use crate::coordinator::tombstone_batches;
 
 impl GroupCoordinator {
-    pub(super) fn schedule_retention(&mut self) {
-        let due = self.fx.now + self.fx.config.offsets_retention_check_interval;
-        self.retention = Some(self.fx.timers.set(due, Timer::Retention));
-    }
-
     pub(super) fn expire(&mut self) {
-        for shard in self.shards.values_mut().filter(|shard| !shard.loading) {
+        for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
             let tombstones = shard.expired(&mut self.fx);
             propose_tombstones(shard, &mut self.fx, &tombstones);
         }
-        self.schedule_retention();
+        self.fx.schedule_retention();
     }
 
     /// Deletes all offsets that groups committed for a deleted topic.
-    pub fn delete_topic_offsets(&mut self, now: Instant, wall: WallTime, name: &str, id: Uuid) {
-        self.set_time(now, wall);
+    pub fn delete_topic_offsets(&mut self, name: &str, id: Uuid) {
         for shard in self.shards.values_mut() {
-            let keys = shard.offsets.of_topic(name, id).chain(shard.pending.of_topic(name, id)).collect();
+            let mut keys = shard.state.offsets.of_topic(name, id);
+            keys.extend(shard.state.pending.of_topic(name, id));
             delete_offsets(shard, &mut self.fx, &keys);
         }
     }
@@ -44,8 +40,9 @@ impl GroupCoordinator {
     pub fn delete_orphaned_offsets(&mut self, partition: i32, topics: &dyn Topics) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         let is_orphaned = |key: &OffsetKey, stored: &StoredOffset| !stored.belongs_to(topics.topic_id(&key.topic));
-        let orphaned = shard.offsets.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key);
-        let pending = shard.pending.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key.clone());
+        let orphaned = shard.state.offsets.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key);
+        let pending =
+            shard.state.pending.iter().filter(|(key, stored)| is_orphaned(key, stored)).map(|(key, _)| key.clone());
         let keys = orphaned.chain(pending).collect();
         delete_offsets(shard, &mut self.fx, &keys);
     }
@@ -60,14 +57,14 @@ fn delete_offsets(shard: &mut Arc<Shard>, fx: &mut Effects, keys: &BTreeSet<Offs
 impl Shard {
     fn expired(&self, fx: &mut Effects) -> Vec<GroupRecord> {
         let mut records = Vec::new();
-        for group in self.groups.values() {
+        for group in self.state.groups.latest_values() {
             let before = records.len();
             let is_fully_expired = self.add_expired_tombstones(fx, group, &mut records);
             let partitions = (records.len() - before) as u32;
             if partitions > 0 {
-                fx.emit(|| GroupEvent::OffsetsExpired { group: group.id.clone(), partitions });
+                fx.emit(|| GroupEvent::OffsetsExpired { group: group.id().clone(), partitions });
             }
-            if is_fully_expired && group.is(StateName::Empty) {
+            if is_fully_expired && group.is_empty() {
                 records.push(group_tombstone(group));
             }
         }
@@ -77,20 +74,19 @@ impl Shard {
     /// Adds tombstones for the expired offsets of a group. Returns true if the group has no offsets left.
     fn add_expired_tombstones(&self, fx: &Effects, group: &Group, records: &mut Vec<GroupRecord>) -> bool {
         // Keep the group while a transaction may still commit offsets for it.
-        let is_in_transaction = self.pending.has_group(&group.id);
-        let Some(topics) = self.offsets.of_group(&group.id) else { return !is_in_transaction };
-        let Some(clock) = RetentionClock::of(group) else { return false };
+        let is_in_transaction = self.state.pending.has_group(group.id());
+        let Some(topics) = self.state.offsets.of_group(group.id()) else { return !is_in_transaction };
+        let Some(clock) = group.retention_clock() else { return false };
         let mut is_fully_expired = !is_in_transaction;
         for (topic, partitions) in topics {
             let is_subscribed = group.is_subscribed_to(topic);
-            for (partition, slot) in partitions {
-                let Some(stored) = slot.latest() else { continue };
-                let is_pending = is_in_transaction && self.pending.has(&group.id, topic, *partition);
+            for (partition, stored) in partitions.iter_latest() {
+                let is_pending = is_in_transaction && self.state.pending.has(group.id(), topic, *partition);
                 if is_subscribed || is_pending || !clock.is_expired(stored, fx.wall, fx.config.offsets_retention) {
                     is_fully_expired = false;
                     continue;
                 }
-                records.push(offset_tombstone(&group.id, topic, *partition));
+                records.push(offset_tombstone(group.id(), topic, *partition));
             }
         }
         is_fully_expired
@@ -105,16 +101,8 @@ pub(super) fn propose_tombstones(shard: &mut Arc<Shard>, fx: &mut Effects, tombs
     }
 }
 
-/// Splits tombstones into batches that stay well below `max.message.bytes`, even if their keys are long.
-pub(crate) fn tombstone_batches<T>(tombstones: &[T], key_bytes: impl Fn(&T) -> usize) -> std::slice::Chunks<'_, T> {
-    const MAX_TOMBSTONES: usize = 1_000;
-    const MAX_KEY_BYTES: usize = 512 << 10;
-    let longest = tombstones.iter().map(key_bytes).fold(1, usize::max);
-    tombstones.chunks((MAX_KEY_BYTES / longest).clamp(1, MAX_TOMBSTONES))
-}
-
 /// The start of an offset's retention period.
-enum RetentionClock {
+pub enum RetentionClock {
     SinceCommit,
     /// The time when the group became empty. Applies to all its offsets.
     Since(WallTime),
@@ -122,7 +110,7 @@ enum RetentionClock {
 
 impl RetentionClock {
     /// Returns `None` if the offsets of this group do not expire.
-    fn of(group: &Group) -> Option<Self> {
+    pub fn of(group: &ClassicGroup) -> Option<Self> {
         match (&group.protocol_type, group.state.name()) {
             (None, _) => Some(Self::SinceCommit),
             (Some(_), StateName::Empty) => Some(group.since.map_or(Self::SinceCommit, Self::Since)),

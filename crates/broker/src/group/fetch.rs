@@ -2,20 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::{Instant, Uuid, WallTime};
+use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use shore_wire::messages::offset_fetch_response::{
-    OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions, OffsetFetchResponseTopic,
+    OffsetFetchResponseTopics,
 };
-use shore_wire::messages::{OffsetFetchRequest, StrBytes};
+use shore_wire::messages::{self, OffsetFetchRequest, OffsetFetchResponse, StrBytes};
 
-use super::coordinator::GroupCoordinator;
 use super::gather::GroupResults;
 use super::input::{Caller, Topics};
-use super::offset_store::{OffsetSlot, StoredOffset};
+use super::offset_store::StoredOffset;
 use super::shard::Shard;
-use crate::api::k09_offset_fetch;
+use super::state_machine::GroupCoordinator;
+use crate::coordinator::timeline::Versioned;
+
+pub const GROUP_ERROR_VERSION: i16 = 2;
+pub const LEADER_EPOCH_VERSION: i16 = 5;
+pub const BATCH_VERSION: i16 = 8;
+pub const TOPIC_ID_VERSION: i16 = 10;
 
 impl GroupCoordinator {
     /// Handles OffsetFetch. `request` has the form of version 8, whatever its version, and contains the names of all
@@ -23,15 +29,7 @@ impl GroupCoordinator {
     ///
     /// A normal fetch returns offsets whose writes have succeeded. A fetch with `require_stable` returns the newest
     /// offsets and waits for writes in flight.
-    pub fn fetch_offsets(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        caller: &Caller<'_>,
-        request: &OffsetFetchRequest,
-        topics: &dyn Topics,
-    ) {
-        self.set_time(now, wall);
+    pub fn fetch_offsets(&mut self, caller: &Caller<'_>, request: &OffsetFetchRequest, topics: &dyn Topics) {
         let stable = request.require_stable;
         let mut groups = Vec::with_capacity(request.groups.len());
         let mut shards: BTreeMap<i32, Vec<usize>> = BTreeMap::new();
@@ -41,7 +39,7 @@ impl GroupCoordinator {
                     shards.entry(shard.partition).or_default().push(index);
                     shard.fetch(group, caller.version, stable, topics)
                 }
-                Err(error) => k09_offset_fetch::group_error(group, error),
+                Err(error) => group_error(group, error),
             });
         }
         if !stable {
@@ -60,7 +58,7 @@ impl Shard {
         metadata: &dyn Topics,
     ) -> OffsetFetchResponseGroup {
         let offsets = VisibleOffsets { shard: self, group: &request.group_id, stable, metadata };
-        let uses_ids = version >= k09_offset_fetch::TOPIC_ID_VERSION;
+        let uses_ids = version >= TOPIC_ID_VERSION;
         let mut response = OffsetFetchResponseGroup::default();
         response.group_id = request.group_id.clone();
         response.topics = match &request.topics {
@@ -83,7 +81,7 @@ struct VisibleOffsets<'a> {
 impl VisibleOffsets<'_> {
     fn all(&self, uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
         let mut topics = Vec::new();
-        for (name, slots) in self.shard.offsets.of_group(self.group).into_iter().flatten() {
+        for (name, slots) in self.shard.state.offsets.of_group(self.group).into_iter().flatten() {
             let mut topic = OffsetFetchResponseTopics::default();
             topic.name = StrBytes::from(&**name);
             let topic_id = self.metadata.topic_id(name);
@@ -92,10 +90,10 @@ impl VisibleOffsets<'_> {
                 let Some(id) = topic_id else { continue };
                 topic.topic_id = shore_wire::messages::Uuid::from_bytes(id.0);
             }
-            let offset = |(index, slot): (&i32, &OffsetSlot)| {
+            let offset = |(index, slot): (&i32, &Versioned<StoredOffset>)| {
                 Some(self.partition(name, *index, Some(self.value(slot, topic_id)?)))
             };
-            topic.partitions = slots.iter().filter_map(offset).collect();
+            topic.partitions = slots.entries().iter().filter_map(offset).collect();
             if !topic.partitions.is_empty() {
                 topics.push(topic);
             }
@@ -105,7 +103,7 @@ impl VisibleOffsets<'_> {
 
     /// The offsets of the requested partitions. As in Kafka, topics with unknown ids come last.
     fn of_topics(&self, requested: &[OffsetFetchRequestTopics], uses_ids: bool) -> Vec<OffsetFetchResponseTopics> {
-        let stored = self.shard.offsets.of_group(self.group);
+        let stored = self.shard.state.offsets.of_group(self.group);
         let mut topics = Vec::new();
         let mut unknown_topics = Vec::new();
         for requested in requested {
@@ -114,7 +112,7 @@ impl VisibleOffsets<'_> {
             topic.topic_id = requested.topic_id;
             let indexes = requested.partition_indexes.iter().copied();
             if uses_ids && requested.name.is_empty() {
-                let unknown = |index| k09_offset_fetch::no_offset(index, ErrorCode::UnknownTopicId);
+                let unknown = |index| no_offset(index, ErrorCode::UnknownTopicId);
                 topic.partitions = indexes.map(unknown).collect();
                 unknown_topics.push(topic);
                 continue;
@@ -134,17 +132,17 @@ impl VisibleOffsets<'_> {
     }
 
     /// The offsets of a deleted topic are still stored if the write of their tombstones has failed.
-    fn value<'a>(&self, slot: &'a OffsetSlot, topic_id: Option<Uuid>) -> Option<&'a StoredOffset> {
-        let stored = if self.stable { slot.latest() } else { slot.written() };
+    fn value<'a>(&self, slot: &'a Versioned<StoredOffset>, topic_id: Option<Uuid>) -> Option<&'a StoredOffset> {
+        let stored = if self.stable { slot.latest() } else { slot.committed() };
         stored.filter(|stored| stored.belongs_to(topic_id))
     }
 
     fn partition(&self, topic: &str, index: i32, stored: Option<&StoredOffset>) -> OffsetFetchResponsePartitions {
         // An open transaction may still change the offset. Only clients that require stable offsets get an error.
-        if self.stable && self.shard.pending.has(self.group, topic, index) {
-            return k09_offset_fetch::no_offset(index, ErrorCode::UnstableOffsetCommit);
+        if self.stable && self.shard.state.pending.has(self.group, topic, index) {
+            return no_offset(index, ErrorCode::UnstableOffsetCommit);
         }
-        let mut partition = k09_offset_fetch::no_offset(index, ErrorCode::None);
+        let mut partition = no_offset(index, ErrorCode::None);
         if let Some(stored) = stored {
             partition.committed_offset = stored.offset;
             partition.committed_leader_epoch = stored.leader_epoch;
@@ -152,4 +150,82 @@ impl VisibleOffsets<'_> {
         }
         partition
     }
+}
+
+/// Converts the response to the version of the request.
+pub(crate) fn adapt_fetch_response(mut response: OffsetFetchResponse, version: i16) -> OffsetFetchResponse {
+    for group in &mut response.groups {
+        // A group with an error has no topics.
+        if version >= GROUP_ERROR_VERSION && group.error_code != ErrorCode::None.code() {
+            group.topics.clear();
+        }
+        for topic in &mut group.topics {
+            if version >= TOPIC_ID_VERSION {
+                topic.name = StrBytes::default();
+            } else {
+                topic.topic_id = messages::Uuid::ZERO;
+            }
+        }
+    }
+    if version < BATCH_VERSION
+        && let Some(group) = std::mem::take(&mut response.groups).into_iter().next()
+    {
+        if version >= GROUP_ERROR_VERSION {
+            response.error_code = group.error_code;
+        }
+        response.topics = group.topics.into_iter().map(|topic| to_legacy_topic(topic, version)).collect();
+    }
+    response
+}
+
+fn to_legacy_topic(topic: OffsetFetchResponseTopics, version: i16) -> OffsetFetchResponseTopic {
+    let translate = |new: OffsetFetchResponsePartitions| {
+        let mut partition = OffsetFetchResponsePartition::default();
+        partition.partition_index = new.partition_index;
+        partition.committed_offset = new.committed_offset;
+        if version >= LEADER_EPOCH_VERSION {
+            partition.committed_leader_epoch = new.committed_leader_epoch;
+        }
+        partition.metadata = new.metadata;
+        partition.error_code = new.error_code;
+        partition
+    };
+    let mut old = OffsetFetchResponseTopic::default();
+    old.name = topic.name;
+    old.partitions = topic.partitions.into_iter().map(translate).collect();
+    old
+}
+
+/// A response with an error for the group. Before version 2 only the partitions have an error field.
+pub(crate) fn group_error(request: &OffsetFetchRequestGroup, error: ErrorCode) -> OffsetFetchResponseGroup {
+    let mut group = OffsetFetchResponseGroup::default();
+    group.group_id = request.group_id.clone();
+    group.error_code = error.code();
+    for requested in request.topics.iter().flatten() {
+        let mut topic = OffsetFetchResponseTopics::default();
+        topic.name = requested.name.clone();
+        topic.topic_id = requested.topic_id;
+        topic.partitions = requested.partition_indexes.iter().map(|index| no_offset(*index, error)).collect();
+        group.topics.push(topic);
+    }
+    group
+}
+
+/// Replaces a group's result with an error.
+pub(crate) fn fail_group(group: &mut OffsetFetchResponseGroup, error: ErrorCode) {
+    group.error_code = error.code();
+    for partition in group.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        *partition = no_offset(partition.partition_index, error);
+    }
+}
+
+/// A partition without a committed offset, or with an error.
+pub(crate) fn no_offset(index: i32, error: ErrorCode) -> OffsetFetchResponsePartitions {
+    let mut partition = OffsetFetchResponsePartitions::default();
+    partition.partition_index = index;
+    partition.committed_offset = -1;
+    partition.committed_leader_epoch = -1;
+    partition.metadata = Some(StrBytes::default());
+    partition.error_code = error.code();
+    partition
 }

@@ -8,17 +8,18 @@ use shore_wire::messages::delete_groups_response::DeletableGroupResult;
 use shore_wire::messages::offset_fetch_response::OffsetFetchResponseGroup;
 use shore_wire::messages::{DeleteGroupsResponse, OffsetFetchResponse};
 
-use super::coordinator::GroupCoordinator;
+use super::classic::member::Waiting;
 use super::effects::Effects;
+use super::fetch::{adapt_fetch_response, fail_group};
 use super::input::Caller;
-use super::member::Waiting;
-use super::output::GroupResponse;
+use super::response::GroupResponse;
 use super::shard::{FollowUp, response_error};
-use crate::api::{RequestId, k09_offset_fetch};
+use super::state_machine::GroupCoordinator;
+use crate::request::RequestId;
 
 /// A response that waits for writes of several shards.
 #[derive(Clone, Debug)]
-pub(super) struct GatheredResponse {
+pub struct GatheredResponse {
     waiting: Waiting,
     results: GroupResults,
     /// How many shards have not finished their writes.
@@ -27,7 +28,7 @@ pub(super) struct GatheredResponse {
 
 /// The results, one for each group of the request.
 #[derive(Clone, Debug)]
-pub(super) enum GroupResults {
+pub enum GroupResults {
     Offsets(Vec<OffsetFetchResponseGroup>),
     Deletions(Vec<DeletableGroupResult>),
 }
@@ -40,7 +41,10 @@ impl GroupCoordinator {
         if shards.is_empty() {
             return self.fx.respond_gathered(waiting, results);
         }
-        self.fx.gathered.insert(caller.request, GatheredResponse { waiting, results, shards_left: shards.len() });
+        self.fx
+            .shared
+            .gathered
+            .insert(caller.request, GatheredResponse { waiting, results, shards_left: shards.len() });
         for (partition, groups) in shards {
             let Some(shard) = self.shards.get_mut(&partition) else { continue };
             let follow_up = FollowUp::Gather { request: caller.request, groups };
@@ -52,13 +56,13 @@ impl GroupCoordinator {
 impl Effects {
     /// Records that the writes of one shard have succeeded or failed. Responds after the last shard.
     pub fn finish_gathered_shard(&mut self, request: RequestId, groups: &[usize], result: Result<(), ErrorCode>) {
-        let Some(gathered) = self.gathered.get_mut(&request) else { return };
+        let Some(gathered) = self.shared.gathered.get_mut(&request) else { return };
         if let Err(error) = result {
             gathered.results.fail(groups, response_error(error));
         }
         gathered.shards_left -= 1;
         if gathered.shards_left == 0
-            && let Some(done) = self.gathered.remove(&request)
+            && let Some(done) = self.shared.gathered.remove(&request)
         {
             self.respond_gathered(done.waiting, done.results);
         }
@@ -69,7 +73,7 @@ impl Effects {
             GroupResults::Offsets(groups) => {
                 let mut response = OffsetFetchResponse::default();
                 response.groups = groups;
-                GroupResponse::OffsetFetch(k09_offset_fetch::adapt_to_version(response, waiting.version))
+                GroupResponse::OffsetFetch(adapt_fetch_response(response, waiting.version))
             }
             GroupResults::Deletions(results) => {
                 let mut response = DeleteGroupsResponse::default();
@@ -91,7 +95,7 @@ impl GroupResults {
                     other => other,
                 };
                 for index in groups {
-                    k09_offset_fetch::fail_group(&mut results[*index], error);
+                    fail_group(&mut results[*index], error);
                 }
             }
             Self::Deletions(results) => {

@@ -1,9 +1,9 @@
 //! What the broker passes to the coordinator along with a request.
 
 use shore_base::Uuid;
-use shore_log::VerificationGuard;
 
-use crate::api::RequestId;
+use crate::image::MetadataImage;
+use crate::request::{RequestContext, RequestId};
 
 /// The client that sent a request, and the version of the request.
 #[derive(Clone, Debug)]
@@ -15,6 +15,12 @@ pub struct Caller<'a> {
     pub client_host: &'a str,
 }
 
+impl<'a> Caller<'a> {
+    pub fn of(ctx: &'a RequestContext) -> Self {
+        Self { request: ctx.id, version: ctx.api_version, client_id: ctx.client_id(), client_host: &ctx.client_host }
+    }
+}
+
 /// Looks up topics in the broker's metadata.
 pub trait Topics {
     fn topic_id(&self, name: &str) -> Option<Uuid>;
@@ -22,11 +28,16 @@ pub trait Topics {
     fn has_partition(&self, name: &str, partition: i32) -> bool;
 }
 
-/// A producer that commits offsets in a transaction.
-#[derive(Clone, Copy, Debug)]
-pub struct Producer {
-    pub id: i64,
-    pub epoch: i16,
-    /// Proves that the transaction was verified. Needed for the transaction's first append to a partition.
-    pub guard: Option<VerificationGuard>,
+impl Topics for MetadataImage {
+    fn topic_id(&self, name: &str) -> Option<Uuid> {
+        Self::topic_id(self, name)
+    }
+
+    fn topic_name(&self, id: Uuid) -> Option<&str> {
+        self.topics.get(&id).map(|topic| &*topic.name)
+    }
+
+    fn has_partition(&self, name: &str, partition: i32) -> bool {
+        self.topic(name).is_some_and(|(_, topic)| (0..topic.partitions.len() as i32).contains(&partition))
+    }
 }

@@ -1,124 +1,85 @@
 //! Offsets that were committed in transactions that are still open.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shore_base::Uuid;
 
-use super::offset_store::{OffsetKey, StoredOffset};
+use super::offset_store::{OffsetKey, OffsetMap, StoredOffset};
+use crate::coordinator::timeline::{Timeline, TimelineMap, Versioned};
+use crate::replica::WriteId;
 
-/// Invariant: `index` holds exactly the keys of `producers`, and never an empty map.
 #[derive(Clone, Debug, Default)]
-pub(super) struct PendingOffsets {
-    /// The pending offsets of each producer.
-    producers: BTreeMap<i64, BTreeMap<OffsetKey, StoredOffset>>,
-    /// The producers that have a pending offset for each partition, by group.
-    index: BTreeMap<Arc<str>, ProducersByPartition>,
-}
-
-/// Producer ids by topic and partition.
-type ProducersByPartition = BTreeMap<Arc<str>, BTreeMap<i32, BTreeSet<i64>>>;
-
-/// Rolls back one change.
-#[derive(Clone, Debug)]
-pub(super) struct PendingUndo {
-    pub producer_id: i64,
-    pub key: OffsetKey,
-    pub before: Option<StoredOffset>,
+pub struct PendingOffsets {
+    by_producer: TimelineMap<i64, TimelineMap<OffsetKey, Versioned<StoredOffset>>>,
+    /// An index of `by_producer`: the producers that have a pending offset for each key. Invariant: no set is empty.
+    producers: OffsetMap<BTreeSet<i64>>,
 }
 
 impl PendingOffsets {
-    pub fn put(&mut self, producer_id: i64, key: OffsetKey, value: StoredOffset) -> PendingUndo {
-        let topics = self.index.entry(key.group.clone()).or_default();
-        let producers = topics.entry(key.topic.clone()).or_default().entry(key.partition).or_default();
-        producers.insert(producer_id);
-        let before = self.producers.entry(producer_id).or_default().insert(key.clone(), value);
-        PendingUndo { producer_id, key, before }
+    /// Sets a pending offset of a producer. `None` removes it.
+    pub fn set(&mut self, producer_id: i64, key: &OffsetKey, value: Option<StoredOffset>, write: Option<WriteId>) {
+        let mut producers = self.producers_of(key);
+        let has_changed = if value.is_some() { producers.insert(producer_id) } else { producers.remove(&producer_id) };
+        if has_changed {
+            self.producers.set(key, (!producers.is_empty()).then_some(producers), write);
+        }
+        self.by_producer.update(&producer_id, write, |offsets| offsets.set(key, value, write));
     }
 
-    /// Removes the pending offsets of all transactions for a partition, after a tombstone.
-    pub fn remove(&mut self, key: &OffsetKey) -> Vec<PendingUndo> {
-        let producers = self.producers_of(&key.group, &key.topic, key.partition).cloned().unwrap_or_default();
-        let removed = producers.into_iter().map(|producer_id| {
-            let before = self.remove_one(producer_id, key);
-            PendingUndo { producer_id, key: key.clone(), before }
-        });
-        removed.collect()
+    /// Removes the pending offsets of all transactions for a key, after a tombstone.
+    pub fn remove(&mut self, key: &OffsetKey, write: Option<WriteId>) {
+        for producer_id in self.producers_of(key) {
+            self.set(producer_id, key, None, write);
+        }
     }
 
     /// Removes and returns the offsets of a transaction that has ended.
-    pub fn take(&mut self, producer_id: i64) -> BTreeMap<OffsetKey, StoredOffset> {
-        let taken = self.producers.remove(&producer_id).unwrap_or_default();
-        for key in taken.keys() {
-            self.remove_from_index(producer_id, key);
+    pub fn take(&mut self, producer_id: i64, write: Option<WriteId>) -> Vec<(OffsetKey, StoredOffset)> {
+        let Some(offsets) = self.by_producer.get(&producer_id) else { return Vec::new() };
+        let taken: Vec<_> = offsets.iter_latest().map(|(key, value)| (key.clone(), value.clone())).collect();
+        for (key, _) in &taken {
+            self.set(producer_id, key, None, write);
         }
         taken
     }
 
-    pub fn undo(&mut self, undo: PendingUndo) {
-        match undo.before {
-            Some(value) => {
-                self.put(undo.producer_id, undo.key, value);
-            }
-            None => {
-                self.remove_one(undo.producer_id, &undo.key);
-            }
-        }
-    }
-
     pub fn has(&self, group: &str, topic: &str, partition: i32) -> bool {
-        self.producers_of(group, topic, partition).is_some()
+        self.producers.latest(group, topic, partition).is_some()
     }
 
     pub fn has_group(&self, group: &str) -> bool {
-        self.index.contains_key(group)
+        self.of_group(group).next().is_some()
     }
 
     /// The partitions with pending offsets of a group.
     pub fn of_group(&self, group: &str) -> impl Iterator<Item = (&Arc<str>, i32)> {
-        let topics = self.index.get(group).into_iter().flatten();
-        topics.flat_map(|(topic, partitions)| partitions.keys().map(move |partition| (topic, *partition)))
+        self.producers.iter_group(group).map(|(topic, partition, _)| (topic, partition))
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&OffsetKey, &StoredOffset)> {
-        self.producers.values().flatten()
+        self.by_producer.entries().values().flat_map(TimelineMap::iter_latest)
     }
 
     /// The pending offsets of a topic. Offsets without a topic id are included.
     pub fn of_topic(&self, name: &str, id: Uuid) -> impl Iterator<Item = OffsetKey> {
-        let is_of_topic =
-            move |(key, value): &(&OffsetKey, &StoredOffset)| *key.topic == *name && value.belongs_to(Some(id));
-        let keys = self.iter().filter(is_of_topic).map(|(key, _)| key.clone());
-        keys.collect::<Vec<_>>().into_iter()
+        let offsets = self.iter().filter(move |(key, value)| *key.topic == *name && value.belongs_to(Some(id)));
+        offsets.map(|(key, _)| key.clone())
     }
 
-    fn producers_of(&self, group: &str, topic: &str, partition: i32) -> Option<&BTreeSet<i64>> {
-        self.index.get(group)?.get(topic)?.get(&partition)
+    fn producers_of(&self, key: &OffsetKey) -> BTreeSet<i64> {
+        self.producers.latest(&key.group, &key.topic, key.partition).cloned().unwrap_or_default()
+    }
+}
+
+impl Timeline for PendingOffsets {
+    fn commit(&mut self, write: WriteId) {
+        self.by_producer.commit(write);
+        self.producers.commit(write);
     }
 
-    fn remove_one(&mut self, producer_id: i64, key: &OffsetKey) -> Option<StoredOffset> {
-        let keys = self.producers.get_mut(&producer_id)?;
-        let removed = keys.remove(key);
-        if keys.is_empty() {
-            self.producers.remove(&producer_id);
-        }
-        self.remove_from_index(producer_id, key);
-        removed
-    }
-
-    fn remove_from_index(&mut self, producer_id: i64, key: &OffsetKey) {
-        let Some(topics) = self.index.get_mut(&key.group) else { return };
-        let Some(partitions) = topics.get_mut(&key.topic) else { return };
-        let Some(producers) = partitions.get_mut(&key.partition) else { return };
-        producers.remove(&producer_id);
-        if producers.is_empty() {
-            partitions.remove(&key.partition);
-        }
-        if partitions.is_empty() {
-            topics.remove(&key.topic);
-        }
-        if topics.is_empty() {
-            self.index.remove(&key.group);
-        }
+    fn roll_back(&mut self, write: WriteId) {
+        self.by_producer.roll_back(write);
+        self.producers.roll_back(write);
     }
 }

@@ -2,37 +2,39 @@
 
 use std::sync::Arc;
 
-use shore_base::{Instant, Uuid, WallTime};
+use shore_base::Uuid;
 use shore_wire::error::ErrorCode;
-use shore_wire::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use shore_wire::messages::txn_offset_commit_response::{
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use shore_wire::messages::{StrBytes, TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use shore_wire::records::group::{GroupRecord, OffsetCommitValue};
 
-use super::classic::Group;
+use super::classic::ClassicGroup;
+use super::classic::state::StateName;
 use super::commit::add_record;
-use super::coordinator::GroupCoordinator;
 use super::copy_string;
 use super::effects::Effects;
 use super::event::GroupEvent;
-use super::input::{Caller, Producer, Topics};
-use super::output::{GroupMarker, GroupOutput, GroupResponse};
-use super::shard::{FollowUp, Proposal, Shard};
-use super::state::StateName;
-use crate::api::RequestId;
-use crate::api::k28_txn_offset_commit::{adapt_to_version, add_partition, refuse_all};
+use super::input::{Caller, Topics};
+use super::response::GroupResponse;
+use super::shard::{FollowUp, Shard};
+use super::state_machine::{GroupCoordinator, MarkerWritten};
+use crate::coordinator::{Marker, Producer};
+use crate::protocol::merge_by_key;
+use crate::request::RequestId;
 
 impl GroupCoordinator {
     /// Handles TxnOffsetCommit. `request` has only partitions that exist. `response` contains the results of the
     /// others.
     pub fn commit_offsets_in_transaction(
         &mut self,
-        now: Instant,
-        wall: WallTime,
         caller: &Caller<'_>,
-        (request, producer): (&TxnOffsetCommitRequest, Producer),
+        request: &TxnOffsetCommitRequest,
+        producer: Producer,
         topics: &dyn Topics,
         mut response: TxnOffsetCommitResponse,
     ) {
-        self.set_time(now, wall);
         match self.shard_mut(&request.group_id) {
             Ok((shard, fx)) => shard.commit_in_transaction(fx, caller, request, producer, topics, response),
             Err(error) => {
@@ -44,24 +46,14 @@ impl GroupCoordinator {
 
     /// Writes the marker that ends a transaction in a partition of `__consumer_offsets`. [`MarkerWritten`] reports the
     /// result.
-    ///
-    /// [`MarkerWritten`]: super::GroupOutput::MarkerWritten
-    pub fn complete_transaction(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        partition: i32,
-        marker: GroupMarker,
-        (request, slot): (RequestId, usize),
-    ) {
-        self.set_time(now, wall);
+    pub fn complete_transaction(&mut self, partition: i32, marker: Marker, request: RequestId, slot: usize) {
         let follow_up = FollowUp::MarkerWritten { request, slot };
-        match self.shards.get_mut(&partition).filter(|shard| !shard.loading) {
-            Some(shard) => Arc::make_mut(shard).propose_marker(&mut self.fx, marker, follow_up),
+        match self.shards.get_mut(&partition).filter(|shard| !shard.is_loading) {
+            Some(shard) => Arc::make_mut(shard).write_marker(&mut self.fx, marker, follow_up),
             None => {
                 // The transaction coordinator retries this error.
                 let result = Err(ErrorCode::NotLeaderOrFollower);
-                self.fx.outputs.push_back(GroupOutput::MarkerWritten { request, slot, result });
+                self.fx.submit(MarkerWritten { request, slot, result });
             }
         }
     }
@@ -77,7 +69,7 @@ impl Shard {
         topics: &dyn Topics,
         mut response: TxnOffsetCommitResponse,
     ) {
-        let allowed = match self.groups.get(request.group_id.as_str()) {
+        let allowed = match self.state.groups.latest(request.group_id.as_str()) {
             Some(group) => group.check_txn_commit(request),
             // The client does not use group membership. The commit creates the group.
             None if request.generation_id_or_member_epoch < 0 => Ok(()),
@@ -96,14 +88,14 @@ impl Shard {
         });
         let response = group_response(response, caller.version);
         let follow_up = FollowUp::Respond { request: caller.request, response, on_failure: add_write_error };
-        self.propose_for(fx, Proposal { records, follow_up }, Some(producer));
+        self.write(fx, records, Some(producer), follow_up);
     }
 }
 
-impl Group {
+impl ClassicGroup {
     /// Checks that the client may commit: members of the current generation may, in any state of the group, and clients
     /// that send no member information, as before version 3.
-    fn check_txn_commit(&self, request: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
+    pub fn check_txn_commit(&self, request: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
         let generation = request.generation_id_or_member_epoch;
         let instance = request.group_instance_id.as_deref();
         if generation < 0 && self.is(StateName::Empty) {
@@ -146,7 +138,7 @@ fn commit_records(
 }
 
 fn group_response(response: TxnOffsetCommitResponse, version: i16) -> GroupResponse {
-    GroupResponse::TxnOffsetCommit(adapt_to_version(response, version))
+    GroupResponse::TxnOffsetCommit(adapt_txn_commit_response(response, version))
 }
 
 /// Reports a failed write for all partitions that have no other error.
@@ -158,4 +150,53 @@ fn add_write_error(response: GroupResponse, error: ErrorCode) -> GroupResponse {
         }
     }
     GroupResponse::TxnOffsetCommit(response)
+}
+
+/// Merges the results of each topic. Before v2, clients do not support COORDINATOR_LOAD_IN_PROGRESS.
+pub(crate) fn adapt_txn_commit_response(
+    mut response: TxnOffsetCommitResponse,
+    version: i16,
+) -> TxnOffsetCommitResponse {
+    response.topics = merge_by_key(
+        response.topics,
+        |topic| topic.name.clone(),
+        |first, mut duplicate| first.partitions.append(&mut duplicate.partitions),
+    );
+    if version < 2 {
+        for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            if partition.error_code == ErrorCode::CoordinatorLoadInProgress.code() {
+                partition.error_code = ErrorCode::CoordinatorNotAvailable.code();
+            }
+        }
+    }
+    response
+}
+
+pub(crate) fn refuse_all(response: &mut TxnOffsetCommitResponse, request: &TxnOffsetCommitRequest, error: ErrorCode) {
+    for topic in &request.topics {
+        for partition in &topic.partitions {
+            add_partition(response, &topic.name, partition.partition_index, error);
+        }
+    }
+}
+
+/// Adds the result for a partition. [`adapt_txn_commit_response`] merges the results of each topic.
+pub(crate) fn add_partition(response: &mut TxnOffsetCommitResponse, name: &StrBytes, partition: i32, error: ErrorCode) {
+    let mut result = TxnOffsetCommitResponsePartition::default();
+    result.partition_index = partition;
+    result.error_code = error.code();
+    topic_of(response, name).partitions.push(result);
+}
+
+pub(crate) fn topic_of<'a>(
+    response: &'a mut TxnOffsetCommitResponse,
+    name: &StrBytes,
+) -> &'a mut TxnOffsetCommitResponseTopic {
+    let topics = &mut response.topics;
+    if topics.last().is_none_or(|last| last.name != *name) {
+        let mut topic = TxnOffsetCommitResponseTopic::default();
+        topic.name = name.clone();
+        topics.push(topic);
+    }
+    topics.last_mut().expect("one was pushed")
 }

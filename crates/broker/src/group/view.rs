@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use shore_base::WallTime;
 
-use super::classic::Group;
+use super::classic::ClassicGroup;
+use super::classic::member::Member;
+use super::classic::state::StateName;
 use super::consumer_protocol;
-use super::coordinator::GroupCoordinator;
-use super::member::Member;
 use super::shard::Shard;
-use super::state::StateName;
+use super::state_machine::GroupCoordinator;
+use super::types::Group;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupView {
@@ -62,25 +63,26 @@ pub struct OffsetView {
 impl GroupCoordinator {
     /// All groups, by partition and id.
     pub fn view(&self) -> Vec<GroupView> {
-        self.shards.values().flat_map(|shard| shard.groups.values().map(|group| shard.view(group))).collect()
+        self.shards
+            .values()
+            .flat_map(|shard| shard.state.groups.latest_values().map(|group| shard.view(group)))
+            .collect()
     }
 }
 
 impl Shard {
     fn view(&self, group: &Group) -> GroupView {
+        let Group::Classic(group) = group;
         let mut offsets = Vec::new();
-        for (topic, partitions) in self.offsets.of_group(&group.id).into_iter().flatten() {
-            for (partition, slot) in partitions {
-                let Some(stored) = slot.latest() else { continue };
-                offsets.push(OffsetView {
-                    topic: topic.clone(),
-                    partition: *partition,
-                    offset: stored.offset,
-                    leader_epoch: stored.leader_epoch,
-                    metadata: stored.metadata.clone(),
-                    committed_at: stored.committed_at,
-                });
-            }
+        for (topic, partition, stored) in self.state.offsets.iter_group(&group.id) {
+            offsets.push(OffsetView {
+                topic: topic.clone(),
+                partition,
+                offset: stored.offset,
+                leader_epoch: stored.leader_epoch,
+                metadata: stored.metadata.clone(),
+                committed_at: stored.committed_at,
+            });
         }
         GroupView {
             group: group.id.clone(),
@@ -99,7 +101,7 @@ impl Shard {
 }
 
 impl Member {
-    fn view(&self, group: &Group) -> MemberView {
+    fn view(&self, group: &ClassicGroup) -> MemberView {
         let mut subscribed = Vec::new();
         let mut assignment = Vec::new();
         if group.uses_consumer_protocol() {

@@ -10,11 +10,15 @@ use shore_wire::frame;
 use shore_wire::messages::describe_cluster_response::DescribeClusterBroker;
 use shore_wire::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
-use super::{Machines, NodeAddress, NodeConfig};
-use crate::api::{CONTROLLER_ENDPOINT, RequestId, api_versions, refuse_endpoint_type, text, unsupported_version};
+use super::Machines;
+use crate::api::k18_api_versions::{api_versions, unsupported_version};
+use crate::api::k60_describe_cluster::{CONTROLLER_ENDPOINT, refuse_endpoint_type};
 use crate::connection::End;
+use crate::node_config::{NodeAddress, NodeConfig};
+use crate::protocol::text;
 use crate::quorum::Quorum;
 use crate::reply::Received;
+use crate::request::RequestId;
 
 const fn api(key: ApiKey, min: i16, max: i16) -> (ApiKey, Versions) {
     (key, Versions::new(min, max))

@@ -1,14 +1,14 @@
 //! A node: the state machine that a host drives.
 //!
-//! - `config`: the config of a node
+//! - `view`: snapshots of the node
 //! - `controller_listener`: the requests to the controllers
 //! - `network`: inbound and outbound requests
 //! - `store`: the calls to its store
 
-mod config;
 mod controller_listener;
 mod network;
 mod store;
+mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -21,19 +21,18 @@ use shore_wire::frame::Frame;
 use shore_wire::records::metadata::PartitionRecord;
 
 use crate::boot::{Boot, BootError, BootStep, Booted, clean_shutdown_file};
-use crate::broker::{Broker, BrokerOutput, Purpose};
+use crate::broker::Broker;
 use crate::channels::Channels;
 use crate::config::Settings;
 use crate::connection::{Connections, End};
 use crate::controller::{Controller, ControllerOutput};
+use crate::env::BrokerOutput;
 use crate::event::Event;
+use crate::node_config::{Durability, NodeConfig, Role, refuse_host_configs};
+use crate::outgoing::Purpose;
 use crate::quorum::{Quorum, QuorumOutput};
 use crate::replica::PartitionId;
-use crate::view::{self, ControllerView, NodeView, StoreView, TopicConfigView};
-
-pub use config::{
-    CONTROLLERS, Durability, NodeAddress, NodeConfig, Role, check_static_configs, default_configs, node_directory,
-};
+use crate::view::{ControllerView, NodeView, StoreView, TopicConfigView};
 use store::Store;
 
 /// Inputs of a node.
@@ -181,7 +180,7 @@ impl Phase {
 impl Node {
     /// Creates a node, which starts to boot. Returns an error if Kafka would not start with this config.
     pub fn new(config: NodeConfig, now: Instant, wall_offset: WallTime) -> Result<Self, String> {
-        config::refuse_host_configs(&config.static_configs)?;
+        refuse_host_configs(&config.static_configs)?;
         let settings = Arc::new(Settings::new(config.server_properties())?);
         let id = config.node_id;
         let configured = settings.int("node.id");
@@ -268,7 +267,7 @@ impl Node {
     /// The node's replica of a partition.
     pub fn log(&self, topic: Uuid, partition: i32) -> Option<&Log> {
         let broker = self.phase.machines()?.broker.as_ref()?;
-        Some(&broker.replicas.get(PartitionId { topic, partition })?.log)
+        Some(&broker.manager.replicas.get(PartitionId { topic, partition })?.log)
     }
 
     /// A partition as the active controller has it, including changes that are not committed yet. `None` on all other
@@ -284,7 +283,7 @@ impl Node {
 
     /// This broker's metadata of a partition.
     pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionRecord> {
-        let image = &self.phase.machines()?.broker.as_ref()?.image;
+        let image = &self.phase.machines()?.broker.as_ref()?.env.metadata;
         image.partition(image.topic_id(topic)?, partition)
     }
 
@@ -318,16 +317,17 @@ impl Node {
         };
         let Some(Machines { quorum, controller, broker, .. }) = self.phase.machines() else { return view };
         view.controller = view::quorum(quorum);
-        if let Some(image) = broker.as_ref().map(|broker| &*broker.image).or(controller.as_ref().map(Controller::image))
+        if let Some(image) =
+            broker.as_ref().map(|broker| &*broker.env.metadata).or(controller.as_ref().map(Controller::image))
         {
             view.brokers = view::brokers(image);
             view.features = image.features.clone();
         }
         if let Some(broker) = broker {
-            view.metadata_end = broker.image_end();
+            view.metadata_end = broker.env.metadata.end_offset();
             view.topics = view::topics(broker, internal_partitions);
-            view.groups = broker.groups.view();
-            view.transactions = broker.transactions.view();
+            view.groups = broker.coordinators.groups.runtime().view();
+            view.transactions = broker.coordinators.transactions.runtime().view();
         }
         view
     }
@@ -335,7 +335,7 @@ impl Node {
     /// The groups that this node coordinates. Cheaper than a whole view.
     pub fn groups(&self) -> Vec<crate::group::GroupView> {
         let broker = self.phase.machines().and_then(|machines| machines.broker.as_ref());
-        broker.map(|broker| broker.groups.view()).unwrap_or_default()
+        broker.map(|broker| broker.coordinators.groups.runtime().view()).unwrap_or_default()
     }
 
     pub fn poll(&mut self) -> Option<Output> {
@@ -371,11 +371,9 @@ impl Node {
             controller.observed = observed;
         }
         if let Some(broker) = broker {
-            broker.now = now;
-            broker.wall = wall;
-            broker.observed = observed;
-            broker.groups.observe(observed);
-            broker.transactions.observe(observed);
+            broker.env.now = now;
+            broker.env.wall = wall;
+            broker.env.observed = observed;
         }
     }
 
@@ -461,11 +459,11 @@ impl Node {
                 return false;
             }
             if let Some(broker) = broker {
-                if let Some(snapshot) = quorum.snapshot_after(broker.image_end()) {
+                if let Some(snapshot) = quorum.snapshot_after(broker.env.metadata.end_offset()) {
                     made_progress = true;
                     broker.load_snapshot(snapshot);
                 }
-                while let Some(records) = quorum.committed_from(broker.image_end()) {
+                while let Some(records) = quorum.committed_from(broker.env.metadata.end_offset()) {
                     made_progress = true;
                     broker.apply_metadata(&records).expect("the quorum has applied the same records");
                 }
@@ -591,7 +589,7 @@ impl Node {
             let file = clean_epoch.map(|epoch| clean_shutdown_file(&self.config.directory, epoch));
             self.store.final_ops = [sync.clone()].into_iter().chain(file).chain([sync]).collect();
             if let Some(broker) = &mut machines.broker {
-                broker.close_logs();
+                broker.manager.close_logs(&mut broker.env);
             }
             machines.quorum.resign();
             machines.quorum.log.close();

@@ -3,12 +3,13 @@
 
 use shore_base::ConnId;
 
-use super::{Machines, Node, Output, Phase, Role, controller_listener};
-use crate::api::{RequestContext, RequestId};
-use crate::broker::Purpose;
+use super::{Machines, Node, Output, Phase, controller_listener};
 use crate::channels::{ChannelOutput, Completion, Destination};
 use crate::connection::{End, Next};
 use crate::event::Event;
+use crate::node_config::Role;
+use crate::outgoing::Purpose;
+use crate::request::{RequestContext, RequestId};
 
 /// The client host of loopback connections.
 const LOOPBACK_HOST: &str = "127.0.0.1";
@@ -55,7 +56,7 @@ impl Node {
                 quorum.address(id).map_or(Address::Unknown, |voter| Address::Remote(voter.host.clone(), voter.port))
             }
             Destination::Node(id) if id == self.config.node_id.0 => Address::Loopback(Role::Broker),
-            Destination::Node(id) => match broker.as_ref().and_then(|broker| broker.image.end_point(id)) {
+            Destination::Node(id) => match broker.as_ref().and_then(|broker| broker.env.metadata.end_point(id)) {
                 Some(end_point) => Address::Remote(end_point.host.clone(), end_point.port),
                 None => Address::Unknown,
             },

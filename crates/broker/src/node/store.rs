@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use shore_base::{Duration, Instant};
 use shore_log::storage::{FileName, StoreCall, StoreError, StoreOp, StoreReply, Token};
 
-use super::{Durability, Machines, Node, Output, Phase};
-use crate::broker::{Broker, LoadFor};
+use super::{Machines, Node, Output, Phase};
+use crate::broker::Broker;
+use crate::env::LoadFor;
 use crate::event::Event;
+use crate::node_config::Durability;
 use crate::quorum::{Election, MetadataRecovery, RecoveryStep};
 use crate::replica::{Extent, PartitionId};
 
@@ -119,7 +121,7 @@ impl Node {
         }
         ops.append(&mut metadata_ops);
         let metadata_end = quorum.log.end_offset();
-        let extents = broker.as_mut().map(|broker| broker.replicas.take_ops(&mut ops)).unwrap_or_default();
+        let extents = broker.as_mut().map(|broker| broker.manager.replicas.take_ops(&mut ops)).unwrap_or_default();
         ops.append(&mut self.store.final_ops);
         if ops.is_empty() {
             // There is nothing to write if all batches were duplicates.
@@ -210,7 +212,7 @@ impl Node {
         }
         if let Some(broker) = broker {
             let mut extents: Vec<PartitionId> = write.extents.iter().map(|stored| stored.id).collect();
-            extents.extend(broker.replicas.dirty_ids());
+            extents.extend(broker.manager.replicas.dirty_ids());
             extents.sort();
             extents.dedup();
             broker.roll_back(&extents);
@@ -292,8 +294,8 @@ impl Node {
 
 /// Marks the appended records of clients as durable, for [`Durability::Memory`]. Returns whether this changed anything.
 fn mark_all_durable(broker: &mut Broker) -> bool {
-    let extents = broker.replicas.dirty_extents();
-    let has_advanced = extents.iter().any(|extent| broker.replicas.is_behind(extent));
+    let extents = broker.manager.replicas.dirty_extents();
+    let has_advanced = extents.iter().any(|extent| broker.manager.replicas.is_behind(extent));
     if has_advanced {
         broker.mark_durable(&extents);
     }

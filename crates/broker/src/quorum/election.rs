@@ -12,7 +12,7 @@ use shore_wire::messages::{VoteRequest, VoteResponse, vote_request, vote_respons
 
 use super::leader::Leader;
 use super::{Quorum, RequestState, election_response, in_metadata_topic, is_metadata, single};
-use crate::api::text;
+use crate::protocol::text;
 
 /// The contents of the file `quorum-state`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

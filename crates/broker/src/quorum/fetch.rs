@@ -11,8 +11,8 @@ use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 
 use super::snapshot_file::SnapshotId;
 use super::{METADATA_TOPIC_ID, Quorum, QuorumOutput, single};
-use crate::api::{from_wire, to_wire};
-use crate::node::NodeAddress;
+use crate::node_config::NodeAddress;
+use crate::protocol::{from_wire, to_wire};
 use crate::reply::ReplyTo;
 use crate::topic_name::METADATA_TOPIC;
 

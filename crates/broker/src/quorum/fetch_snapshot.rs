@@ -8,7 +8,7 @@ use shore_wire::messages::{
 
 use super::snapshot_file::{SnapshotId, decode_snapshot};
 use super::{MAX_BATCH_BYTES, Quorum, is_metadata, single};
-use crate::api::text;
+use crate::protocol::text;
 use crate::topic_name::METADATA_TOPIC;
 
 pub(super) const FETCH_SNAPSHOT_VERSION: i16 = 1;

@@ -13,7 +13,7 @@ use super::fetch_snapshot::{Download, FETCH_SNAPSHOT_VERSION};
 use super::snapshot_file::SnapshotId;
 use super::snapshots::Snapshots;
 use super::{METADATA_TOPIC_ID, Quorum, RecoveredMetadata, RequestState};
-use crate::api::to_wire;
+use crate::protocol::to_wire;
 
 /// The state of a node's metadata fetches.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use shore_wire::messages::{
 
 use super::election::State;
 use super::{Quorum, RequestState, election_response, in_metadata_topic, is_metadata, single};
-use crate::api::text;
+use crate::protocol::text;
 
 #[derive(Clone, Debug)]
 pub(super) struct Leader {

@@ -28,13 +28,14 @@ use shore_wire::error::ErrorCode;
 use shore_wire::frame::{self, Frame};
 use shore_wire::messages::{KafkaRequest, KafkaResponse, StrBytes};
 
-use crate::api::{RequestId, text, to_wire};
-use crate::broker::Purpose;
 use crate::channels::{Completion, Destination, Lane, Outgoing};
 use crate::config::Settings;
 use crate::image::MetadataImage;
-use crate::node::{NodeAddress, NodeConfig};
+use crate::node_config::{NodeAddress, NodeConfig};
+use crate::outgoing::{Purpose, RequestTag};
+use crate::protocol::{text, to_wire};
 use crate::reply::{Received, ReplyTo};
+use crate::request::RequestId;
 use crate::topic_name::METADATA_TOPIC;
 
 pub(crate) use election::Election;
@@ -93,13 +94,6 @@ pub(crate) struct Quorum {
 pub(crate) enum QuorumOutput {
     Respond { request: RequestId, frame: Frame },
     Send(Outgoing<Purpose>),
-}
-
-/// Identifies a request to another voter. The number distinguishes a stale response from the expected one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RequestTag {
-    voter: i32,
-    number: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -482,7 +476,7 @@ fn single<T>(list: &[T]) -> Option<&T> {
 macro_rules! in_metadata_topic {
     ($message:ident, $partition:expr) => {{
         let mut topic = $message::TopicData::default();
-        topic.topic_name = crate::api::text(crate::topic_name::METADATA_TOPIC);
+        topic.topic_name = crate::protocol::text(crate::topic_name::METADATA_TOPIC);
         topic.partitions = vec![$partition];
         vec![topic]
     }};

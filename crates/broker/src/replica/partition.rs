@@ -10,8 +10,7 @@ use shore_wire::error::ErrorCode;
 use shore_wire::records::metadata::PartitionRecord;
 
 use super::leader::Leadership;
-use crate::api::RequestId;
-use crate::group::WriteId;
+use crate::request::RequestId;
 
 /// A partition, identified by the id of its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -25,12 +24,17 @@ pub(crate) struct PartitionId {
 pub(crate) enum Waiter {
     /// A Produce request. `slot` is the index of the partition in the response.
     Produce { request: RequestId, slot: usize },
-    /// A write of the group coordinator.
-    Group { write: WriteId },
-    /// A write of the transaction coordinator.
-    Transaction { write: WriteId },
+    /// A write of the coordinator with this topic. With `checks_isr`, it needs `min.insync.replicas` at its commit too.
+    Coordinator { topic: &'static str, write: WriteId, checks_isr: bool },
     /// A WriteTxnMarkers request. `slot` is the index of the marker in the request.
     Marker { request: RequestId, slot: usize },
+}
+
+/// Identifies a write to a partition of a coordinator's topic. Numbers increase and are never used twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct WriteId {
+    pub partition: i32,
+    pub number: u64,
 }
 
 /// The condition that a waiter waits for.
@@ -90,7 +94,7 @@ impl Waiters {
     fn drop_request(&mut self, request: RequestId) {
         self.0.retain(|(_, waiter)| match waiter {
             Waiter::Produce { request: owner, .. } | Waiter::Marker { request: owner, .. } => *owner != request,
-            Waiter::Group { .. } | Waiter::Transaction { .. } => true,
+            Waiter::Coordinator { .. } => true,
         });
     }
 }

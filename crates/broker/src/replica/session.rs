@@ -513,7 +513,7 @@ fn next_epoch(epoch: i32) -> i32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::to_wire;
+    use crate::protocol::to_wire;
     use shore_wire::messages::StrBytes;
     use shore_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
 use shore_wire::messages::add_partitions_to_txn_response::{
@@ -11,14 +10,14 @@ use shore_wire::messages::add_partitions_to_txn_response::{
 };
 use shore_wire::messages::{AddOffsetsToTxnResponse, AddPartitionsToTxnResponse};
 
-use super::coordinator::TxnCoordinator;
 use super::effects::Effects;
 use super::init::error_for_version;
 use super::metadata::{Partitions, TransactionMetadata, TransactionVersion};
 use super::output::TxnResponse;
 use super::shard::{FollowUp, Shard};
 use super::state::TransactionState;
-use crate::api::RequestId;
+use super::state_machine::TxnCoordinator;
+use crate::request::RequestId;
 
 /// The first version whose clients support PRODUCER_FENCED.
 const FENCED_ERROR_VERSION: i16 = 2;
@@ -27,7 +26,7 @@ const BATCH_VERSION: i16 = 4;
 
 /// A request that adds partitions to a transaction.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum AddRequest {
+pub enum AddRequest {
     /// AddPartitionsToTxn. `slot` is the position of the transaction in the request.
     Partitions { request: RequestId, slot: usize },
     /// AddOffsetsToTxn.
@@ -36,7 +35,7 @@ pub(super) enum AddRequest {
 
 /// A response that waits for the result of some transactions.
 #[derive(Clone, Debug)]
-pub(super) struct GatheredAdd {
+pub struct GatheredAdd {
     version: i16,
     results: Vec<AddPartitionsToTxnResult>,
     /// How many transactions have no result yet.
@@ -48,13 +47,10 @@ impl TxnCoordinator {
     /// `results` has an entry for each transaction: its result if it was already rejected, otherwise `None`.
     pub fn add_partitions(
         &mut self,
-        now: Instant,
-        wall: WallTime,
         (request, version): (RequestId, i16),
         transactions: &[AddPartitionsToTxnTransaction],
         results: Vec<Option<AddPartitionsToTxnResult>>,
     ) {
-        self.set_time(now, wall);
         let undecided: Vec<usize> = (0..results.len()).filter(|&slot| results[slot].is_none()).collect();
         let results = results.into_iter().zip(transactions);
         let results = results
@@ -63,7 +59,7 @@ impl TxnCoordinator {
         if undecided.is_empty() {
             return self.fx.respond(request, gathered.response());
         }
-        self.fx.gathered.insert(request, gathered);
+        self.fx.shared.gathered.insert(request, gathered);
         let client = if version >= BATCH_VERSION { TransactionVersion::V2 } else { TransactionVersion::V0 };
         for slot in undecided {
             let transaction = &transactions[slot];
@@ -83,14 +79,11 @@ impl TxnCoordinator {
     /// KIP-890 send it.
     pub fn add_offsets(
         &mut self,
-        now: Instant,
-        wall: WallTime,
         (request, version): (RequestId, i16),
         transactional_id: &str,
         producer: (i64, i16),
         (topic, partition): (&str, i32),
     ) {
-        self.set_time(now, wall);
         let partitions = Partitions::from([(Arc::from(topic), BTreeSet::from([partition]))]);
         let add = AddRequest::Offsets { request, version };
         self.add(transactional_id, producer, &partitions, TransactionVersion::V0, add);
@@ -122,7 +115,7 @@ impl TxnCoordinator {
             Err(ErrorCode::InvalidRequest)
         } else {
             self.shard(id).and_then(|shard| {
-                let metadata = &shard.transactions.get(id).ok_or(ErrorCode::InvalidProducerIdMapping)?.metadata;
+                let metadata = &shard.state.committed(id).ok_or(ErrorCode::InvalidProducerIdMapping)?.metadata;
                 metadata.check_producer((transaction.producer_id, transaction.producer_epoch))?;
                 Ok(metadata)
             })
@@ -145,10 +138,8 @@ impl Shard {
         client: TransactionVersion,
         add: AddRequest,
     ) -> Result<(), ErrorCode> {
-        let Some((id, transaction)) = self.transactions.get_key_value(id) else {
-            return Err(ErrorCode::InvalidProducerIdMapping);
-        };
-        let id = id.clone();
+        let id: Arc<str> = Arc::from(id);
+        let transaction = self.state.committed(&id).ok_or(ErrorCode::InvalidProducerIdMapping)?;
         let metadata = &transaction.metadata;
         // Check this before the producer id, which the pending transition may change.
         if transaction.pending.is_some() {
@@ -187,7 +178,7 @@ impl Effects {
                 self.respond(request, TxnResponse::AddOffsetsToTxn(response));
             }
             AddRequest::Partitions { request, slot } => {
-                let Some(gathered) = self.gathered.get_mut(&request) else { return };
+                let Some(gathered) = self.shared.gathered.get_mut(&request) else { return };
                 let code = error_for_version(error, gathered.version, FENCED_ERROR_VERSION).code();
                 let mut result = std::mem::take(&mut gathered.results[slot]);
                 for partition in result.topic_results.iter_mut().flat_map(|topic| &mut topic.results_by_partition) {
@@ -199,11 +190,11 @@ impl Effects {
     }
 
     fn set_result(&mut self, request: RequestId, slot: usize, result: AddPartitionsToTxnResult) {
-        let Some(gathered) = self.gathered.get_mut(&request) else { return };
+        let Some(gathered) = self.shared.gathered.get_mut(&request) else { return };
         gathered.results[slot] = result;
         gathered.results_left -= 1;
         if gathered.results_left == 0
-            && let Some(done) = self.gathered.remove(&request)
+            && let Some(done) = self.shared.gathered.remove(&request)
         {
             self.respond(request, done.response());
         }

@@ -2,6 +2,8 @@
 
 use shore_base::Duration;
 
+use crate::config::Settings;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TxnConfig {
     /// `transaction.max.timeout.ms`
@@ -12,8 +14,17 @@ pub struct TxnConfig {
     pub abort_interval: Duration,
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`
     pub expire_interval: Duration,
-    /// `transaction.state.log.num.partitions`
-    pub partitions: i32,
+}
+
+impl TxnConfig {
+    pub fn new(settings: &Settings) -> Self {
+        Self {
+            max_timeout_ms: settings.int("transaction.max.timeout.ms"),
+            id_expiration: settings.millis("transactional.id.expiration.ms"),
+            abort_interval: settings.millis("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
+            expire_interval: settings.millis("transaction.remove.expired.transaction.cleanup.interval.ms"),
+        }
+    }
 }
 
 impl Default for TxnConfig {
@@ -23,7 +34,6 @@ impl Default for TxnConfig {
             id_expiration: Duration::from_secs(7 * 24 * 3_600),
             abort_interval: Duration::from_secs(10),
             expire_interval: Duration::from_secs(3_600),
-            partitions: 50,
         }
     }
 }

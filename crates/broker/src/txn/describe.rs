@@ -8,9 +8,9 @@ use shore_wire::messages::describe_transactions_response::{TopicData, Transactio
 use shore_wire::messages::list_transactions_response::TransactionState as Listed;
 use shore_wire::messages::{ListTransactionsRequest, ListTransactionsResponse, StrBytes};
 
-use super::coordinator::TxnCoordinator;
 use super::pattern::{Invalid, Pattern};
 use super::state::TransactionState;
+use super::state_machine::TxnCoordinator;
 
 impl TxnCoordinator {
     pub fn describe(&self, id: &StrBytes) -> Described {
@@ -20,7 +20,7 @@ impl TxnCoordinator {
             Err(ErrorCode::InvalidRequest)
         } else {
             self.shard(id)
-                .and_then(|shard| shard.transactions.get(id.as_str()).ok_or(ErrorCode::TransactionalIdNotFound))
+                .and_then(|shard| shard.state.committed(id.as_str()).ok_or(ErrorCode::TransactionalIdNotFound))
         };
         let metadata = match found {
             Ok(transaction) => &transaction.metadata,
@@ -46,7 +46,7 @@ impl TxnCoordinator {
     /// Lists the transactional ids that match the request's filters, by partition and id.
     pub fn list(&self, wall: WallTime, request: &ListTransactionsRequest) -> ListTransactionsResponse {
         let mut response = ListTransactionsResponse::default();
-        if self.shards.values().any(|shard| shard.loading) {
+        if self.shards.values().any(|shard| shard.is_loading) {
             response.error_code = ErrorCode::CoordinatorLoadInProgress.code();
             return response;
         }
@@ -71,7 +71,7 @@ impl TxnCoordinator {
                 None => response.unknown_state_filters.push(name.clone()),
             }
         }
-        for (id, transaction) in self.shards.values().flat_map(|shard| &shard.transactions) {
+        for (id, transaction) in self.shards.values().flat_map(|shard| shard.state.iter_committed()) {
             let metadata = &transaction.metadata;
             let age = wall.as_millis().saturating_sub(metadata.start_timestamp);
             let is_listed = (request.producer_id_filters.is_empty()

@@ -1,37 +1,34 @@
 //! What all shards of the transaction coordinator share.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use shore_base::{Duration, Instant, WallTime};
+use shore_base::{Duration, Instant};
 
 use super::add::GatheredAdd;
-use super::config::TxnConfig;
-use super::event::TxnEvent;
-use super::output::{TxnOutput, TxnResponse};
-use crate::api::RequestId;
-use crate::group::WriteId;
+use super::output::Markers;
+use super::producer_ids::ProducerIds;
+use super::shard::Transactions;
+use crate::coordinator;
+use crate::outgoing::Batcher;
+use crate::request::RequestId;
 
-/// What all shards share: config, time, timers, and the queue of outputs.
-#[derive(Clone, Debug)]
-pub(super) struct Effects {
-    pub config: TxnConfig,
-    pub now: Instant,
-    pub wall: WallTime,
-    pub outputs: VecDeque<TxnOutput>,
-    /// Whether to emit events.
-    pub observed: bool,
-    pub timers: BTreeSet<(Instant, Timer)>,
+pub type Effects = coordinator::Effects<Transactions>;
+
+#[derive(Clone, Debug, Default)]
+pub struct Shared {
     /// AddPartitionsToTxn responses that wait for the result of some transactions.
     pub gathered: BTreeMap<RequestId, GatheredAdd>,
-    next_write: u64,
+    pub producer_ids: ProducerIds,
+    /// Transaction markers, by the leader of their partitions.
+    pub markers: Batcher<Markers>,
 }
 
 /// The delay before failed markers or a failed completion record are sent again.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Timer {
+pub enum Timer {
     /// Abort transactions that exceeded their timeout.
     AbortTimedOut,
     /// Delete transactional ids that have expired.
@@ -41,36 +38,6 @@ pub(super) enum Timer {
 }
 
 impl Effects {
-    pub fn new(config: TxnConfig) -> Self {
-        Self {
-            config,
-            now: Instant::ZERO,
-            wall: WallTime::default(),
-            outputs: VecDeque::new(),
-            observed: false,
-            timers: BTreeSet::new(),
-            gathered: BTreeMap::new(),
-            next_write: 0,
-        }
-    }
-
-    pub fn respond(&mut self, request: RequestId, response: TxnResponse) {
-        self.outputs.push_back(TxnOutput::Respond { request, response });
-    }
-
-    /// Emits an event. `event` is not called while nobody observes the coordinator.
-    pub fn emit(&mut self, event: impl FnOnce() -> TxnEvent) {
-        if self.observed {
-            self.outputs.push_back(TxnOutput::Event(event()));
-        }
-    }
-
-    pub fn new_write_id(&mut self, partition: i32) -> WriteId {
-        let number = self.next_write;
-        self.next_write += 1;
-        WriteId { partition, number }
-    }
-
     /// The wall clock in Unix milliseconds, as in the records.
     pub fn now_ms(&self) -> i64 {
         self.wall.as_millis()
@@ -90,12 +57,12 @@ impl Effects {
     fn schedule(&mut self, timer: Timer, interval: Duration) {
         let step = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
         let next = (self.now.as_millis() / step + 1).saturating_mul(step);
-        self.timers.insert((Instant::from_millis(next), timer));
+        self.timers.set_once(Instant::from_millis(next), timer);
     }
 
     /// Schedules the next attempt to complete a transaction.
     pub fn schedule_retry(&mut self, partition: i32, id: &Arc<str>) {
         let timer = Timer::RetryMarkers { partition, transactional_id: id.clone() };
-        self.timers.insert((self.now + RETRY_DELAY, timer));
+        self.timers.set_once(self.now + RETRY_DELAY, timer);
     }
 }

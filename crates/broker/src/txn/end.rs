@@ -1,20 +1,18 @@
 //! Ending a transaction: by EndTxn, by a new producer, or by a timeout.
 
-use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{EndTxnRequest, EndTxnResponse};
 
-use super::coordinator::TxnCoordinator;
 use super::effects::Effects;
 use super::init::{error_for_version, init_response};
 use super::metadata::{NO_PRODUCER_EPOCH, NO_PRODUCER_ID, TransactionMetadata, TransactionVersion};
-use super::output::TxnResponse;
+use super::output::{Command, TxnResponse};
 use super::shard::{FollowUp, Shard};
 use super::state::TransactionState;
-use crate::api::RequestId;
+use super::state_machine::TxnCoordinator;
+use crate::request::RequestId;
 
 /// The first version whose clients support PRODUCER_FENCED.
 const FENCED_ERROR_VERSION: i16 = 2;
@@ -23,7 +21,7 @@ const EPOCH_BUMP_VERSION: i16 = 5;
 
 /// Why a transaction ends, and which request gets a response.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum EndCause {
+pub enum EndCause {
     EndTxn {
         request: RequestId,
         version: i16,
@@ -50,26 +48,19 @@ enum Decision {
 }
 
 impl TxnCoordinator {
-    /// Handles EndTxn. `ids` are unused producer ids.
-    pub fn end_txn(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        (request_id, version): (RequestId, i16),
-        request: &EndTxnRequest,
-        ids: &mut Range<i64>,
-    ) {
-        self.set_time(now, wall);
+    /// Handles EndTxn.
+    pub fn end_txn(&mut self, (request_id, version): (RequestId, i16), request: &EndTxnRequest) {
         let cause = EndCause::EndTxn { request: request_id, version };
         let id = request.transactional_id.as_str();
         let result = if id.is_empty() {
             Err(ErrorCode::InvalidRequest)
         } else {
-            self.shard_mut(id).and_then(|(shard, fx)| shard.end(fx, request, version, cause, ids))
+            self.shard_mut(id).and_then(|(shard, fx)| shard.end(fx, request, version, cause))
         };
         if let Err(error) = result {
             self.fx.reject_end(cause, error);
         }
+        self.fx.submit(Command::RefillProducerIds);
     }
 }
 
@@ -80,13 +71,10 @@ impl Shard {
         request: &EndTxnRequest,
         version: i16,
         cause: EndCause,
-        ids: &mut Range<i64>,
     ) -> Result<(), ErrorCode> {
-        let Some((id, transaction)) = self.transactions.get_key_value(request.transactional_id.as_str()) else {
-            return Err(ErrorCode::InvalidProducerIdMapping);
-        };
+        let id: Arc<str> = Arc::from(request.transactional_id.as_str());
+        let transaction = self.state.committed(&id).ok_or(ErrorCode::InvalidProducerIdMapping)?;
         let client = if version >= EPOCH_BUMP_VERSION { TransactionVersion::V2 } else { TransactionVersion::V0 };
-        let id = id.clone();
         let metadata = &transaction.metadata;
         let is_pending = transaction.pending.is_some();
         let decision = if client.bumps_epoch() {
@@ -101,7 +89,7 @@ impl Shard {
                 fx.respond_end(cause, producer);
             }
             Decision::Prepare { state, is_empty } => {
-                let next_producer_id = next_producer_id(metadata, client, ids)?;
+                let next_producer_id = next_producer_id(fx, metadata, client)?;
                 let next = metadata.prepare_end(state, client, next_producer_id, is_empty, fx.now_ms());
                 self.propose(fx, &id, next, FollowUp::SendMarkers(cause));
             }
@@ -110,11 +98,11 @@ impl Shard {
     }
 
     /// Aborts the open transaction and bumps the epoch, which fences the producer.
-    pub fn fence(&mut self, fx: &mut Effects, id: &Arc<str>, ids: &mut Range<i64>, cause: EndCause) {
-        let metadata = &self.transactions[id].metadata;
+    pub fn fence(&mut self, fx: &mut Effects, id: &Arc<str>, cause: EndCause) {
+        let metadata = &self.transaction(id).metadata;
         // Fencing always uses the newest transaction version, whatever the client uses.
         let version = TransactionVersion::V2;
-        match next_producer_id(metadata, version, ids) {
+        match next_producer_id(fx, metadata, version) {
             Ok(next_producer_id) => {
                 let state = TransactionState::PrepareAbort;
                 let next = metadata.prepare_end(state, version, next_producer_id, false, fx.now_ms());
@@ -135,17 +123,15 @@ impl Shard {
 
 /// A new producer id if the current one has no epochs left. Otherwise -1.
 fn next_producer_id(
+    fx: &mut Effects,
     metadata: &TransactionMetadata,
     version: TransactionVersion,
-    ids: &mut Range<i64>,
 ) -> Result<i64, ErrorCode> {
-    if version.bumps_epoch() && metadata.is_epoch_exhausted() { take_producer_id(ids) } else { Ok(NO_PRODUCER_ID) }
-}
-
-/// Takes an unused producer id. If none is left, the client gets an error that it retries, while the broker requests
-/// more ids from the controller.
-pub(super) fn take_producer_id(ids: &mut Range<i64>) -> Result<i64, ErrorCode> {
-    ids.next().ok_or(ErrorCode::CoordinatorLoadInProgress)
+    if version.bumps_epoch() && metadata.is_epoch_exhausted() {
+        fx.shared.producer_ids.take()
+    } else {
+        Ok(NO_PRODUCER_ID)
+    }
 }
 
 impl TransactionMetadata {

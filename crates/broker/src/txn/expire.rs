@@ -1,29 +1,28 @@
 //! Aborts transactions that take too long, and deletes transactional ids that are no longer used.
 
-use std::ops::Range;
 use std::sync::Arc;
 
-use super::coordinator::TxnCoordinator;
 use super::effects::Effects;
 use super::end::EndCause;
 use super::event::TxnEvent;
 use super::shard::{Shard, Transaction};
 use super::state::TransactionState;
-use crate::group::tombstone_batches;
+use super::state_machine::TxnCoordinator;
+use crate::coordinator::tombstone_batches;
 
 impl TxnCoordinator {
-    pub(super) fn abort_timed_out(&mut self, ids: &mut Range<i64>) {
+    pub(super) fn abort_timed_out(&mut self) {
         let mut is_any_ongoing = false;
-        for shard in self.shards.values_mut().filter(|shard| !shard.loading) {
+        for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
             let ongoing = |transaction: &Transaction| transaction.metadata.state == TransactionState::Ongoing;
-            is_any_ongoing |= shard.transactions.values().any(ongoing);
+            is_any_ongoing |= shard.state.iter_committed().any(|(_, transaction)| ongoing(transaction));
             for id in shard.timed_out(&self.fx) {
                 let shard = Arc::make_mut(shard);
-                let metadata = &shard.transactions[&id].metadata;
+                let metadata = &shard.transaction(&id).metadata;
                 let producer_id = metadata.producer_id;
                 let producer_epoch = metadata.producer_epoch;
                 self.fx.emit(|| TxnEvent::TimedOut { transactional_id: id.clone(), producer_id, producer_epoch });
-                shard.fence(&mut self.fx, &id, ids, EndCause::Timeout);
+                shard.fence(&mut self.fx, &id, EndCause::Timeout);
             }
         }
         if is_any_ongoing {
@@ -33,8 +32,8 @@ impl TxnCoordinator {
 
     pub(super) fn expire(&mut self) {
         let mut is_any_left = false;
-        for shard in self.shards.values_mut().filter(|shard| !shard.loading) {
-            is_any_left |= !shard.transactions.is_empty();
+        for shard in self.shards.values_mut().filter(|shard| !shard.is_loading) {
+            is_any_left |= !shard.state.entries().is_empty();
             for ids in tombstone_batches(&shard.expired(&self.fx), |id| id.len()) {
                 Arc::make_mut(shard).propose_tombstones(&mut self.fx, ids);
             }
@@ -66,7 +65,7 @@ impl Shard {
 
     /// Transactional ids that match and have no pending transition.
     fn find(&self, is_match: impl Fn(&Transaction) -> bool) -> Vec<Arc<str>> {
-        let unchanged = self.transactions.iter().filter(|(_, transaction)| transaction.pending.is_none());
+        let unchanged = self.state.iter_committed().filter(|(_, transaction)| transaction.pending.is_none());
         unchanged.filter(|(_, transaction)| is_match(transaction)).map(|(id, _)| id.clone()).collect()
     }
 }

@@ -1,42 +1,32 @@
 //! InitProducerId with a transactional id: gives a new producer its id and epoch, and fences the previous producer.
 
-use std::ops::Range;
 use std::sync::Arc;
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{InitProducerIdRequest, InitProducerIdResponse};
 
-use super::coordinator::TxnCoordinator;
 use super::effects::Effects;
-use super::end::{EndCause, take_producer_id};
+use super::end::EndCause;
 use super::metadata::{NO_PRODUCER_EPOCH, NO_PRODUCER_ID, TransactionMetadata, is_exhausted};
 use super::output::TxnResponse;
 use super::shard::{FollowUp, Shard, Transaction};
 use super::state::TransactionState;
-use crate::api::RequestId;
+use super::state_machine::TxnCoordinator;
+use crate::request::RequestId;
 
 /// The first version whose clients support PRODUCER_FENCED.
 const FENCED_ERROR_VERSION: i16 = 4;
 
 impl TxnCoordinator {
-    /// Handles InitProducerId. `ids` are unused producer ids.
-    pub fn init_producer_id(
-        &mut self,
-        now: Instant,
-        wall: WallTime,
-        (request_id, version): (RequestId, i16),
-        request: &InitProducerIdRequest,
-        ids: &mut Range<i64>,
-    ) {
-        self.set_time(now, wall);
+    /// Handles InitProducerId.
+    pub fn init_producer_id(&mut self, (request_id, version): (RequestId, i16), request: &InitProducerIdRequest) {
         let id = request.transactional_id.as_deref().unwrap_or_default();
         let result = if id.is_empty() {
             Err(ErrorCode::InvalidRequest)
         } else if !(1..=self.fx.config.max_timeout_ms).contains(&request.transaction_timeout_ms) {
             Err(ErrorCode::InvalidTransactionTimeout)
         } else {
-            self.shard_mut(id).and_then(|(shard, fx)| shard.init(fx, (request_id, version), id, request, ids))
+            self.shard_mut(id).and_then(|(shard, fx)| shard.init(fx, (request_id, version), id, request))
         };
         if let Err(error) = result {
             self.fx.respond(request_id, init_response(version, Err(error)));
@@ -51,21 +41,16 @@ impl Shard {
         (request_id, version): (RequestId, i16),
         id: &str,
         request: &InitProducerIdRequest,
-        ids: &mut Range<i64>,
     ) -> Result<(), ErrorCode> {
         let timeout_ms = request.transaction_timeout_ms;
         let now = fx.now_ms();
-        let id = match self.transactions.get_key_value(id) {
-            Some((id, _)) => id.clone(),
-            None => {
-                let producer_id = take_producer_id(ids)?;
-                let id: Arc<str> = Arc::from(id);
-                let fresh = TransactionMetadata::new(producer_id, timeout_ms, now);
-                self.transactions.insert(id.clone(), Transaction::new(fresh));
-                id
-            }
-        };
-        let transaction = &self.transactions[&id];
+        let id: Arc<str> = Arc::from(id);
+        if self.state.committed(&id).is_none() {
+            // As in Kafka, the id keeps its producer id in memory even if its first write fails.
+            let metadata = TransactionMetadata::new(fx.shared.producer_ids.take()?, timeout_ms, now);
+            self.state.set(&id, Some(Transaction::new(metadata)), None);
+        }
+        let transaction = self.transaction(&id);
         let metadata = &transaction.metadata;
         // A producer that recovers from an error sends its current id and epoch.
         let expected = (request.producer_id != NO_PRODUCER_ID || request.producer_epoch != NO_PRODUCER_EPOCH)
@@ -80,14 +65,14 @@ impl Shard {
             TransactionState::PrepareAbort | TransactionState::PrepareCommit => Err(ErrorCode::ConcurrentTransactions),
             TransactionState::Ongoing => {
                 // Abort the open transaction first. The client gets CONCURRENT_TRANSACTIONS and retries.
-                self.fence(fx, &id, ids, EndCause::InitProducerId { request: request_id, version });
+                self.fence(fx, &id, EndCause::InitProducerId { request: request_id, version });
                 Ok(())
             }
             _ => {
                 let expected = expected.map(|(_, epoch)| epoch);
                 let is_current = expected.is_none_or(|epoch| epoch == metadata.producer_epoch);
                 let next = if metadata.is_epoch_exhausted() && is_current {
-                    let producer_id = take_producer_id(ids)?;
+                    let producer_id = fx.shared.producer_ids.take()?;
                     metadata.rotate_producer_id(producer_id, timeout_ms, now, expected.is_some())
                 } else {
                     metadata.increment_epoch(timeout_ms, expected, now)?
@@ -126,7 +111,7 @@ pub(super) fn init_response(version: i16, result: Result<(i64, i16), ErrorCode>)
     TxnResponse::InitProducerId(response)
 }
 
-/// Clients before version `since` get INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED, and handle it in the same way.
+/// Clients before `min_version` get INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED, and handle it in the same way.
 pub(super) fn error_for_version(error: ErrorCode, version: i16, min_version: i16) -> ErrorCode {
     if error == ErrorCode::ProducerFenced && version < min_version { ErrorCode::InvalidProducerEpoch } else { error }
 }

@@ -3,26 +3,22 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use shore_base::{Instant, WallTime};
 use shore_wire::error::ErrorCode;
 
-use super::coordinator::TxnCoordinator;
 use super::effects::Effects;
 use super::metadata::TransactionMetadata;
-use super::output::{Markers, TxnOutput};
+use super::output::{Command, Markers};
 use super::shard::{Completion, FollowUp, Shard};
 use super::state::TransactionState;
+use super::state_machine::TxnCoordinator;
 
 impl TxnCoordinator {
-    /// Handles the results of [`TxnOutput::SendMarkers`] for some or all of its partitions.
+    /// Handles the results of [`Command::SendMarkers`] for some or all of its partitions.
     pub fn handle_marker_results(
         &mut self,
-        now: Instant,
-        wall: WallTime,
         markers: &Markers,
         results: impl IntoIterator<Item = (Arc<str>, i32, ErrorCode)>,
     ) {
-        self.set_time(now, wall);
         if self.is_current(markers)
             && let Some(shard) = self.shards.get_mut(&markers.partition)
         {
@@ -33,15 +29,14 @@ impl TxnCoordinator {
     /// Whether this broker is still the coordinator, in the leader epoch in which it made the markers.
     pub fn is_current(&self, markers: &Markers) -> bool {
         let shard = self.shards.get(&markers.partition);
-        shard.is_some_and(|shard| shard.epoch == markers.coordinator_epoch && !shard.loading)
+        shard.is_some_and(|shard| shard.epoch == markers.coordinator_epoch && !shard.is_loading)
     }
 }
 
 impl Shard {
     /// Starts timers after a load, and sends the markers of transactions that were in a Prepare state.
     pub fn resume(&mut self, fx: &mut Effects) {
-        self.loading = false;
-        let states = self.transactions.iter().map(|(id, transaction)| (id.clone(), transaction.metadata.state));
+        let states = self.state.iter_committed().map(|(id, transaction)| (id.clone(), transaction.metadata.state));
         let states: Vec<(Arc<str>, TransactionState)> = states.collect();
         if states.iter().any(|(_, state)| *state == TransactionState::Ongoing) {
             fx.schedule_abort();
@@ -58,7 +53,7 @@ impl Shard {
     /// Prepares the completion. Returns the id and epoch for the producer's next transaction.
     pub fn begin_completion(&mut self, fx: &Effects, id: &Arc<str>) -> (i64, i16) {
         let transaction =
-            self.transactions.get_mut(id).expect("the record of the transaction was just written or loaded");
+            self.state.committed_mut(id).expect("the record of the transaction was just written or loaded");
         let next = transaction.metadata.complete(fx.now_ms());
         let next_producer = (next.producer_id, next.producer_epoch);
         transaction.pending = Some(next.state);
@@ -67,12 +62,12 @@ impl Shard {
     }
 
     pub fn send_markers(&mut self, fx: &mut Effects, id: &Arc<str>) {
-        let metadata = &self.transactions[id].metadata;
+        let metadata = &self.transaction(id).metadata;
         let partitions = metadata.topic_partitions();
         if partitions.is_empty() {
             return self.complete(fx, id);
         }
-        fx.outputs.push_back(TxnOutput::SendMarkers(self.markers(id, metadata, partitions)));
+        fx.submit(Command::SendMarkers(self.markers(id, metadata, partitions)));
     }
 
     fn markers(&self, id: &Arc<str>, metadata: &TransactionMetadata, partitions: Vec<(Arc<str>, i32)>) -> Markers {
@@ -95,7 +90,7 @@ impl Shard {
         results: impl IntoIterator<Item = (Arc<str>, i32, ErrorCode)>,
     ) {
         let id = &markers.transactional_id;
-        let Some(transaction) = self.transactions.get_mut(id) else { return };
+        let Some(transaction) = self.state.committed_mut(id) else { return };
         let is_same = (transaction.metadata.producer_id, transaction.metadata.producer_epoch)
             == (markers.producer_id, markers.producer_epoch);
         let Some(completion) = transaction.completion.as_mut().filter(|_| is_same) else { return };
@@ -123,12 +118,12 @@ impl Shard {
 
     /// Sends failed markers again, or the completion record if all markers are written.
     pub fn retry_markers(&mut self, fx: &mut Effects, id: &Arc<str>) {
-        let Some(transaction) = self.transactions.get_mut(id) else { return };
+        let Some(transaction) = self.state.committed_mut(id) else { return };
         let Some(completion) = &mut transaction.completion else { return };
         let partitions: Vec<(Arc<str>, i32)> = std::mem::take(&mut completion.retry).into_iter().collect();
         if !partitions.is_empty() {
-            let metadata = &self.transactions[id].metadata;
-            fx.outputs.push_back(TxnOutput::SendMarkers(self.markers(id, metadata, partitions)));
+            let metadata = &self.transaction(id).metadata;
+            fx.submit(Command::SendMarkers(self.markers(id, metadata, partitions)));
         } else if transaction.metadata.partitions.is_empty() {
             self.complete(fx, id);
         }
@@ -136,7 +131,7 @@ impl Shard {
 
     /// Writes the completion record, once all partitions have their marker.
     fn complete(&mut self, fx: &mut Effects, id: &Arc<str>) {
-        let transaction = self.transactions.get_mut(id).expect("the transaction is being completed");
+        let transaction = self.state.committed_mut(id).expect("the transaction is being completed");
         if let Some(Completion { next, .. }) = transaction.completion.take() {
             self.propose(fx, id, next, FollowUp::RetryCompletion);
         }
@@ -144,7 +139,7 @@ impl Shard {
 
     /// Schedules another write of the completion record after one failed.
     pub fn retry_completion(&mut self, fx: &mut Effects, id: Arc<str>, next: TransactionMetadata) {
-        let Some(transaction) = self.transactions.get_mut(&id) else { return };
+        let Some(transaction) = self.state.committed_mut(&id) else { return };
         transaction.pending = Some(next.state);
         transaction.completion = Some(Completion { next, retry: BTreeSet::new() });
         fx.schedule_retry(self.partition, &id);

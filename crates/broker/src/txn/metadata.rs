@@ -26,11 +26,11 @@ impl TransactionVersion {
 }
 
 /// Partition numbers by topic.
-pub(super) type Partitions = BTreeMap<Arc<str>, BTreeSet<i32>>;
+pub type Partitions = BTreeMap<Arc<str>, BTreeSet<i32>>;
 
 /// The state of a transactional id, as its last record in the log holds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct TransactionMetadata {
+pub struct TransactionMetadata {
     pub producer_id: i64,
     /// The producer id before the last transition.
     pub previous_producer_id: i64,

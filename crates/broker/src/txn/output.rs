@@ -1,4 +1,4 @@
-//! The coordinator's outputs: responses, writes and markers.
+//! The transaction coordinator's commands and responses.
 
 use std::sync::Arc;
 
@@ -7,30 +7,15 @@ use shore_wire::messages::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, EndTxnResponse, InitProducerIdResponse,
 };
 
-use super::event::TxnEvent;
 use super::metadata::TransactionVersion;
-use crate::api::RequestId;
-use crate::group::{Records, WriteId};
 
-/// An output that the broker must handle.
+/// Work that needs requests to other nodes.
 #[derive(Clone, Debug)]
-pub enum TxnOutput {
-    /// Append `records` as one batch to partition `write.partition` of `__transaction_state`. Call
-    /// [`finish_write`](super::TxnCoordinator::finish_write) once the batch is committed or has failed. A failed write
-    /// also fails all later writes of its partition, because the log is truncated to its durable end.
-    Append {
-        records: Records,
-        write: WriteId,
-    },
-    /// Send a response. Drop it if the connection has closed.
-    Respond {
-        request: RequestId,
-        response: TxnResponse,
-    },
-    /// Send markers to the leaders of their partitions. Report each partition's result with
-    /// [`handle_marker_results`](super::TxnCoordinator::handle_marker_results).
+pub enum Command {
+    /// Send markers to the leaders of their partitions, and pass the results to `handle_marker_results`.
     SendMarkers(Markers),
-    Event(TxnEvent),
+    /// Ask the controller for more producer ids, if none are left.
+    RefillProducerIds,
 }
 
 /// The commit or abort markers of one transaction, for some or all of its partitions.

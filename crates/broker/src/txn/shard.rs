@@ -1,38 +1,29 @@
-//! The transactional ids of one partition of `__transaction_state`, and the writes to it that are in flight.
+//! The transactional ids of one partition of `__transaction_state`, and their transitions.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shore_wire::error::ErrorCode;
-use shore_wire::records::group::TooLong;
-use shore_wire::records::transaction::TransactionRecord;
 
 use super::add::AddRequest;
-use super::effects::{Effects, Timer};
+use super::effects::Effects;
 use super::end::EndCause;
 use super::event::TxnEvent;
 use super::init::init_response;
 use super::metadata::TransactionMetadata;
-use super::output::TxnOutput;
 use super::state::TransactionState;
-use crate::api::RequestId;
-use crate::group::{Records, WriteId};
+use crate::coordinator;
+use crate::coordinator::timeline::{TimelineMap, Versioned};
+use crate::request::RequestId;
 
-/// One partition of `__transaction_state`.
-#[derive(Clone, Debug)]
-pub(super) struct Shard {
-    pub partition: i32,
-    /// The leader epoch of the partition. Markers carry it, so that partitions can reject an old coordinator.
-    pub epoch: i32,
-    pub loading: bool,
-    pub transactions: BTreeMap<Arc<str>, Transaction>,
-    /// Writes in flight, oldest first.
-    writes: VecDeque<Write>,
-}
+pub type Shard = coordinator::Shard<Transactions>;
+
+/// The state of one partition of `__transaction_state`, by transactional id.
+pub type Transactions = TimelineMap<Arc<str>, Versioned<Transaction>>;
 
 /// A transactional id and its current transaction, if any.
 #[derive(Clone, Debug)]
-pub(super) struct Transaction {
+pub struct Transaction {
     pub metadata: TransactionMetadata,
     /// The next state, while a record or the markers for it are being written.
     pub pending: Option<TransactionState>,
@@ -41,26 +32,33 @@ pub(super) struct Transaction {
 
 /// The completion of a transaction, while its markers are being written.
 #[derive(Clone, Debug)]
-pub(super) struct Completion {
+pub struct Completion {
     /// The metadata to write once all partitions have their marker.
     pub next: TransactionMetadata,
     /// Partitions whose marker failed and must be sent again.
     pub retry: BTreeSet<(Arc<str>, i32)>,
 }
 
-/// A write in flight.
+/// What a write in flight changes.
 #[derive(Clone, Debug)]
-struct Write {
-    id: WriteId,
-    /// The new metadata of each transactional id in the write. `None` deletes the id.
-    changes: Vec<(Arc<str>, Option<TransactionMetadata>)>,
+pub enum Change {
+    Transition(Transition),
+    /// These transactional ids are deleted.
+    Expiry(Vec<Arc<str>>),
+}
+
+#[derive(Clone, Debug)]
+pub struct Transition {
+    id: Arc<str>,
+    /// `None` if the transactional id is new.
+    from: Option<TransactionState>,
+    next: TransactionMetadata,
     follow_up: FollowUp,
 }
 
-/// What happens when a write succeeds or fails.
+/// What happens when a transition succeeds or fails.
 #[derive(Clone, Debug)]
-pub(super) enum FollowUp {
-    Nothing,
+pub enum FollowUp {
     RespondInit {
         request: RequestId,
         version: i16,
@@ -79,149 +77,85 @@ impl Transaction {
 }
 
 impl Shard {
-    /// A shard that has to be loaded.
-    pub fn new(partition: i32, epoch: i32) -> Self {
-        Self { partition, epoch, loading: true, transactions: BTreeMap::new(), writes: VecDeque::new() }
+    /// A transactional id that is known to exist.
+    pub fn transaction(&self, id: &str) -> &Transaction {
+        self.state.committed(id).expect("a known transactional id")
     }
 
     /// Writes the record of a transition. When the write succeeds, the transition takes effect and `follow_up` runs.
     pub fn propose(&mut self, fx: &mut Effects, id: &Arc<str>, next: TransactionMetadata, follow_up: FollowUp) {
-        let transaction = self.transactions.get_mut(id).expect("a transition of a known transactional id");
-        let state = transaction.metadata.state;
+        let TransactionMetadata { state, producer_epoch, .. } = self.transaction(id).metadata;
         assert!(state.can_transition_to(next.state), "{id}: {state:?} cannot become {:?}", next.state);
-        transaction.pending = Some(next.state);
-        let record = next.record(id);
-        self.write(fx, &[record], vec![(id.clone(), Some(next))], follow_up);
+        self.set_pending(id, Some(next.state));
+        let records = vec![(id.clone(), Some(next.clone()))];
+        let transition = Transition { id: id.clone(), from: (producer_epoch >= 0).then_some(state), next, follow_up };
+        self.write(fx, records, None, Change::Transition(transition));
     }
 
     /// Writes tombstones, which delete the transactional ids when the write succeeds.
     pub fn propose_tombstones(&mut self, fx: &mut Effects, ids: &[Arc<str>]) {
-        let tombstone =
-            |id: &Arc<str>| TransactionRecord::Transaction { transactional_id: (&**id).into(), value: None };
-        let records: Vec<TransactionRecord> = ids.iter().map(tombstone).collect();
         for id in ids {
-            self.transactions.get_mut(id).expect("an expired transactional id is known").pending =
-                Some(TransactionState::Dead);
+            self.set_pending(id, Some(TransactionState::Dead));
         }
-        self.write(fx, &records, ids.iter().map(|id| (id.clone(), None)).collect(), FollowUp::Nothing);
+        let records = ids.iter().map(|id| (id.clone(), None)).collect();
+        self.write(fx, records, None, Change::Expiry(ids.to_vec()));
     }
 
-    fn write(
-        &mut self,
-        fx: &mut Effects,
-        records: &[TransactionRecord],
-        changes: Vec<(Arc<str>, Option<TransactionMetadata>)>,
-        follow_up: FollowUp,
-    ) {
-        let id = fx.new_write_id(self.partition);
-        let write = Write { id, changes, follow_up };
-        match records.iter().map(TransactionRecord::encode).collect::<Result<Records, TooLong>>() {
-            Ok(records) => {
-                self.writes.push_back(write);
-                fx.outputs.push_back(TxnOutput::Append { records, write: id });
-            }
-            Err(_) => self.fail_write(fx, write, ErrorCode::UnknownServerError),
-        }
-    }
-
-    /// Applies a committed record. Persistent state changes only here.
-    pub fn apply(&mut self, id: Arc<str>, metadata: Option<TransactionMetadata>) {
-        match metadata {
-            Some(metadata) => {
-                self.transactions.insert(id, Transaction::new(metadata));
-            }
-            None => {
-                self.transactions.remove(&id);
-            }
-        }
-    }
-
-    /// Handles the result of a write. A success also applies to all earlier writes, a failure to all later ones.
-    pub fn finish_write(&mut self, fx: &mut Effects, write: WriteId, result: Result<(), ErrorCode>) {
-        match result {
-            Ok(()) => {
-                while self.writes.front().is_some_and(|front| front.id <= write) {
-                    let Some(done) = self.writes.pop_front() else { break };
-                    self.apply_write(fx, done);
+    pub(super) fn finish_change(&mut self, fx: &mut Effects, change: Change, result: Result<(), ErrorCode>) {
+        match (change, result) {
+            (Change::Transition(transition), Ok(())) => self.finish_transition(fx, transition),
+            (Change::Transition(transition), Err(error)) => self.fail_transition(fx, transition, response_error(error)),
+            (Change::Expiry(ids), Ok(())) => {
+                for transactional_id in ids {
+                    fx.emit(|| TxnEvent::Expired { transactional_id });
                 }
             }
-            Err(error) => {
-                let first = self.writes.partition_point(|earlier| earlier.id < write);
-                for failed_write in self.writes.split_off(first) {
-                    self.fail_write(fx, failed_write, error);
+            (Change::Expiry(ids), Err(_)) => {
+                for id in ids {
+                    self.set_pending(&id, None);
                 }
             }
         }
     }
 
-    fn apply_write(&mut self, fx: &mut Effects, write: Write) {
-        for (id, metadata) in &write.changes {
-            self.emit_change(fx, id, metadata.as_ref());
-            self.apply(id.clone(), metadata.clone());
-        }
-        let Some((id, Some(metadata))) = write.changes.into_iter().next() else { return };
-        match write.follow_up {
-            FollowUp::Nothing | FollowUp::RetryCompletion => {}
+    fn finish_transition(&mut self, fx: &mut Effects, transition: Transition) {
+        let Transition { id, from, next, follow_up } = transition;
+        fx.emit(|| TxnEvent::StateChanged {
+            transactional_id: id.clone(),
+            from,
+            to: next.state,
+            producer_id: next.producer_id,
+            producer_epoch: next.producer_epoch,
+            partitions: next.partitions.values().map(|partitions| partitions.len() as u32).sum(),
+        });
+        match follow_up {
             FollowUp::RespondInit { request, version } => {
-                fx.respond(request, init_response(version, Ok((metadata.producer_id, metadata.producer_epoch))));
+                fx.respond(request, init_response(version, Ok((next.producer_id, next.producer_epoch))));
             }
             FollowUp::RespondAdd(add) => fx.respond_add(add, ErrorCode::None),
             FollowUp::SendMarkers(cause) => self.finish_prepare(fx, &id, cause),
+            FollowUp::RetryCompletion => {}
         }
-        if metadata.state == TransactionState::Ongoing {
+        if next.state == TransactionState::Ongoing {
             fx.schedule_abort();
         }
         fx.schedule_expiry();
     }
 
-    fn fail_write(&mut self, fx: &mut Effects, write: Write, error: ErrorCode) {
-        for (id, _) in &write.changes {
-            if let Some(transaction) = self.transactions.get_mut(id) {
-                transaction.pending = None;
-            }
-        }
-        let error = response_error(error);
-        match write.follow_up {
-            FollowUp::Nothing => {}
-            FollowUp::RespondInit { request, version } => {
-                fx.respond(request, init_response(version, Err(error)));
-            }
+    fn fail_transition(&mut self, fx: &mut Effects, transition: Transition, error: ErrorCode) {
+        self.set_pending(&transition.id, None);
+        match transition.follow_up {
+            FollowUp::RespondInit { request, version } => fx.respond(request, init_response(version, Err(error))),
             FollowUp::RespondAdd(add) => fx.respond_add(add, error),
             FollowUp::SendMarkers(cause) => fx.reject_end(cause, error),
-            FollowUp::RetryCompletion => {
-                if let Some((id, Some(next))) = write.changes.into_iter().next() {
-                    self.retry_completion(fx, id, next);
-                }
-            }
+            FollowUp::RetryCompletion => self.retry_completion(fx, transition.id, transition.next),
         }
     }
 
-    /// Fails all writes in flight, because this broker no longer leads the partition.
-    pub fn unload(mut self, fx: &mut Effects) {
-        let partition = self.partition;
-        fx.timers.retain(|(_, timer)| match timer {
-            Timer::RetryMarkers { partition: owner, .. } => *owner != partition,
-            Timer::AbortTimedOut | Timer::ExpireIds => true,
-        });
-        self.transactions.clear();
-        for write in std::mem::take(&mut self.writes) {
-            self.fail_write(fx, write, ErrorCode::NotLeaderOrFollower);
+    fn set_pending(&mut self, id: &str, pending: Option<TransactionState>) {
+        if let Some(transaction) = self.state.committed_mut(id) {
+            transaction.pending = pending;
         }
-    }
-
-    fn emit_change(&self, fx: &mut Effects, id: &Arc<str>, metadata: Option<&TransactionMetadata>) {
-        let previous = self.transactions.get(id).map(|transaction| &transaction.metadata);
-        fx.emit(|| match metadata {
-            Some(next) => TxnEvent::StateChanged {
-                transactional_id: id.clone(),
-                from: previous.filter(|previous| previous.producer_epoch >= 0).map(|previous| previous.state),
-                to: next.state,
-                producer_id: next.producer_id,
-                producer_epoch: next.producer_epoch,
-                partitions: next.partitions.values().map(|partitions| partitions.len() as u32).sum(),
-            },
-            None => TxnEvent::Expired { transactional_id: id.clone() },
-        });
     }
 }
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use shore_base::WallTime;
 
-use super::coordinator::TxnCoordinator;
 use super::shard::{Shard, Transaction};
 use super::state::TransactionState;
+use super::state_machine::TxnCoordinator;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionView {
@@ -31,7 +31,7 @@ impl TxnCoordinator {
     pub fn view(&self) -> Vec<TransactionView> {
         let of_shard = |shard: &Arc<Shard>| {
             let view = |(id, transaction): (&Arc<str>, &Transaction)| transaction.view(shard.partition, id);
-            shard.transactions.iter().map(view).collect::<Vec<_>>()
+            shard.state.iter_committed().map(view).collect::<Vec<_>>()
         };
         self.shards.values().flat_map(of_shard).collect()
     }

@@ -1,7 +1,7 @@
 //! Every advertised API responds in every version, and other requests are rejected.
 
 use bytes::Bytes;
-use shore_broker::{Input, api};
+use shore_broker::Input;
 use shore_wire::api::{ApiKey, Versions};
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::{
@@ -109,7 +109,7 @@ fn oldest_message(api: ApiKey) -> i16 {
 #[test]
 fn every_advertised_api_responds_in_every_version() {
     let mut server = Server::start();
-    for (api, versions) in api::served_apis() {
+    for (api, versions) in shore_broker::served_apis() {
         for version in versions.min..=versions.max {
             call_minimal(&mut server, api, version);
         }
@@ -125,10 +125,10 @@ fn api_versions_lists_every_served_api() {
     let response = server.call(4, &request);
     for range in &response.api_keys {
         let api = ApiKey::from_key(range.api_key).expect("a known key");
-        let served = api::served_apis().find(|(key, _)| *key == api).expect("a served key").1;
+        let served = shore_broker::served_apis().find(|(key, _)| *key == api).expect("a served key").1;
         assert_eq!(Versions::new(range.min_version, range.max_version), served, "{api}");
     }
-    assert_eq!(response.api_keys.len(), api::served_apis().count());
+    assert_eq!(response.api_keys.len(), shore_broker::served_apis().count());
     assert!(response.finalized_features_epoch > 0);
     let level = |name: &str| {
         let feature = response.finalized_features.iter().find(|feature| feature.name.as_str() == name);
@@ -226,8 +226,8 @@ fn configs_are_described_with_their_source() {
 
 #[test]
 fn the_documentation_lists_every_served_api() {
-    let text = api::apis_markdown();
-    for (api, versions) in api::served_apis() {
+    let text = shore_broker::apis_markdown();
+    for (api, versions) in shore_broker::served_apis() {
         assert!(text.contains(&format!("| {} | {api} | {}-{} |\n", api.key(), versions.min, versions.max)));
     }
 }

@@ -14,9 +14,9 @@ use shore_wire::messages::{
 };
 use shore_wire::records::group::GroupRecord;
 
-use super::super::event::GroupEvent;
-use super::super::view::GroupView;
 use super::names::{Names, name_of};
+use crate::group::event::GroupEvent;
+use crate::group::view::GroupView;
 
 /// Formats a response.
 pub fn format_response(api: ApiKey, version: i16, frame: Bytes, names: &mut Names) -> String {

@@ -6,26 +6,24 @@ use shore_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{HeartbeatRequest, JoinGroupRequest, SyncGroupRequest};
 
-use super::super::config::GroupConfig;
-use super::super::coordinator::GroupCoordinator;
-use super::super::input::Caller;
-use super::super::output::{GroupOutput, GroupResponse};
-use crate::api::RequestId;
+use crate::coordinator::Output;
+use crate::group::config::GroupConfig;
+use crate::group::effects::Shared;
+use crate::group::input::Caller;
+use crate::group::response::GroupResponse;
+use crate::group::state_machine::{GroupCoordinator, MarkerWritten};
+use crate::request::RequestId;
 
 const MEMBERS: u64 = 5_000;
 
 #[test]
 fn five_thousand_members_join_in_one_generation() {
-    let config = GroupConfig {
-        initial_rebalance_delay: Duration::from_millis(1),
-        offsets_topic_partitions: 1,
-        ..GroupConfig::default()
-    };
-    let mut groups = GroupCoordinator::new(config, Random::stream(1, "members"));
+    let config = GroupConfig { initial_rebalance_delay: Duration::from_millis(1), ..GroupConfig::default() };
+    let mut groups = GroupCoordinator::new(config, Shared::new(Random::stream(1, "members")));
     let mut now = Instant::ZERO;
     let wall = WallTime::from_millis(1);
-    groups.begin_load(now, wall, 0);
-    groups.finish_load(now, wall, 0);
+    groups.set_time(now, wall).begin_load(0, 0, 1);
+    groups.set_time(now, wall).finish_load(0);
     let mut protocol = JoinGroupRequestProtocol::default();
     protocol.name = "range".into();
     protocol.metadata = Bytes::from_static(b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff");
@@ -36,11 +34,11 @@ fn five_thousand_members_join_in_one_generation() {
     join.protocol_type = "consumer".into();
     join.protocols.push(protocol);
     for request in 0..MEMBERS {
-        groups.join_group(now, wall, &caller(request, 3), &join);
+        groups.set_time(now, wall).join_group(&caller(request, 3), &join);
     }
     while let Some((due, _)) = groups.next_wake().filter(|(due, _)| *due < Instant::from_millis(100)) {
         now = due;
-        groups.wake(now, wall);
+        groups.set_time(now, wall).wake();
     }
     let mut members = Vec::new();
     let mut leader = None;
@@ -64,7 +62,7 @@ fn five_thousand_members_join_in_one_generation() {
         if *member == leader {
             sync.assignments = members.iter().map(assignment).collect();
         }
-        groups.sync_group(now, wall, &caller(MEMBERS + index as u64, 3), &sync);
+        groups.set_time(now, wall).sync_group(&caller(MEMBERS + index as u64, 3), &sync);
     }
     assert_eq!(responses(&mut groups, now, wall).len() as u64, MEMBERS);
 
@@ -73,7 +71,7 @@ fn five_thousand_members_join_in_one_generation() {
         heartbeat.group_id = "g".into();
         heartbeat.generation_id = 1;
         heartbeat.member_id = member.clone();
-        groups.heartbeat(now, wall, &caller(2 * MEMBERS + index as u64, 3), &heartbeat);
+        groups.set_time(now, wall).heartbeat(&caller(2 * MEMBERS + index as u64, 3), &heartbeat);
     }
     assert_eq!(responses(&mut groups, now, wall).len() as u64, MEMBERS);
 }
@@ -94,9 +92,9 @@ fn responses(groups: &mut GroupCoordinator, now: Instant, wall: WallTime) -> Vec
     let mut responses = Vec::new();
     while let Some(output) = groups.poll() {
         match output {
-            GroupOutput::Append { write, .. } => groups.finish_write(now, wall, write, Ok(())),
-            GroupOutput::Respond { response, .. } => responses.push(response),
-            GroupOutput::AppendMarker { .. } | GroupOutput::MarkerWritten { .. } | GroupOutput::Event(_) => {}
+            Output::Append { write, .. } => groups.set_time(now, wall).finish_write(write, Ok(())),
+            Output::Respond { response, .. } => responses.push(response),
+            Output::AppendMarker { .. } | Output::Command(MarkerWritten { .. }) | Output::Event(_) => {}
         }
     }
     responses

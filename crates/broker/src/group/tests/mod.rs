@@ -12,13 +12,18 @@ use bytes::Bytes;
 use shore_base::{Duration, Instant, Random, WallTime};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
-use shore_wire::{frame, messages};
+use shore_wire::frame;
+use shore_wire::messages::{self};
 
 use super::config::GroupConfig;
-use super::coordinator::GroupCoordinator;
-use super::input::{Caller, Producer, Topics};
-use super::output::{GroupMarker, GroupOutput, WriteId};
-use crate::api::{GroupRequest, RequestId};
+use super::effects::Shared;
+use super::input::{Caller, Topics};
+use super::state_machine::{GroupCoordinator, MarkerWritten};
+use super::types::Group;
+use crate::api::group_request::GroupRequest;
+use crate::coordinator::{Marker, Output, Producer};
+use crate::replica::WriteId;
+use crate::request::RequestId;
 use crate::transcript::Line;
 use formatting::{format_event, format_record, format_response, format_view};
 use names::{Names, id_of, name_of};
@@ -105,11 +110,10 @@ impl crate::transcript::Harness for Harness {
             initial_rebalance_delay: Duration::from_millis(options.number("delay", 0) as u64),
             max_size: options.number("size", i64::from(i32::MAX)) as usize,
             offsets_retention: Duration::from_secs(60 * options.number("retention", 7 * 24 * 60) as u64),
-            offsets_topic_partitions: 1,
             ..GroupConfig::default()
         };
         let mut harness = Self {
-            groups: GroupCoordinator::new(config.clone(), Random::stream(1, "members")),
+            groups: GroupCoordinator::new(config.clone(), Shared::new(Random::stream(1, "members"))),
             config,
             now: Instant::ZERO,
             names: Names::default(),
@@ -143,24 +147,24 @@ impl crate::transcript::Harness for Harness {
                 self.hold = false;
                 for (write, records) in std::mem::take(&mut self.writes) {
                     self.log.extend(records);
-                    self.groups.finish_write(now, wall, write, Ok(()));
+                    self.groups.set_time(now, wall).finish_write(write, Ok(()));
                 }
             }
             "fail" => {
                 self.hold = false;
                 let error = ErrorCode::ALL.iter().find(|error| error.name() == line.words[1]).expect("an error's name");
                 for (write, _) in std::mem::take(&mut self.writes) {
-                    self.groups.finish_write(now, wall, write, Err(*error));
+                    self.groups.set_time(now, wall).finish_write(write, Err(*error));
                 }
             }
             "restart" => {
                 self.config.max_size = line.number("size", self.config.max_size as i64) as usize;
-                self.groups = GroupCoordinator::new(self.config.clone(), Random::stream(2, "members"));
+                self.groups = GroupCoordinator::new(self.config.clone(), Shared::new(Random::stream(2, "members")));
                 self.load();
             }
             // marker NAME PRODUCER commit|abort
             "marker" => {
-                let marker = GroupMarker {
+                let marker = Marker {
                     producer_id: line.words[2].parse().expect("a producer id"),
                     producer_epoch: 0,
                     coordinator_epoch: 0,
@@ -169,17 +173,17 @@ impl crate::transcript::Harness for Harness {
                 };
                 self.markers.push(line.words[1].to_owned());
                 let slot = self.markers.len() - 1;
-                self.groups.complete_transaction(now, wall, 0, marker, (RequestId(0), slot));
+                self.groups.set_time(now, wall).complete_transaction(0, marker, RequestId(0), slot);
             }
-            "begin" => self.groups.begin_load(self.now, self.wall(), 0),
+            "begin" => self.groups.set_time(self.now, self.wall()).begin_load(0, 0, 1),
             "load" => self.load(),
-            "unload" => self.groups.unload(now, wall, 0),
+            "unload" => self.groups.set_time(now, wall).unload(0),
             "delete" => {
                 let id = shore_base::Uuid(id_of(line.words[1]).to_bytes());
                 self.deleted.push(line.words[1].to_owned());
-                self.groups.delete_topic_offsets(now, wall, line.words[1], id);
+                self.groups.set_time(now, wall).delete_topic_offsets(line.words[1], id);
             }
-            "watch" => self.groups.observe(true),
+            "watch" => self.groups.fx.observed = true,
             "view" => return self.views(),
             other => panic!("unknown command {other}"),
         }
@@ -193,16 +197,16 @@ impl Harness {
     }
 
     fn load(&mut self) {
-        self.groups.begin_load(self.now, self.wall(), 0);
+        self.groups.set_time(self.now, self.wall()).begin_load(0, 0, 1);
         for logged in &self.log {
             match logged {
                 LogEntry::Record { producer_id, key, value } => {
-                    self.groups.apply(0, *producer_id, key, value.as_deref()).expect("our own record");
+                    self.groups.replay(0, *producer_id, key, value.as_deref()).expect("our own record");
                 }
-                LogEntry::Marker { producer_id, commit } => self.groups.apply_marker(0, *producer_id, *commit),
+                LogEntry::Marker { producer_id, commit } => self.groups.replay_marker(0, *producer_id, *commit),
             }
         }
-        self.groups.finish_load(self.now, self.wall(), 0);
+        self.groups.set_time(self.now, self.wall()).finish_load(0);
     }
 
     fn send(&mut self, request: RequestId, api: ApiKey, version: i16, frame: Bytes) {
@@ -212,11 +216,11 @@ impl Harness {
         let client_id = head.client_id.unwrap_or_default();
         let caller = Caller { request, version, client_id: &client_id, client_host: "127.0.0.1" };
         let topics = letter_topics(&self.deleted);
-        let groups = &mut self.groups;
+        let groups = self.groups.set_time(now, wall);
         macro_rules! serve {
             ($request:ident) => {{
                 let request: messages::$request = frame::decode_request(body, version).expect("our own request");
-                request.handle(groups, now, wall, &caller, &topics)
+                request.handle(groups, &caller, &topics)
             }};
         }
         match api {
@@ -232,14 +236,7 @@ impl Harness {
                 let request: messages::TxnOffsetCommitRequest =
                     frame::decode_request(body, version).expect("our own request");
                 let producer = Producer { id: request.producer_id, epoch: request.producer_epoch, guard: None };
-                groups.commit_offsets_in_transaction(
-                    now,
-                    wall,
-                    &caller,
-                    (&request, producer),
-                    &topics,
-                    Default::default(),
-                );
+                groups.commit_offsets_in_transaction(&caller, &request, producer, &topics, Default::default());
             }
             ApiKey::DeleteGroups => serve!(DeleteGroupsRequest),
             ApiKey::OffsetDelete => serve!(OffsetDeleteRequest),
@@ -253,7 +250,7 @@ impl Harness {
         let mut lines = Vec::new();
         while let Some((due, _)) = self.groups.next_wake().filter(|(due, _)| *due <= until) {
             self.now = due.max(self.now);
-            self.groups.wake(self.now, self.wall());
+            self.groups.set_time(self.now, self.wall()).wake();
             let at = self.now.as_millis();
             lines.extend(self.drain().into_iter().map(|line| format!("{at}: {line}")));
         }
@@ -268,7 +265,7 @@ impl Harness {
         let mut writes = Vec::new();
         while let Some(output) = self.groups.poll() {
             match output {
-                GroupOutput::Append { records, write, producer } => {
+                Output::Append { records, write, producer } => {
                     let producer_id = producer.map(|producer| producer.id);
                     for (key, value) in &records {
                         let of = producer_id.map_or_else(String::new, |id| format!(" by {id}"));
@@ -277,25 +274,25 @@ impl Harness {
                     let logged = |(key, value)| LogEntry::Record { producer_id, key, value };
                     self.write(write, records.into_iter().map(logged).collect());
                 }
-                GroupOutput::AppendMarker { marker, write } => {
-                    let GroupMarker { producer_id, commit, .. } = marker;
+                Output::AppendMarker { marker, write } => {
+                    let Marker { producer_id, commit, .. } = marker;
                     writes.push(format!("log {} of {producer_id}", if commit { "commit" } else { "abort" }));
                     self.write(write, vec![LogEntry::Marker { producer_id, commit }]);
                 }
-                GroupOutput::MarkerWritten { slot, result, .. } => {
+                Output::Command(MarkerWritten { slot, result, .. }) => {
                     let result = result.err().map_or("ok", ErrorCode::name);
                     events.push(format!("{} {result}", self.markers[slot]));
                 }
-                GroupOutput::Respond { request, response } => {
+                Output::Respond { request, response } => {
                     let (name, api, version) = self.requests.remove(&request).expect("one response per request");
                     let frame =
                         response.encode(1, version).unwrap_or_else(|error| panic!("{api:?} v{version}: {error}"));
                     responses.push((name, api, version, frame.body()));
                 }
-                GroupOutput::Event(event) => events.push(format_event(&event, &mut self.names)),
+                Output::Event(event) => events.push(format_event(&event, &mut self.names)),
             }
         }
-        for group in self.groups.shards.values().flat_map(|shard| shard.groups.values()) {
+        for Group::Classic(group) in self.groups.shards.values().flat_map(|shard| shard.state.groups.latest_values()) {
             group.assert_invariants();
         }
         responses.sort_by(|left, right| left.0.cmp(&right.0));
@@ -312,7 +309,7 @@ impl Harness {
             self.writes.push((write, logged));
         } else {
             self.log.extend(logged);
-            self.groups.finish_write(self.now, self.wall(), write, Ok(()));
+            self.groups.set_time(self.now, self.wall()).finish_write(write, Ok(()));
         }
     }
 

@@ -16,12 +16,16 @@ use shore_wire::messages::{
     OffsetCommitResponse, SyncGroupRequest,
 };
 
-use super::super::config::GroupConfig;
-use super::super::coordinator::GroupCoordinator;
-use super::super::input::Caller;
-use super::super::output::{GroupOutput, GroupResponse, Records, WriteId};
-use super::super::state::StateName;
-use crate::api::RequestId;
+use crate::coordinator::{Output, Records};
+use crate::group::classic::state::StateName;
+use crate::group::config::GroupConfig;
+use crate::group::effects::Shared;
+use crate::group::input::Caller;
+use crate::group::response::GroupResponse;
+use crate::group::state_machine::{GroupCoordinator, MarkerWritten};
+use crate::group::types::Group;
+use crate::replica::WriteId;
+use crate::request::RequestId;
 
 const SEEDS: u64 = 60;
 const STEPS: u32 = 400;
@@ -164,19 +168,14 @@ impl Simulation {
 
     // Requests
 
-    fn send(
-        &mut self,
-        client: usize,
-        purpose: Purpose,
-        send: impl FnOnce(&mut GroupCoordinator, Instant, WallTime, &Caller<'_>),
-    ) {
+    fn send(&mut self, client: usize, purpose: Purpose, send: impl FnOnce(&mut GroupCoordinator, &Caller<'_>)) {
         let request = RequestId(self.next_request);
         self.next_request += 1;
         self.requests.insert(request, (client, purpose));
         self.clients[client].request = Some(request);
         let client_id = format!("c{client}");
         let caller = Caller { request, version: 9, client_id: &client_id, client_host: "127.0.0.1" };
-        send(&mut self.groups, self.now, WALL.at(self.now), &caller);
+        send(self.groups.set_time(self.now, self.wall()), &caller);
         self.drain();
     }
 
@@ -194,7 +193,7 @@ impl Simulation {
             protocol.metadata = Bytes::from(vec![self.random.below(2) as u8]);
             request.protocols.push(protocol);
         }
-        self.send(client, Purpose::Join, |groups, now, wall, caller| groups.join_group(now, wall, caller, &request));
+        self.send(client, Purpose::Join, |groups, caller| groups.join_group(caller, &request));
     }
 
     fn sync(&mut self, client: usize) {
@@ -210,8 +209,8 @@ impl Simulation {
             assignment.assignment = Bytes::from(format!("{generation}/{other}"));
             request.assignments.push(assignment);
         }
-        self.send(client, Purpose::Sync { generation }, |groups, now, wall, caller| {
-            groups.sync_group(now, wall, caller, &request);
+        self.send(client, Purpose::Sync { generation }, |groups, caller| {
+            groups.sync_group(caller, &request);
         });
     }
 
@@ -222,9 +221,7 @@ impl Simulation {
         request.member_id = member.as_str().into();
         request.generation_id = generation;
         request.group_instance_id = instance.as_deref().map(Into::into);
-        self.send(client, Purpose::Heartbeat, |groups, now, wall, caller| {
-            groups.heartbeat(now, wall, caller, &request)
-        });
+        self.send(client, Purpose::Heartbeat, |groups, caller| groups.heartbeat(caller, &request));
     }
 
     fn leave(&mut self, client: usize) {
@@ -235,7 +232,7 @@ impl Simulation {
         let mut request = LeaveGroupRequest::default();
         request.group_id = "g".into();
         request.members.push(identity);
-        self.send(client, Purpose::Leave, |groups, now, wall, caller| groups.leave_group(now, wall, caller, &request));
+        self.send(client, Purpose::Leave, |groups, caller| groups.leave_group(caller, &request));
     }
 
     fn commit(&mut self, client: usize) {
@@ -256,8 +253,8 @@ impl Simulation {
         request.group_instance_id = instance.as_deref().map(Into::into);
         request.topics.push(topic);
         self.open_commits.entry(index).or_default().insert(offset);
-        self.send(client, Purpose::Commit { partition: index, offset }, |groups, now, wall, caller| {
-            groups.commit_offsets(now, wall, caller, &request, OffsetCommitResponse::default());
+        self.send(client, Purpose::Commit { partition: index, offset }, |groups, caller| {
+            groups.commit_offsets(caller, &request, OffsetCommitResponse::default());
         });
     }
 
@@ -271,8 +268,8 @@ impl Simulation {
     fn drain(&mut self) {
         while let Some(output) = self.groups.poll() {
             match output {
-                GroupOutput::Append { records, write, .. } => self.writes.push((write, records)),
-                GroupOutput::Respond { request, response } => {
+                Output::Append { records, write, .. } => self.writes.push((write, records)),
+                Output::Respond { request, response } => {
                     let (client, purpose) = self.requests.remove(&request).expect("one response per request");
                     let is_waiting = self.clients[client].request == Some(request);
                     if is_waiting {
@@ -280,10 +277,10 @@ impl Simulation {
                     }
                     self.handle_response(client, is_waiting, purpose, response);
                 }
-                GroupOutput::AppendMarker { .. } | GroupOutput::MarkerWritten { .. } => {
+                Output::AppendMarker { .. } | Output::Command(MarkerWritten { .. }) => {
                     panic!("these clients have no transactions")
                 }
-                GroupOutput::Event(_) => {}
+                Output::Event(_) => {}
             }
         }
     }
@@ -397,7 +394,7 @@ impl Simulation {
         let until = self.now + time;
         while let Some((due, _)) = self.groups.next_wake().filter(|(due, _)| *due <= until) {
             self.now = due.max(self.now);
-            self.groups.wake(self.now, self.wall());
+            self.groups.set_time(self.now, self.wall()).wake();
             self.drain();
         }
         self.now = until;
@@ -409,7 +406,7 @@ impl Simulation {
                 self.log.extend(records);
             }
             let result = if succeeds { Ok(()) } else { Err(ErrorCode::KafkaStorageError) };
-            self.groups.finish_write(self.now, self.wall(), write, result);
+            self.groups.set_time(self.now, self.wall()).finish_write(write, result);
         }
         self.drain();
     }
@@ -428,17 +425,17 @@ impl Simulation {
     }
 
     fn load(&mut self) {
-        self.groups.begin_load(self.now, self.wall(), 0);
+        self.groups.set_time(self.now, self.wall()).begin_load(0, 0, 1);
         for (key, value) in &self.log {
-            self.groups.apply(0, None, key, value.as_deref()).expect("our own record");
+            self.groups.replay(0, None, key, value.as_deref()).expect("our own record");
         }
-        self.groups.finish_load(self.now, self.wall(), 0);
+        self.groups.set_time(self.now, self.wall()).finish_load(0);
         self.drain();
     }
 
     fn check(&self) {
-        let groups = self.groups.shards.values().flat_map(|shard| shard.groups.values());
-        for group in groups {
+        let groups = self.groups.shards.values().flat_map(|shard| shard.state.groups.latest_values());
+        for Group::Classic(group) in groups {
             group.assert_invariants();
         }
         let view = self.groups.view();
@@ -503,10 +500,6 @@ impl Simulation {
 }
 
 fn coordinator(seed: u64) -> GroupCoordinator {
-    let config = GroupConfig {
-        initial_rebalance_delay: Duration::from_millis(500),
-        offsets_topic_partitions: 1,
-        ..GroupConfig::default()
-    };
-    GroupCoordinator::new(config, Random::stream(seed, "members"))
+    let config = GroupConfig { initial_rebalance_delay: Duration::from_millis(500), ..GroupConfig::default() };
+    GroupCoordinator::new(config, Shared::new(Random::stream(seed, "members")))
 }

@@ -11,7 +11,9 @@ use shore_wire::messages::{
 };
 use shore_wire::records::transaction::TransactionRecord;
 
-use super::{Markers, TransactionState, TxnEvent};
+use crate::txn::event::TxnEvent;
+use crate::txn::output::Markers;
+use crate::txn::state::TransactionState;
 
 pub fn format_response(api: ApiKey, version: i16, frame: &Frame) -> String {
     match api {

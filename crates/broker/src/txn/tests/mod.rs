@@ -20,11 +20,17 @@ use shore_wire::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopi
 use shore_wire::messages::{EndTxnRequest, InitProducerIdRequest, KafkaRequest, ListTransactionsRequest, StrBytes};
 use shore_wire::records::transaction::TransactionRecord;
 
-use super::{Markers, TransactionState, TxnConfig, TxnCoordinator, TxnEvent, TxnOutput};
-use crate::api::RequestId;
-use crate::group::{Records, WriteId};
-use crate::transcript::{Harness as _, Line};
+use super::config::TxnConfig;
+use super::effects::Shared;
+use super::output::{Command, Markers};
+use super::state::TransactionState;
+use super::state_machine::TxnCoordinator;
+use crate::coordinator::{Output, Records};
+use crate::replica::WriteId;
+use crate::request::RequestId;
 use formatting::{error, format_event, format_markers, format_record, format_response};
+
+use crate::transcript::{Harness as _, Line};
 
 /// One file per subject. `##` begins a scenario with a new coordinator.
 const TRANSCRIPTS: &[(&str, &str)] = &[
@@ -83,11 +89,11 @@ fn transactional_id(line: &Line<'_>) -> StrBytes {
 
 /// Loads partition 0 of `__transaction_state` from `log`.
 fn load(transactions: &mut TxnCoordinator, log: &Records, epoch: i32, now: Instant) {
-    transactions.begin_load(0, epoch);
+    transactions.begin_load(0, epoch, 1);
     for (key, value) in log {
-        transactions.apply(0, key, value.as_deref()).expect("our own record");
+        transactions.replay(0, None, key, value.as_deref()).expect("our own record");
     }
-    transactions.finish_load(now, WALL.at(now), 0);
+    transactions.set_time(now, WALL.at(now)).finish_load(0);
 }
 
 /// A coordinator and its log. Time moves only with `advance`.
@@ -95,7 +101,6 @@ struct Harness {
     transactions: TxnCoordinator,
     epoch: i32,
     now: Instant,
-    ids: Range<i64>,
     requests: BTreeMap<RequestId, (String, ApiKey, i16)>,
     next_request: u64,
     /// Records whose writes succeeded. A restart loads them.
@@ -108,8 +113,15 @@ struct Harness {
 
 const WALL: WallTime = WallTime::from_millis(1_000_000);
 
-fn config() -> TxnConfig {
-    TxnConfig { partitions: 1, ..TxnConfig::default() }
+fn coordinator(producer_ids: Range<i64>) -> TxnCoordinator {
+    let mut shared = Shared::default();
+    shared.producer_ids.unused = producer_ids;
+    TxnCoordinator::new(TxnConfig::default(), shared)
+}
+
+/// A new coordinator, which must not use the producer ids of the old one again.
+fn restarted(old: &TxnCoordinator) -> TxnCoordinator {
+    coordinator(old.fx.shared.producer_ids.unused.clone())
 }
 
 impl crate::transcript::Harness for Harness {
@@ -117,10 +129,9 @@ impl crate::transcript::Harness for Harness {
     fn new(options: &str) -> Self {
         let options = Line::parse(options);
         let mut harness = Self {
-            transactions: TxnCoordinator::new(config()),
+            transactions: coordinator(100..100 + options.number("ids", 100)),
             epoch: 1,
             now: Instant::ZERO,
-            ids: 100..100 + options.number("ids", 100),
             requests: BTreeMap::new(),
             next_request: 0,
             log: Vec::new(),
@@ -152,13 +163,13 @@ impl crate::transcript::Harness for Harness {
                 self.hold = false;
                 for (write, records) in std::mem::take(&mut self.writes) {
                     self.log.extend(records);
-                    self.transactions.finish_write(now, wall, write, Ok(()));
+                    self.transactions.set_time(now, wall).finish_write(write, Ok(()));
                 }
             }
             "fail" => {
                 self.hold = false;
                 for (write, _) in std::mem::take(&mut self.writes) {
-                    self.transactions.finish_write(now, wall, write, Err(error_named(line.word(1))));
+                    self.transactions.set_time(now, wall).finish_write(write, Err(error_named(line.word(1))));
                 }
             }
             "marked" => self.report_marker_results(&line),
@@ -166,13 +177,13 @@ impl crate::transcript::Harness for Harness {
                 self.epoch += 1;
                 self.markers.clear();
                 self.writes.clear();
-                self.transactions = TxnCoordinator::new(config());
+                self.transactions = restarted(&self.transactions);
                 self.load();
             }
-            "begin" => self.transactions.begin_load(0, self.epoch),
+            "begin" => self.transactions.begin_load(0, self.epoch, 1),
             "load" => self.load(),
-            "unload" => self.transactions.unload(now, wall, 0),
-            "watch" => self.transactions.observe(true),
+            "unload" => self.transactions.set_time(now, wall).unload(0),
+            "watch" => self.transactions.fx.observed = true,
             "forge" => self.forge_epoch(&line),
             "view" => return self.view(),
             other => panic!("unknown command {other}"),
@@ -213,7 +224,7 @@ impl Harness {
         let (id, version) = self.register(line, 5, &request);
         let now = self.now;
         let wall = self.wall();
-        self.transactions.init_producer_id(now, wall, (id, version), &request, &mut self.ids);
+        self.transactions.set_time(now, wall).init_producer_id((id, version), &request);
     }
 
     /// `add REQUEST ID PID EPOCH t:0 t:1 u:0`, or `verify` to check partitions without adding them. From version 4 on a
@@ -252,7 +263,7 @@ impl Harness {
         let now = self.now;
         let wall = self.wall();
         let rejections = transactions.iter().map(|_| None).collect();
-        self.transactions.add_partitions(now, wall, (id, version), &transactions, rejections);
+        self.transactions.set_time(now, wall).add_partitions((id, version), &transactions, rejections);
     }
 
     /// `offsets REQUEST ID PID EPOCH PARTITION`
@@ -263,7 +274,7 @@ impl Harness {
         let wall = self.wall();
         let producer = (number_at(line, 3), number_at(line, 4));
         let offsets = ("__consumer_offsets", number_at(line, 5));
-        self.transactions.add_offsets(now, wall, (id, version), &transactional_id(line), producer, offsets);
+        self.transactions.set_time(now, wall).add_offsets((id, version), &transactional_id(line), producer, offsets);
     }
 
     /// `end REQUEST ID PID EPOCH commit|abort`
@@ -276,7 +287,7 @@ impl Harness {
         let (id, version) = self.register(line, 5, &request);
         let now = self.now;
         let wall = self.wall();
-        self.transactions.end_txn(now, wall, (id, version), &request, &mut self.ids);
+        self.transactions.set_time(now, wall).end_txn((id, version), &request);
     }
 
     fn report_marker_results(&mut self, line: &Line<'_>) {
@@ -293,7 +304,7 @@ impl Harness {
                 (topic.clone(), *index, error)
             };
             let results: Vec<_> = markers.partitions.iter().map(result).collect();
-            self.transactions.handle_marker_results(now, wall, &markers, results);
+            self.transactions.set_time(now, wall).handle_marker_results(&markers, results);
         }
     }
 
@@ -323,7 +334,7 @@ impl Harness {
         let mut lines = Vec::new();
         while let Some((due, _)) = self.transactions.next_wake().filter(|(due, _)| *due <= until) {
             self.now = due.max(self.now);
-            self.transactions.wake(self.now, self.wall(), &mut self.ids);
+            self.transactions.set_time(self.now, self.wall()).wake();
             let at = self.now.as_millis();
             lines.extend(self.drain().into_iter().map(|line| format!("{at}: {line}")));
         }
@@ -335,26 +346,28 @@ impl Harness {
         let mut lines = Vec::new();
         while let Some(output) = self.transactions.poll() {
             match output {
-                TxnOutput::Append { records, write } => {
+                Output::Append { records, write, .. } => {
                     lines.extend(records.iter().map(|(key, value)| format_record(key, value.as_deref())));
                     if self.hold {
                         self.writes.push((write, records));
                     } else {
                         self.log.extend(records);
-                        self.transactions.finish_write(self.now, self.wall(), write, Ok(()));
+                        self.transactions.set_time(self.now, self.wall()).finish_write(write, Ok(()));
                     }
                 }
-                TxnOutput::Respond { request, response } => {
+                Output::Respond { request, response } => {
                     let (name, api, version) = self.requests.remove(&request).expect("one response per request");
                     let frame =
                         response.encode(1, version).unwrap_or_else(|error| panic!("{api:?} v{version}: {error}"));
                     lines.push(format!("{name} {}", format_response(api, version, &frame)));
                 }
-                TxnOutput::SendMarkers(markers) => {
+                Output::AppendMarker { .. } => unreachable!("no transaction writes to this topic"),
+                Output::Command(Command::RefillProducerIds) => {}
+                Output::Command(Command::SendMarkers(markers)) => {
                     lines.push(format_markers(&markers));
                     self.markers.push(markers);
                 }
-                TxnOutput::Event(event) => lines.push(format_event(&event)),
+                Output::Event(event) => lines.push(format_event(&event)),
             }
         }
         lines

@@ -8,10 +8,12 @@ use shore_wire::error::ErrorCode;
 use shore_wire::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use shore_wire::messages::{EndTxnRequest, InitProducerIdRequest};
 
-use super::super::output::TxnResponse;
-use super::{Markers, TxnConfig, TxnCoordinator, TxnOutput, WALL, load};
-use crate::api::RequestId;
-use crate::group::{Records, WriteId};
+use super::{WALL, coordinator, load, restarted};
+use crate::coordinator::{Output, Records};
+use crate::replica::WriteId;
+use crate::request::RequestId;
+use crate::txn::output::{Command, Markers, TxnResponse};
+use crate::txn::state_machine::TxnCoordinator;
 
 const SEEDS: u64 = 300;
 const STEPS: usize = 400;
@@ -36,7 +38,6 @@ struct Simulation {
     transactions: TxnCoordinator,
     epoch: i32,
     now: Instant,
-    ids: std::ops::Range<i64>,
     log: Records,
     writes: Vec<(WriteId, Records)>,
     markers: Vec<Markers>,
@@ -49,19 +50,14 @@ struct Simulation {
     outcomes: BTreeMap<Identity, bool>,
 }
 
-fn coordinator() -> TxnCoordinator {
-    TxnCoordinator::new(TxnConfig { partitions: 1, ..TxnConfig::default() })
-}
-
 impl Simulation {
     fn new(seed: u64) -> Self {
         let mut simulation = Self {
             seed,
             random: Random::stream(seed, "transactions"),
-            transactions: coordinator(),
+            transactions: coordinator(0..1_000),
             epoch: 1,
             now: Instant::ZERO,
-            ids: 0..1_000,
             log: Vec::new(),
             writes: Vec::new(),
             markers: Vec::new(),
@@ -113,7 +109,7 @@ impl Simulation {
         request.transaction_timeout_ms = 30_000;
         request.producer_id = -1;
         request.producer_epoch = -1;
-        self.transactions.init_producer_id(self.now, self.wall(), (id, 5), &request, &mut self.ids);
+        self.transactions.set_time(self.now, self.wall()).init_producer_id((id, 5), &request);
     }
 
     fn add(&mut self, client: usize) {
@@ -127,7 +123,7 @@ impl Simulation {
         transaction.transactional_id = IDS[client % IDS.len()].into();
         (transaction.producer_id, transaction.producer_epoch) = identity;
         transaction.topics = vec![topic];
-        self.transactions.add_partitions(self.now, self.wall(), (id, 5), &[transaction], vec![None]);
+        self.transactions.set_time(self.now, self.wall()).add_partitions((id, 5), &[transaction], vec![None]);
     }
 
     fn end(&mut self, client: usize) {
@@ -138,7 +134,7 @@ impl Simulation {
         request.transactional_id = IDS[client % IDS.len()].into();
         (request.producer_id, request.producer_epoch) = identity;
         request.committed = self.random.below(2) == 0;
-        self.transactions.end_txn(self.now, self.wall(), (id, 5), &request, &mut self.ids);
+        self.transactions.set_time(self.now, self.wall()).end_txn((id, 5), &request);
     }
 
     /// The oldest write succeeds.
@@ -146,14 +142,14 @@ impl Simulation {
         if !self.writes.is_empty() {
             let (write, records) = self.writes.remove(0);
             self.log.extend(records);
-            self.transactions.finish_write(self.now, self.wall(), write, Ok(()));
+            self.transactions.set_time(self.now, self.wall()).finish_write(write, Ok(()));
         }
     }
 
     /// All writes in flight fail.
     fn fail_writes(&mut self) {
         for (write, _) in std::mem::take(&mut self.writes) {
-            self.transactions.finish_write(self.now, self.wall(), write, Err(ErrorCode::KafkaStorageError));
+            self.transactions.set_time(self.now, self.wall()).finish_write(write, Err(ErrorCode::KafkaStorageError));
         }
     }
 
@@ -176,12 +172,12 @@ impl Simulation {
                 (topic.clone(), *partition, error)
             })
             .collect();
-        self.transactions.handle_marker_results(self.now, self.wall(), &markers, results);
+        self.transactions.set_time(self.now, self.wall()).handle_marker_results(&markers, results);
     }
 
     fn advance(&mut self) {
         self.now = self.now + Duration::from_millis(self.random.below(12_000));
-        self.transactions.wake(self.now, self.wall(), &mut self.ids);
+        self.transactions.set_time(self.now, self.wall()).wake();
     }
 
     /// Loses the writes in flight. Open requests get no response.
@@ -190,19 +186,21 @@ impl Simulation {
         self.markers.clear();
         self.requests.clear();
         self.epoch += 1;
-        self.transactions = coordinator();
+        self.transactions = restarted(&self.transactions);
         self.load();
     }
 
     fn handle_outputs(&mut self) {
         while let Some(output) = self.transactions.poll() {
             match output {
-                TxnOutput::Append { records, write } => self.writes.push((write, records)),
-                TxnOutput::Respond { request, response } => {
+                Output::Append { records, write, .. } => self.writes.push((write, records)),
+                Output::Respond { request, response } => {
                     let (client, request) = self.requests.remove(&request).expect("one response per request");
                     self.handle_response(client, request, &response);
                 }
-                TxnOutput::SendMarkers(markers) => {
+                Output::AppendMarker { .. } => unreachable!("no transaction writes to this topic"),
+                Output::Command(Command::RefillProducerIds) => {}
+                Output::Command(Command::SendMarkers(markers)) => {
                     // All markers of a transaction have the same outcome, also after a restart.
                     let identity = (markers.producer_id, markers.producer_epoch);
                     let outcome = *self.outcomes.get(&identity).unwrap_or(&markers.commit);
@@ -210,7 +208,7 @@ impl Simulation {
                     self.outcomes.insert(identity, outcome);
                     self.markers.push(markers);
                 }
-                TxnOutput::Event(_) => {}
+                Output::Event(_) => {}
             }
         }
     }
@@ -254,12 +252,12 @@ impl Simulation {
                         .iter()
                         .map(|(topic, partition)| (topic.clone(), *partition, ErrorCode::None))
                         .collect();
-                    self.transactions.handle_marker_results(self.now, self.wall(), &markers, results);
+                    self.transactions.set_time(self.now, self.wall()).handle_marker_results(&markers, results);
                 }
                 self.handle_outputs();
             }
             self.now = self.now + Duration::from_secs(10);
-            self.transactions.wake(self.now, self.wall(), &mut self.ids);
+            self.transactions.set_time(self.now, self.wall()).wake();
             self.handle_outputs();
         }
     }

@@ -1,0 +1,113 @@
+//! Routes the replies of the store to the parts of the broker.
+
+use bytes::Bytes;
+use shore_log::storage::{FileEntry, StoreError};
+use shore_wire::error::ErrorCode;
+
+use super::Broker;
+use crate::env::{CoordinatorNotice, LoadFor};
+use crate::replica::{Extent, PartitionId};
+
+impl Broker {
+    /// Handles a successful write.
+    pub fn mark_stored(&mut self, extents: &[Extent]) {
+        self.manager.mark_stored(&mut self.env, extents);
+        self.handle_notices();
+    }
+
+    /// Treats records as durable although they are only in memory.
+    pub fn mark_durable(&mut self, extents: &[Extent]) {
+        self.manager.mark_durable(&mut self.env, extents);
+        self.handle_notices();
+    }
+
+    /// Handles a failed write to these partitions.
+    pub fn roll_back(&mut self, partitions: &[PartitionId]) {
+        self.manager.roll_back(&mut self.env, partitions);
+        self.handle_notices();
+    }
+
+    /// Handles the list of files of a log that is being truncated.
+    pub fn handle_listing(&mut self, id: PartitionId, files: Result<Vec<FileEntry>, String>) {
+        self.manager.handle_listing(&mut self.env, id, files);
+        self.handle_notices();
+    }
+
+    pub fn handle_cleaner_write(&mut self, call: u64) {
+        if self.manager.cleaner.handle_cleaner_write(&mut self.env, &mut self.manager.replicas, call) {
+            // Deferred loads go first, because the cleaner may begin to replace the next segments.
+            self.handle_notices();
+            self.manager.cleaner.continue_cleaning(
+                &mut self.env,
+                &mut self.manager.replicas,
+                &mut self.manager.repairs,
+            );
+        }
+    }
+
+    pub fn limit_memory(&mut self) {
+        self.manager.limit_memory(&mut self.env, |request| self.parked.offset_lookups.is_loading(request));
+    }
+
+    pub fn handle_load(&mut self, mut purpose: LoadFor, result: Result<Vec<Bytes>, StoreError>) {
+        let result = result.or_else(|error| read_missing_file_as_empty(&mut purpose, &error).ok_or(error));
+        match (purpose, result.map_err(|error| error.to_string())) {
+            (LoadFor::Cleaner { call }, result) => self.manager.cleaner.handle_cleaner_load(
+                &mut self.env,
+                &mut self.manager.replicas,
+                &mut self.manager.repairs,
+                call,
+                result,
+            ),
+            // The store lists files for this purpose, and loads nothing.
+            (LoadFor::Reopening(_), _) => {}
+            (LoadFor::StrayDirectories(names), result) => {
+                self.manager.directories.handle_stray_load(&mut self.env, &mut self.manager.replicas, &names, result)
+            }
+            (LoadFor::Salvage { id, range }, result) => {
+                self.manager.handle_salvage_load(&mut self.env, id, &range, result)
+            }
+            (LoadFor::Recovery(counts), Ok(bytes)) => self.manager.handle_recovery_load(&mut self.env, counts, bytes),
+            (LoadFor::Recovery(_), Err(error)) => self.manager.handle_recovery_failure(&mut self.env, &error),
+            (LoadFor::Coordinator { load, ranges }, Ok(bytes)) => {
+                let ranges = ranges.into_iter().map(|range| (load.id, range)).collect();
+                self.manager.loads.add(&mut self.manager.replicas, None, ranges, bytes);
+                self.notify_coordinators(&CoordinatorNotice::RecordsLoaded(load));
+            }
+            (LoadFor::Coordinator { load, .. }, Err(error)) => {
+                self.notify_coordinators(&CoordinatorNotice::LoadFailed { load, error })
+            }
+            // The request is either a Fetch or a ListOffsets request.
+            (LoadFor::Request { request, ranges }, Ok(bytes)) => {
+                self.manager.loads.add(&mut self.manager.replicas, Some(request), ranges, bytes);
+                self.manager.resume_fetch(&mut self.env, request);
+                self.parked.offset_lookups.resume_list_offsets(&mut self.env, &mut self.manager, request);
+            }
+            (LoadFor::Request { request, .. }, Err(error)) => {
+                self.env.log_line(format!("cannot load records: {error}"));
+                self.manager.fail_fetch(&mut self.env, request, ErrorCode::KafkaStorageError);
+                self.parked.offset_lookups.fail_list_offsets(&mut self.env, request, ErrorCode::KafkaStorageError);
+            }
+        }
+        self.handle_notices();
+    }
+}
+
+/// Lets a read find the damage if another program has deleted one of its files. Removes the ranges of the other files
+/// from `purpose`, so that the read loads them again.
+fn read_missing_file_as_empty(purpose: &mut LoadFor, error: &StoreError) -> Option<Vec<Bytes>> {
+    let StoreError::NotFound(file) = error else { return None };
+    let count = match purpose {
+        LoadFor::Request { ranges, .. } => {
+            ranges.retain(|(_, range)| range.file == *file);
+            ranges.len()
+        }
+        LoadFor::Coordinator { ranges, .. } => {
+            ranges.retain(|range| range.file == *file);
+            ranges.len()
+        }
+        LoadFor::Cleaner { .. } => 1,
+        _ => 0,
+    };
+    (count > 0).then(|| vec![Bytes::new(); count])
+}
