@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId, Uuid, WallTime};
 use shore_broker::NodeView;
-use shore_broker::node::{Durability, Input, Node, NodeConfig, Output, Role};
+use shore_broker::{Durability, Input, Node, NodeConfig, Output, Role};
 use shore_log::memory::MemoryStore;
 use shore_wire::batch::{BatchBuilder, BatchOptions};
 use shore_wire::error::ErrorCode;

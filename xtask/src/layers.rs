@@ -5,7 +5,7 @@ use crate::runner::Outcome;
 
 /// The crates that all hosts may use.
 const CORE: &[&str] =
-    &["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-tools", "shore-sim"];
+    &["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools", "shore-sim"];
 
 /// The crates of the workspace, each with lists of crates that it may use.
 const MAY_USE: &[(&str, &[&[&str]])] = &[
@@ -14,8 +14,12 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-log", &[&["shore-base", "shore-wire"]]),
     ("shore-broker", &[&["shore-base", "shore-wire", "shore-log"]]),
     ("shore-client", &[&["shore-base", "shore-wire"]]),
-    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client"]]),
-    ("shore-sim", &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-tools"]]),
+    ("shore-app", &[&["shore-base", "shore-client"]]),
+    ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app"]]),
+    (
+        "shore-sim",
+        &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-tools"]],
+    ),
     ("shore-check", &[CORE]),
     ("shore-lesson", &[CORE]),
     ("shore-view", &[CORE, &["shore-lesson"]]),
@@ -35,6 +39,7 @@ const SANS_IO: &[&str] = &[
     "shore-log",
     "shore-broker",
     "shore-client",
+    "shore-app",
     "shore-tools",
     "shore-sim",
     "shore-check",

@@ -1,15 +1,15 @@
 //! Events: everything that happens in a world and why, for the page and the checker.
 
 use bytes::Bytes;
+use shore_app::ActorEvent;
 use shore_base::{ConnId, Instant, NodeId};
-use shore_client::{SendProgress, TransactionCall};
 use shore_log::storage::Token;
 use shore_tools::rest::HttpResponse;
 use shore_tools::shell::ProcessId;
 use shore_wire::api::ApiKey;
 use shore_wire::frame::Frame;
 
-use crate::action::{Action, ActionId, RuleEffect};
+use crate::action::{Action, RuleEffect};
 use crate::actor::ActorId;
 use crate::remote::{Arrival, ProgramId};
 
@@ -133,6 +133,12 @@ pub enum EventKind {
         name: String,
         group: String,
     },
+    /// A network event has reached a proxy. The host forwards it to the program.
+    Arrived {
+        program: ProgramId,
+        client: u32,
+        arrival: Arrival,
+    },
     /// An action has killed a client of a program, and the program with it.
     ProgramCrashed {
         program: ProgramId,
@@ -147,116 +153,6 @@ pub enum EventKind {
     TerminalProgram {
         process: ProcessId,
         file: Option<String>,
-    },
-}
-
-/// Something that happened to a simulated client.
-#[derive(Clone, Debug, PartialEq)]
-pub enum ActorEvent {
-    /// Records were passed to the producer. `first` is the number of the first one.
-    Produced {
-        topic: String,
-        first: u64,
-        values: Vec<Bytes>,
-        keys: Vec<Option<Bytes>>,
-    },
-    /// Only while the world keeps a ledger.
-    Sending(SendProgress),
-    /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
-    /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
-    Acknowledged {
-        topic: String,
-        partition: i32,
-        base_offset: i64,
-        numbers: Vec<u64>,
-    },
-    /// The producer gave up on records.
-    Failed {
-        topic: String,
-        partition: i32,
-        error: String,
-        numbers: Vec<u64>,
-    },
-    /// The application received records, in this order.
-    Consumed {
-        topic: String,
-        partition: i32,
-        records: Vec<(i64, Option<Bytes>)>,
-    },
-    Assigned {
-        generation: i32,
-        partitions: Vec<(String, i32)>,
-    },
-    Revoked {
-        partitions: Vec<(String, i32)>,
-    },
-    /// The member was removed from its group, or left it because the application was too slow.
-    Lost {
-        partitions: Vec<(String, i32)>,
-    },
-    /// The consumer starts to read an assigned partition: at its committed offset, or else at the one that
-    /// `auto.offset.reset` selects.
-    Positioned {
-        topic: String,
-        partition: i32,
-        offset: i64,
-        committed: bool,
-    },
-    Committed {
-        offsets: Vec<(String, i32, i64)>,
-    },
-    CommitFailed {
-        error: String,
-    },
-    /// A step of a transaction. All records produced between its first and its last step belong to the transaction.
-    Transaction(TransactionStep),
-    /// The outcome of an action: what was done, or why it failed.
-    Done {
-        action: ActionId,
-        result: Result<String, String>,
-    },
-    /// A problem that the client reports to its application.
-    Problem(String),
-    /// A network event has reached a proxy. The host forwards it to the program.
-    Arrived {
-        program: ProgramId,
-        client: u32,
-        arrival: Arrival,
-    },
-    /// The client was removed, after it stopped or was killed.
-    Gone,
-}
-
-/// A step of a transactional producer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TransactionStep {
-    /// The producer has its id. Older producers with the same `transactional.id` are fenced.
-    Ready {
-        producer_id: i64,
-        epoch: i16,
-    },
-    Began,
-    /// Consumed offsets were added to the transaction.
-    OffsetsSent {
-        group: String,
-        offsets: Vec<(String, i32, i64)>,
-    },
-    /// The application asked for the commit.
-    Committing,
-    /// The application asked for the abort, on purpose or because of an error.
-    Aborting {
-        error: Option<String>,
-    },
-    Committed,
-    Aborted,
-    /// A call of the application failed.
-    Failed {
-        call: TransactionCall,
-        error: String,
-    },
-    /// The producer can no longer be used: it was fenced, or the broker rejected it.
-    Fatal {
-        error: String,
     },
 }
 

@@ -5,6 +5,8 @@
 
 mod action;
 mod actor;
+mod apps;
+mod client_card;
 pub mod disk;
 mod drift;
 pub mod event;
@@ -29,19 +31,25 @@ mod trace;
 mod world;
 
 pub use action::{
-    Action, ActionId, AdminAction, ClientAction, ClientSpec, ClockAction, CommitTime, ConsumerSpec, FaultAction,
-    LinkAction, LinkEnd, NodeAction, OnError, ParseActionError, ProcessorSpec, ProducerSpec, Rate, RecordSpec,
-    RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times, TransactionSpec, divide_among_racks,
-    reference,
+    Action, AdminAction, ClientAction, ClockAction, FaultAction, LinkAction, LinkEnd, NodeAction, ParseActionError,
+    RecordSpec, RestartAction, Rule, RuleEffect, Speed, TerminalAction, Ticket, Times, divide_among_racks, reference,
 };
-pub use actor::{ActorId, Clock, Generator, ProgramEvent};
+pub use actor::ActorId;
+pub use apps::ClientSpec;
+pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};
+pub use apps::generator::Generator;
+pub use apps::processor::ProcessorSpec;
+pub use apps::producer::ProducerSpec;
+pub use apps::program::ProgramEvent;
+pub use apps::transactions::TransactionSpec;
 pub use disk::{Disk, DiskFault, DiskModel};
 pub use drift::NodeClock;
-pub use event::{ActorEvent, Event, EventId, EventKind, TransactionStep};
+pub use event::{Event, EventId, EventKind};
 pub use node::RACK_CONFIG;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use script::{ScriptError, ScriptLine, format_script, parse_script};
 pub use sealed::SealedCluster;
+pub use shore_app::{ActionId, ActorEvent, Clock, Rate, TransactionStep};
 pub use shore_client::{Acks, AnyClient, Assignor, Isolation, key_hash};
 pub use shore_tools::{rest, shell};
 pub use shore_wire::compress::Codec;

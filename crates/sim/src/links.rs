@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use core::time::Duration;
+use shore_app::{ClientId, Host};
 use shore_base::{ConnId, Instant, NodeId, Random};
 use shore_broker::Role;
 
@@ -51,7 +52,20 @@ pub(crate) enum Client {
     /// A client outside the world.
     External { address: String },
     /// `local_id` is the client's local id for the connection, which runs over the links of `link_owner`.
-    Inside { endpoint: Endpoint, local_id: ConnId, link_owner: Endpoint },
+    Inside { endpoint: Endpoint, local_id: LocalId, link_owner: Endpoint },
+}
+
+/// How an actor or a node identifies one of its connections. Each of its clients numbers its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LocalId {
+    pub conn: ConnId,
+    pub client: ClientId,
+}
+
+impl From<ConnId> for LocalId {
+    fn from(conn: ConnId) -> Self {
+        Self { conn, client: ClientId::MAIN }
+    }
 }
 
 /// How messages travel from one endpoint to another.
@@ -66,7 +80,7 @@ pub(crate) struct Link {
 const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
 
 /// Sender and receiver of messages.
-type Route = (Endpoint, Endpoint);
+pub(crate) type Route = (Endpoint, Endpoint);
 type HeldMessage = (Direction, Pending, Option<EventId>);
 
 #[derive(Clone)]
@@ -239,12 +253,8 @@ impl Links {
 
     /// The connections between two endpoints, whichever opened them, or all connections of the first one.
     pub fn between(&self, one: Endpoint, other: Option<Endpoint>) -> Vec<ConnId> {
-        let is_match = |connection: &Connection| {
-            connection.endpoints().is_some_and(|(client, node)| match other {
-                Some(other) => (client, node) == (one, other) || (client, node) == (other, one),
-                None => client == one || node == one,
-            })
-        };
+        let is_match =
+            |connection: &Connection| connection.endpoints().is_some_and(|route| connects(route, one, other));
         self.iter().filter(|(_, connection)| is_match(connection)).map(|(conn, _)| conn).collect()
     }
 
@@ -293,5 +303,13 @@ impl Connection {
             Client::External { .. } => Some((Endpoint::External, Endpoint::Node(self.node))),
             Client::Inside { link_owner, .. } => Some((link_owner, Endpoint::Node(self.node))),
         }
+    }
+}
+
+/// Whether a route joins two endpoints in either direction. Without `other`, whether it has `one` at either end.
+pub(crate) fn connects(route: Route, one: Endpoint, other: Option<Endpoint>) -> bool {
+    match other {
+        Some(other) => route == (one, other) || route == (other, one),
+        None => route.0 == one || route.1 == one,
     }
 }

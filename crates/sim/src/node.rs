@@ -9,6 +9,7 @@ use shore_log::storage::StoreCall;
 
 use crate::disk::{Completion, Disk, DiskFault, ExternalDisk, ModelDisk, Submission};
 use crate::drift::NodeClock;
+use crate::links::LocalId;
 
 #[derive(Clone)]
 pub(crate) struct NodeSlot {
@@ -19,7 +20,7 @@ pub(crate) struct NodeSlot {
     pub disk: NodeDisk,
     pub clock: NodeClock,
     /// The connections to other nodes: a map from the node's local ids to the world's ids.
-    pub conns: BTreeMap<ConnId, ConnId>,
+    pub conns: BTreeMap<LocalId, ConnId>,
     /// Whether the crash planned by `crash-in-calls` is a power loss.
     pub crash_is_power_loss: bool,
     /// The node starts again when it has stopped, to read a new static config.
@@ -58,6 +59,14 @@ impl NodeSlot {
             conns: BTreeMap::new(),
             crash_is_power_loss: false,
             is_restarting: false,
+        }
+    }
+
+    /// The files of the node, if its disk is modelled.
+    pub fn files(&self) -> Option<&MemoryStore> {
+        match &self.disk {
+            NodeDisk::Model(disk) => Some(disk.files()),
+            NodeDisk::External(_) => None,
         }
     }
 

@@ -1,8 +1,9 @@
 //! The schedule: everything that will happen, in order.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use shore_base::{ConnId, Instant, NodeId};
-use std::collections::BTreeMap;
 
 use crate::action::Action;
 use crate::actor::ActorId;
@@ -38,8 +39,6 @@ pub(crate) enum WakeTarget {
     Actor(ActorId),
     /// A timer of a program, by its number.
     Timer(u32),
-    /// The terminals and the REST proxy.
-    Tools,
     RollingRestart,
 }
 
@@ -57,6 +56,8 @@ pub(crate) struct Queue {
     wakes: BTreeMap<(Instant, WakeTarget), &'static str>,
     /// An index into `wakes`: the wake-up time of each target.
     wake_times: BTreeMap<WakeTarget, Instant>,
+    /// The last wake-up's target and time, and how often that wake-up has repeated.
+    last_wake: (Option<WakeTarget>, Instant, u32),
 }
 
 impl Queue {
@@ -83,6 +84,16 @@ impl Queue {
                 self.wake_times.remove(&target);
             }
             None => {}
+        }
+    }
+
+    pub fn check_for_busy_loop(&mut self, now: Instant, target: WakeTarget, reason: &str) {
+        let (last, at, count) = &mut self.last_wake;
+        if *last == Some(target) && *at == now {
+            *count += 1;
+            assert!(*count < 10_000, "{target:?} was woken 10,000 times in a row at {}: {reason}", now);
+        } else {
+            self.last_wake = (Some(target), now, 0);
         }
     }
 

@@ -6,7 +6,7 @@
 use shore_base::{Duration, Instant};
 
 use crate::action::{Action, Ticket};
-use crate::event::{ActorEvent, Event, EventKind};
+use crate::event::{Event, EventKind};
 use crate::ledger::{ABANDONED, Fate, RecordEntry, Step};
 use crate::recording::{Recording, Setup};
 use crate::remote::{Arrival, ProgramId};
@@ -167,7 +167,7 @@ impl SealedCluster {
 
 fn arrival(event: Event) -> Option<(u32, Arrival)> {
     match event.kind {
-        EventKind::Actor { event: ActorEvent::Arrived { client, arrival, .. }, .. } => Some((client, arrival)),
+        EventKind::Arrived { client, arrival, .. } => Some((client, arrival)),
         _ => None,
     }
 }

@@ -1,9 +1,9 @@
 //! Starts a new world: waits for its nodes, and runs a setup script.
 
 use core::time::Duration;
+use shore_app::{ActionId, ActorEvent};
 
-use crate::action::ActionId;
-use crate::event::{ActorEvent, Event, EventKind};
+use crate::event::{Event, EventKind};
 use crate::script::ScriptLine;
 use crate::world::{World, WorldOutput};
 

@@ -6,10 +6,11 @@
 
 use std::rc::Rc;
 
+use shore_app::ActionId;
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 
-use crate::action::{Action, ActionId, Ticket};
+use crate::action::{Action, Ticket};
 use crate::disk::Disk;
 use crate::event::Event;
 use crate::remote::{ProgramId, Reports};

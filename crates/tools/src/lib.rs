@@ -5,10 +5,10 @@
 //! - [`shell`] is the shell of the page's terminals.
 //! - [`rest`] is a REST proxy with the API that `@upstash/kafka` calls.
 //!
-//! Each of them owns its clients. Its host opens their connections: see [`ClientOutput`].
+//! The shell and the proxy implement [`shore_app::Application`]. A process runs in the shell, or directly in a host that
+//! opens its connections: see [`ClientOutput`].
 
 mod admin;
-mod clients;
 mod failure;
 mod java;
 mod options;
@@ -20,9 +20,9 @@ pub mod shell;
 mod streaming;
 mod table;
 
-pub use clients::{Activity, ClientId, ClientOutput, Clients};
 pub use options::Tool;
-pub use process::{Environment, Files, Process, ProcessOutput};
+pub use process::{Files, Process, ProcessOutput};
+pub use shore_app::{ClientId, ClientOutput, Environment};
 
 /// The version of Apache Kafka whose tools these are modelled on.
 pub const KAFKA_VERSION: &str = "4.3.1";

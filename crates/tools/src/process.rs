@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes, BytesMut};
-use shore_base::{Duration, Instant, WallTime};
-use shore_client::{AnyClient, AnyEvent, ClientConfig, Input, ReportKind, ReportLevel};
+use shore_app::{ClientId, ClientOutput, Clients, Environment};
+use shore_base::{Duration, Instant};
+use shore_client::{AnyClient, AnyEvent, Input, ReportKind, ReportLevel};
 
-use crate::clients::{ClientId, ClientOutput, Clients};
 use crate::failure::Stop;
 use crate::java;
 use crate::options::{Args, Run, Tool};
@@ -34,20 +34,6 @@ pub enum ProcessOutput {
     Exit(u8),
 }
 
-/// The time and the settings that the host gives to a process.
-#[derive(Clone, Debug)]
-pub struct Environment {
-    pub now: Instant,
-    /// The wall clock at `now`.
-    pub wall: WallTime,
-    /// The defaults of the clients. Any addresses in it replace host names that the host cannot resolve.
-    pub client: ClientConfig,
-    /// Like the addresses in `client`, for `--bootstrap-controller`.
-    pub controllers: Vec<(String, u16)>,
-    /// The standard input and output are a terminal.
-    pub is_interactive: bool,
-}
-
 /// The files that a command line can name.
 pub trait Files {
     /// The error is the reason, without the path.
@@ -55,7 +41,7 @@ pub trait Files {
 }
 
 /// The logic of a tool or of a shell command.
-pub(crate) trait Job: CloneJob {
+pub(crate) trait Job: dyn_clone::DynClone {
     /// Does some work, and returns the exit status when it is done. Called whenever all outputs have been taken.
     fn run(&mut self, io: &mut Io) -> Option<u8>;
 
@@ -73,21 +59,7 @@ pub(crate) trait Job: CloneJob {
     }
 }
 
-pub(crate) trait CloneJob {
-    fn clone_job(&self) -> Box<dyn Job>;
-}
-
-impl<T: Job + Clone + 'static> CloneJob for T {
-    fn clone_job(&self) -> Box<dyn Job> {
-        Box::new(self.clone())
-    }
-}
-
-impl Clone for Box<dyn Job> {
-    fn clone(&self) -> Self {
-        (**self).clone_job()
-    }
-}
+dyn_clone::clone_trait_object!(Job);
 
 /// The clock, the clients and the streams of a job.
 #[derive(Clone)]

@@ -12,11 +12,11 @@ use shore_client::{
     Admin, AdminEvent, AdminRequest, AnyCall, AnyEvent, Call, CallId, CallOptions, ClientError, Outcome, Response,
 };
 
-use crate::clients::ClientId;
 use crate::failure::{Failure, Stop};
 use crate::options::Args;
 use crate::process::{Io, Job, Started};
 use crate::properties::Properties;
+use shore_app::ClientId;
 
 pub(crate) type ToolScript = fn(&Args, &mut Script) -> Result<(), Stop>;
 

@@ -12,7 +12,7 @@ pub fn equivalent(action: &Action) -> Option<String> {
         Action::Add(client) | Action::Restart(client) => match client {
             ClientSpec::Producer(producer) => Some(produce(producer)),
             ClientSpec::Consumer(consumer) => Some(consume(consumer)),
-            ClientSpec::Processor(_) => None,
+            _ => None,
         },
         _ => None,
     }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::{Instant, NodeId};
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::event::TransactionStep;
+use shore_sim::TransactionStep;
 use shore_sim::ledger::Ledger;
 use shore_sim::timeline::{Input, Watcher};
 use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, World};

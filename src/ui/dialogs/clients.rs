@@ -396,7 +396,7 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
             let changed = match &*client {
                 ClientSpec::Producer(old) => read_producer(&form, old).into(),
                 ClientSpec::Consumer(old) => read_consumer(&form, old).into(),
-                ClientSpec::Processor(_) => return None,
+                _ => return None,
             };
             Some(Action::Restart(changed).into())
         })
@@ -406,7 +406,7 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
             { match &*props.client {
                 ClientSpec::Producer(spec) => html! { <>{ common_producer_fields(spec) }{ other_producer_fields(spec) }</> },
                 ClientSpec::Consumer(spec) => consumer_fields(spec),
-                ClientSpec::Processor(_) => Html::default(),
+                _ => Html::default(),
             } }
             <p class="small muted">{ "A client reads its settings when it starts, so it restarts with the new ones." }</p>
         </Frame>

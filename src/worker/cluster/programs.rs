@@ -186,7 +186,7 @@ impl Programs {
     /// Handles a live event. Replayed events must not be passed in.
     pub fn handle_event(&mut self, event: &Event) {
         match &event.kind {
-            EventKind::Actor { event: ActorEvent::Arrived { program, client, arrival }, .. } => {
+            EventKind::Arrived { program, client, arrival } => {
                 if let Some(program) = self.find(*program) {
                     program.arrivals.push((*client, arrival.clone()));
                 }

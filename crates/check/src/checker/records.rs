@@ -74,6 +74,7 @@ impl RecordChecker {
                 self.committed_only.insert(spec.group.clone());
                 self.processed_topics.insert(spec.to.clone());
             }
+            _ => unimplemented!("no workload has {spec:?}"),
         }
     }
 
@@ -113,7 +114,6 @@ impl RecordChecker {
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }
-            | ActorEvent::Arrived { .. }
             | ActorEvent::Problem(_) => {}
         }
         Vec::new()

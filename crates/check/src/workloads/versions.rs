@@ -52,6 +52,7 @@ impl ClientKind {
             ClientSpec::Consumer(spec) if spec.instance_id.is_some() => Self::StaticMember,
             ClientSpec::Consumer(_) => Self::Consumer,
             ClientSpec::Processor(_) => Self::Processor,
+            _ => unimplemented!("no workload has {client:?}"),
         }
     }
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use shore_app::ActionId;
 use shore_base::NodeId;
 use shore_broker::NodeView;
 use shore_client::calls::{self, ConfigResource, NewTopic};
 use shore_client::{AnyCall, TopicPartition};
 
-use super::ActionId;
 use super::verbs::actions;
-use crate::actor::{AdminActor, Role};
+use crate::apps::admin::AdminApp;
 use crate::node::NodeSlot;
 use crate::spread::{Placement, spread};
 use crate::world::{ADMIN, World};
@@ -106,17 +106,12 @@ impl World {
     /// Sends a request from the admin client, which is created on first use.
     pub(super) fn send_admin_request(&mut self, action: AdminAction) -> ActionId {
         let id = self.next_action_id();
-        let actor = self.find_actor(ADMIN).unwrap_or_else(|_| {
-            let admin = AdminActor::new(self.client_config(ADMIN));
-            self.add_actor(ADMIN.to_owned(), Role::Admin(Box::new(admin)))
-        });
+        let actor =
+            self.actors.find(ADMIN).unwrap_or_else(|| self.add_app(ADMIN, AdminApp::new(self.client_config(ADMIN))));
         let now = self.now;
         let success_message = action.success_message();
         let call = action.into_call(self);
-        if let Some(Role::Admin(admin)) = self.role_mut(actor) {
-            admin.call(now, call, id, success_message);
-        }
-        self.drive_actor(actor);
+        self.with_app(actor, |admin: &mut AdminApp| admin.call(now, call, id, success_message));
         id
     }
 

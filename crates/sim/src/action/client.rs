@@ -1,11 +1,15 @@
 //! Actions that add, control and stop simulated clients.
 
+use shore_app::{ClientId, Rate, Signal};
 use shore_client::TopicPartition;
 use shore_wire::api::ApiKey;
 
+use super::Action;
 use super::verbs::actions;
-use super::{Action, ClientSpec, Rate};
-use crate::actor::{ActorId, ConsumerActor, ProcessorActor, ProducerActor, Role};
+use crate::actor::{ActorId, Body};
+use crate::apps::ClientSpec;
+use crate::apps::consumer::ConsumerApp;
+use crate::apps::producer::ProducerApp;
 use crate::world::{ADMIN, CONSOLE, World};
 
 actions! {
@@ -39,64 +43,83 @@ impl World {
         if client.name().is_empty() {
             let prefix = client.name_prefix();
             let mut names = (1..).map(|number| format!("{prefix}-{number}"));
-            client.set_name(names.find(|name| self.find_actor(name).is_err()).expect("numbers do not run out"));
+            client.set_name(names.find(|name| self.actors.find(name).is_none()).expect("numbers do not run out"));
         }
     }
 
     pub(crate) fn add_client(&mut self, client: ClientSpec) -> Result<(), String> {
         check_spec(&client)?;
         let name = client.name().to_owned();
-        if self.find_actor(&name).is_ok() {
+        if self.actors.find(&name).is_some() {
             return Err(format!("there is a client called {name} already"));
         }
-        let config = self.client_config(&name);
-        let first_record = self.generated_records.get(&name).copied().unwrap_or_default();
-        let role = match client {
-            ClientSpec::Producer(spec) => {
-                Role::Producer(Box::new(ProducerActor::new(config, spec, first_record, self.now)))
-            }
-            ClientSpec::Consumer(spec) => Role::Consumer(Box::new(ConsumerActor::new(config, spec, self.now))),
-            ClientSpec::Processor(spec) => Role::Processor(Box::new(ProcessorActor::new(config, spec, self.now))),
-        };
-        self.add_actor(name, role);
+        let files = self.actors.orphaned_files.remove(&name).unwrap_or_default();
+        let app = client.start(self.client_config(&name), &files, self.now);
+        self.add_actor(name, Body::of_app(app, files));
         Ok(())
     }
 
     pub(super) fn restart_client(&mut self, client: ClientSpec) -> Result<(), String> {
         let id = self.find_actor(client.name())?;
         check_spec(&client)?;
-        if let Some(actor) = self.actors.get_mut(&id) {
-            actor.successor = Some(client);
-        }
+        let Some(running) = self.actors.running_mut(id) else {
+            return Err(format!("{} belongs to a program or a command; restart that instead", client.name()));
+        };
+        running.successor = Some(client);
         self.stop_actor(id);
         Ok(())
     }
 
-    fn stop_actor(&mut self, id: ActorId) {
-        let clock = self.clock();
-        if let Some(actor) = self.actors.get_mut(&id) {
-            actor.stop(clock);
-        }
-        self.drive_actor(id);
+    pub(super) fn with_producer<T>(
+        &mut self,
+        name: &str,
+        call: impl FnOnce(&mut ProducerApp) -> T,
+    ) -> Result<T, String> {
+        self.with_app(self.find_actor(name)?, call).ok_or_else(|| format!("{name} is not a producer"))
+    }
+
+    fn with_consumer<T>(&mut self, name: &str, call: impl FnOnce(&mut ConsumerApp) -> T) -> Result<T, String> {
+        self.with_app(self.find_actor(name)?, call).ok_or_else(|| format!("{name} is not a consumer"))
     }
 
     pub(super) fn act_on_client(&mut self, name: String, action: ClientAction) -> Result<(), String> {
-        let now = self.now;
-        if let Some(Role::Proxy(proxy)) = self.find_actor(&name).ok().and_then(|id| self.role_mut(id)) {
-            if action != ClientAction::Vanish {
-                return Err(format!("{name} belongs to a program; change or stop it in the Code tab"));
+        let actor = self.actors.find(&name).and_then(|id| self.actors.get(id));
+        match actor.map(|actor| &actor.body) {
+            Some(Body::Proxy(proxy)) if action == ClientAction::Vanish => {
+                self.crash_program(proxy.program);
+                Ok(())
             }
-            let program = proxy.program;
-            self.crash_program(program);
-            return Ok(());
+            Some(Body::Proxy(_)) => Err(format!("{name} belongs to a program; change or stop it in the Code tab")),
+            Some(Body::Client(card)) => self.act_on_owned_client(&name, card.owner, card.client, &action),
+            Some(Body::App(_)) | None => self.act_on_app(name, action),
         }
-        if let Some(Role::Tool(tool)) = self.find_actor(&name).ok().and_then(|id| self.role_mut(id)) {
-            let client = (tool.owner, tool.client);
-            return self.act_on_tool(&name, client, &action);
+    }
+
+    fn act_on_owned_client(
+        &mut self,
+        name: &str,
+        owner: ActorId,
+        client: ClientId,
+        action: &ClientAction,
+    ) -> Result<(), String> {
+        let app = &mut self.actors.running_mut(owner).expect("clients end with their application").app;
+        let is_supported = match action {
+            ClientAction::Stop => app.signal_client(self.now, client, Signal::Stop),
+            ClientAction::Vanish => app.signal_client(self.now, client, Signal::Kill),
+            _ => false,
+        };
+        if !is_supported {
+            return Err(format!("{name} belongs to {}", app.describe_client_owner()));
         }
+        self.drive_actor(owner);
+        Ok(())
+    }
+
+    fn act_on_app(&mut self, name: String, action: ClientAction) -> Result<(), String> {
+        let now = self.now;
         match action {
             ClientAction::LimitVersion { api, newest } => {
-                self.version_limits.entry(name).or_default().push((api, newest));
+                self.actors.version_limits.entry(name).or_default().push((api, newest));
             }
             ClientAction::SetRate { rate } => self.with_producer(&name, |producer| producer.set_rate(now, rate))?,
             ClientAction::SetPace { pace } => {
@@ -128,17 +151,17 @@ impl World {
 
     /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
-        let limits = self.version_limits.iter().flat_map(|(name, limits)| {
+        let limits = self.actors.version_limits.iter().flat_map(|(name, limits)| {
             let limit = |&(api, newest)| Action::Client(name.clone(), ClientAction::LimitVersion { api, newest });
             limits.iter().map(limit)
         });
         let mut actions: Vec<Action> = limits.collect();
-        for actor in self.actors.values().filter(|actor| actor.name != CONSOLE) {
-            if actor.is_stopping {
-                actions.extend(actor.successor.clone().map(Action::Add));
+        for (_, actor) in self.actors.iter().filter(|(_, actor)| actor.name != CONSOLE) {
+            if let Some(running) = actor.running().filter(|running| running.is_stopping) {
+                actions.extend(running.successor.clone().map(Action::Add));
                 continue;
             }
-            let is_paused = matches!(&actor.role, Role::Consumer(consumer) if consumer.paused);
+            let is_paused = actor.app::<ConsumerApp>().is_some_and(|consumer| consumer.paused);
             actions.extend(actor.spec().map(Action::Add));
             actions.extend(is_paused.then(|| Action::Client(actor.name.clone(), ClientAction::Pause)));
         }
@@ -148,25 +171,8 @@ impl World {
 
 /// Checks a client before it is added, or before its predecessor is stopped.
 fn check_spec(client: &ClientSpec) -> Result<(), String> {
-    let (session, transactions) = match client {
-        ClientSpec::Producer(spec) => (None, spec.transactions.as_ref()),
-        ClientSpec::Consumer(spec) => (Some(spec.session_timeout), None),
-        ClientSpec::Processor(spec) => (Some(spec.session_timeout), Some(&spec.transactions)),
-    };
-    let timeouts = [("session-timeout", session), ("transaction-timeout", transactions.map(|spec| spec.timeout))];
-    for (field, timeout) in timeouts {
-        if timeout.is_some_and(|timeout| i32::try_from(timeout.as_millis()).is_err()) {
-            return Err(format!("{field} is too long for Kafka's protocol; use at most {}ms", i32::MAX));
-        }
+    if [ADMIN, CONSOLE].contains(&client.name()) {
+        return Err(format!("there is a client called {} already", client.name()));
     }
-    match client {
-        _ if [ADMIN, CONSOLE].contains(&client.name()) => {
-            Err(format!("there is a client called {} already", client.name()))
-        }
-        ClientSpec::Processor(spec) if spec.from == spec.to => {
-            Err(format!("a processor cannot write to {}, the topic that it reads", spec.to))
-        }
-        ClientSpec::Producer(spec) => spec.check(),
-        _ => Ok(()),
-    }
+    client.check()
 }

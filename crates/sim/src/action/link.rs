@@ -84,9 +84,10 @@ impl World {
                 let end = self.endpoint(&end)?;
                 let clients = self
                     .actors
-                    .keys()
-                    .chain(self.link_owners.values())
-                    .map(|&actor| Endpoint::Actor(actor))
+                    .iter()
+                    .map(|(id, _)| id)
+                    .chain(self.actors.link_owners.values().copied())
+                    .map(Endpoint::Actor)
                     .chain([Endpoint::External])
                     .filter(|_| matches!(end, Endpoint::Node(_)));
                 let others: Vec<Endpoint> =
@@ -106,7 +107,7 @@ impl World {
 
     fn endpoint(&self, end: &LinkEnd) -> Result<Endpoint, String> {
         match end {
-            LinkEnd::Client(name) => match self.link_owners.get(name) {
+            LinkEnd::Client(name) => match self.actors.link_owners.get(name) {
                 Some(owner) => Ok(Endpoint::Actor(*owner)),
                 None => match self.find_actor(name) {
                     Err(_) if name == "outside" => Ok(Endpoint::External),

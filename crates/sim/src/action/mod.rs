@@ -12,16 +12,23 @@ mod record;
 pub mod reference;
 mod restart;
 mod rule;
-mod spec;
-mod syntax;
+pub(crate) mod syntax;
 mod terminal;
 mod tracking;
 pub(crate) mod values;
-mod verbs;
+pub(crate) mod verbs;
 
 use core::fmt;
 use core::str::FromStr;
+use shore_app::ActionId;
 use shore_base::NodeId;
+
+use crate::apps::ClientSpec;
+use crate::event::EventKind;
+use crate::trace::EntryKind;
+use crate::world::World;
+use syntax::{Fields, Line};
+use verbs::Verbs;
 
 pub use admin::AdminAction;
 pub use client::ClientAction;
@@ -32,18 +39,11 @@ pub use record::RecordSpec;
 pub(crate) use restart::RollingRestart;
 pub use restart::{RestartAction, divide_among_racks};
 pub use rule::{FaultAction, Rule, RuleEffect, Times};
-pub use spec::{ClientSpec, CommitTime, ConsumerSpec, OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
 pub use syntax::ParseActionError;
 pub(crate) use syntax::column_of;
-use syntax::{Fields, Line};
 pub use terminal::TerminalAction;
 pub use tracking::Ticket;
 pub(crate) use tracking::TrackedActions;
-use verbs::Verbs;
-
-use crate::event::EventKind;
-use crate::trace::EntryKind;
-use crate::world::World;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
 #[derive(Clone, Debug, PartialEq)]
@@ -67,10 +67,6 @@ pub enum Action {
     Clock(ClockAction),
     Terminal(TerminalAction),
 }
-
-/// Identifies an action whose outcome is reported later, in [`crate::ActorEvent::Done`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ActionId(pub u64);
 
 impl Action {
     /// Adds a client.
@@ -100,7 +96,7 @@ impl Action {
         if let Some(client) = ClientSpec::read(fields)? {
             return Ok(Self::Add(client));
         }
-        if let Some(client) = ClientSpec::read_restart(fields)? {
+        if let Some(client) = ClientSpec::read_after("restart-", fields)? {
             return Ok(Self::Restart(client));
         }
         if let Some(action) = ClientAction::read(fields)? {
@@ -131,7 +127,7 @@ impl Action {
             (ClientSpec::VERBS, ClientSpec::DOCS),
             (
                 ClientSpec::RESTART_VERBS,
-                &["Stops the client with this name, and adds it again with these settings."; 3],
+                &["Stops the client with this name, and adds it again with these settings."; ClientSpec::VERBS.len()],
             ),
             (ClientAction::VERBS, ClientAction::DOCS),
             (RecordSpec::VERBS, RecordSpec::DOCS),

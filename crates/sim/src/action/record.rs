@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::ActionId;
+use shore_app::ActionId;
+
 use super::syntax::{Fields, Line, ParseActionError};
 use super::verbs::Verbs;
-use crate::actor::{ProducerActor, Role};
+use crate::apps::producer::ProducerApp;
 use crate::world::{CONSOLE, World};
 
 /// A record to send.
@@ -60,19 +61,11 @@ impl World {
     pub(super) fn send_record(&mut self, record: RecordSpec) -> Result<ActionId, String> {
         let id = self.next_action_id();
         let name = record.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
-        let actor = match self.find_actor(&name) {
-            Err(_) if name == CONSOLE => {
-                let console = ProducerActor::console(self.client_config(CONSOLE), self.now);
-                self.add_actor(CONSOLE.to_owned(), Role::Producer(Box::new(console)))
-            }
-            found => found?,
-        };
+        if name == CONSOLE && self.actors.find(CONSOLE).is_none() {
+            self.add_app(CONSOLE, ProducerApp::console(self.client_config(CONSOLE), self.now));
+        }
         let clock = self.clock();
-        let sent = match self.role_mut(actor) {
-            Some(Role::Producer(producer)) => producer.send(clock, record, id),
-            _ => Err(format!("{name} is not a producer")),
-        };
-        self.drive_actor(actor);
+        let sent = self.with_producer(&name, |producer| producer.send(clock, record, id))?;
         sent.map(|()| id)
     }
 }

@@ -1,8 +1,12 @@
 //! Actions on the terminals of the page.
 
-use shore_tools::shell::{ProcessId, TerminalInput};
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use shore_tools::shell::{Completion, Names, ProcessId, Shell, TerminalInput};
 
 use super::verbs::actions;
+use crate::actor::{Actor, ActorId};
 use crate::world::World;
 
 actions! {
@@ -22,9 +26,31 @@ actions! {
 }
 
 impl World {
+    /// The terminals of the page.
+    pub fn shell(&self) -> &Shell {
+        self.actors.get(ActorId::SHELL).and_then(Actor::app).expect("the shell is built in")
+    }
+
+    fn shell_mut(&mut self) -> &mut Shell {
+        self.actors.app_mut(ActorId::SHELL).expect("the shell is built in")
+    }
+
+    /// Gives the terminals the files of an earlier world.
+    pub fn restore_shell_files(&mut self, files: BTreeMap<String, Bytes>) {
+        self.shell_mut().restore_files(files);
+    }
+
+    /// Returns the completions for the last word of `line`.
+    pub fn complete(&self, terminal: u32, line: &str) -> Completion {
+        let topics = self.newest_view().into_iter().flat_map(|view| view.topics).map(|topic| topic.name.to_string());
+        let groups = self.nodes.keys().filter_map(|&id| self.node(id)).flat_map(|node| node.groups());
+        let names = Names { topics: topics.collect(), groups: groups.map(|group| group.group.to_string()).collect() };
+        self.shell().complete(terminal, line, &names, &self.app_host())
+    }
+
     pub(super) fn act_on_terminal(&mut self, action: TerminalAction) -> Result<(), String> {
         let now = self.now;
-        let shell = &mut self.tools.shell;
+        let shell = self.shell_mut();
         match action {
             TerminalAction::Type { terminal, line } => shell.handle_input(now, terminal, TerminalInput::Line(line))?,
             TerminalAction::Interrupt { terminal } => shell.handle_input(now, terminal, TerminalInput::Interrupt)?,
@@ -39,7 +65,7 @@ impl World {
                 );
             }
         }
-        self.run_tools();
+        self.drive_actor(ActorId::SHELL);
         Ok(())
     }
 }

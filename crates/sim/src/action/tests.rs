@@ -1,11 +1,12 @@
 use core::time::Duration;
-
 use shore_base::Random;
 use shore_client::{Acks, Assignor, Isolation, OffsetReset};
 use shore_wire::compress::Codec;
 
+use crate::apps::generator::Generator;
+use crate::{CommitTime, ConsumerSpec, OnError, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+
 use super::*;
-use crate::actor::Generator;
 
 #[test]
 fn every_action_round_trips_through_its_text_form() {

@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 
 use core::time::Duration;
+use shore_app::{ActionId, ActorEvent};
 use shore_base::{Instant, NodeId};
 use shore_client::TopicPartition;
 
-use super::{Action, ActionId, AdminAction, ClientAction, NodeAction};
-use crate::actor::{ActorId, Role};
-use crate::event::ActorEvent;
+use super::{Action, AdminAction, ClientAction, NodeAction};
+use crate::actor::ActorId;
+use crate::apps::consumer::ConsumerApp;
 use crate::node::{Lifecycle, NodeSlot};
 use crate::world::World;
 
@@ -25,6 +26,7 @@ pub struct Ticket(pub u32);
 pub(crate) struct TrackedActions {
     pending: BTreeMap<Ticket, TrackedAction>,
     last: u32,
+    last_action_id: u64,
 }
 
 #[derive(Clone)]
@@ -82,8 +84,13 @@ impl World {
         Some(Ok(()))
     }
 
+    pub(crate) fn next_action_id(&mut self) -> ActionId {
+        self.tracked.last_action_id += 1;
+        ActionId(self.tracked.last_action_id)
+    }
+
     fn conditions_of(&self, action: &Action) -> Vec<Condition> {
-        let reported = Condition::Reported(self.peek_action_id());
+        let reported = Condition::Reported(ActionId(self.tracked.last_action_id + 1));
         let on_client = |name: &str, condition: fn(ActorId) -> Condition| {
             self.find_actor(name).into_iter().map(condition).collect()
         };
@@ -149,10 +156,10 @@ impl World {
                 let slot = &self.nodes[node];
                 (!slot.is_down() || slot.has_calls_at_host()).then(|| format!("node {node} has not stopped"))
             }
-            Condition::ClientGone(actor) => Some(format!("{} has not stopped", self.actors.get(actor)?.name)),
+            Condition::ClientGone(actor) => Some(format!("{} has not stopped", self.actors.get(*actor)?.name)),
             Condition::Committed(actor) => {
-                let actor = self.actors.get(actor)?;
-                let is_committing = matches!(&actor.role, Role::Consumer(role) if role.consumer.is_committing());
+                let actor = self.actors.get(*actor)?;
+                let is_committing = actor.app::<ConsumerApp>().is_some_and(|app| app.consumer.is_committing());
                 is_committing.then(|| format!("{} has not committed", actor.name))
             }
         }

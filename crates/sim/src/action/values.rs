@@ -1,8 +1,9 @@
 //! The types of values in the text form of actions.
 
-use core::time::Duration;
 use std::collections::BTreeMap;
 
+use core::time::Duration;
+use shore_app::Rate;
 use shore_base::NodeId;
 use shore_client::{Acks, Assignor, Isolation, OffsetReset};
 use shore_wire::api::ApiKey;
@@ -10,8 +11,8 @@ use shore_wire::compress::Codec;
 
 use super::link::LinkEnd;
 use super::reference::FieldInfo;
-use super::spec::{CommitTime, OnError};
 use super::syntax::{Fields, Line, ParseActionError};
+use crate::apps::consumer::{CommitTime, OnError};
 
 /// A value with a text form.
 pub(crate) trait Value: Sized {
@@ -254,5 +255,31 @@ impl Value for ApiKey {
 
     fn text(&self) -> String {
         self.name().to_owned()
+    }
+}
+
+impl Value for Rate {
+    const KIND: &'static str = "number";
+
+    fn parse(text: &str) -> Result<Self, String> {
+        let (whole, decimals) = text.split_once('.').unwrap_or((text, ""));
+        let thousandths = format!("{decimals:0<3}");
+        let has_valid_decimals = thousandths.len() == 3 && thousandths.bytes().all(|byte| byte.is_ascii_digit());
+        match (whole.parse::<u64>(), thousandths.parse::<u64>()) {
+            (Ok(whole), Ok(thousandths)) if has_valid_decimals && whole <= Self::MAX_PER_SECOND => {
+                Ok(Self::per_1000_seconds(whole * 1_000 + thousandths))
+            }
+            _ => Err(format!(
+                "\"{text}\" is not records per second: a number up to {} with at most three decimals",
+                Self::MAX_PER_SECOND
+            )),
+        }
+    }
+
+    fn text(&self) -> String {
+        let whole = self.in_1000_seconds() / 1_000;
+        let thousandths = self.in_1000_seconds() % 1_000;
+        let text = format!("{whole}.{thousandths:03}");
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
     }
 }

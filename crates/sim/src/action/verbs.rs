@@ -61,4 +61,4 @@ macro_rules! actions {
     (@read $fields:ident, $field:ident) => { $fields.require(stringify!($field))? };
     (@read $fields:ident, $field:ident = $default:expr) => { $fields.get(stringify!($field))?.unwrap_or($default) };
 }
-pub(super) use actions;
+pub(crate) use actions;

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::rc::Rc;
 
+use shore_app::ActorState;
 use shore_base::{Duration, Instant};
 
 use super::{Ledger, OffsetSet, PartitionName, Step};
-use crate::actor::{ActorId, Role};
-use crate::snapshot::ActorState;
+use crate::actor::ActorId;
+use crate::apps::ClientSpec;
 use crate::world::World;
 
 #[derive(Clone, Default)]
@@ -95,9 +96,9 @@ impl Ledger {
             let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
             positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
         }
-        for actor in world.actors.values() {
+        for actor in world.actor_snapshots() {
             let (ActorState::Consumer { group, partitions, .. } | ActorState::Processor { group, partitions, .. }) =
-                actor.state()
+                actor.state
             else {
                 continue;
             };
@@ -199,7 +200,7 @@ impl Ledger {
 impl Consumption {
     pub fn of(world: &World, actor: ActorId) -> Option<Self> {
         let (ActorState::Consumer { group, .. } | ActorState::Processor { group, .. }) =
-            world.actors.get(&actor)?.state()
+            world.actor_snapshot(actor)?.state
         else {
             return None;
         };
@@ -213,9 +214,9 @@ impl Consumption {
 }
 
 fn time_per_record(world: &World, actor: ActorId) -> Duration {
-    match world.actors.get(&actor).map(|actor| &actor.role) {
-        Some(Role::Consumer(consumer)) => {
-            Duration::from_micros(1_000_000_u64.checked_div(consumer.spec.records_per_second).unwrap_or(0))
+    match world.actor_spec(actor) {
+        Some(ClientSpec::Consumer(spec)) => {
+            Duration::from_micros(1_000_000_u64.checked_div(spec.records_per_second).unwrap_or(0))
         }
         _ => Duration::ZERO,
     }

@@ -21,22 +21,24 @@ mod shared_map;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use shore_app::ActorEvent;
 use shore_base::{ConnId, Duration, Instant, NodeId, Uuid};
 use shore_broker::event::Event as NodeEvent;
 
 use self::groups::{Consumption, GroupLedger};
-pub use self::groups::{GroupCounts, HandledRecord, Lag};
 use self::keys::Keys;
+use self::producing::{Connection, Sends};
+use crate::action::{Action, ClientAction};
+use crate::actor::ActorId;
+use crate::event::{Event, EventKind};
+use crate::world::World;
+
+pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
 pub use self::metrics::{Histogram, Metrics, Traffic};
 pub use self::offset_set::OffsetSet;
 pub use self::partitions::{Loss, PartitionLedger};
-use self::producing::{Connection, Sends};
 pub use self::records::{Counts, Details, Fate, Handling, Preview, RecordEntry, RecordId, Records, Step, Stream};
-use crate::action::{Action, ClientAction};
-use crate::actor::ActorId;
-use crate::event::{ActorEvent, Event, EventKind};
-use crate::world::World;
 
 /// The error of a record whose producer is gone.
 pub(crate) const ABANDONED: &str = "its process ended before it had a result";

@@ -1,21 +1,20 @@
 //! The cluster's side: proxies, which are actors that replay the reports of a program's clients.
 
 use bytes::{BufMut, Bytes};
+use shore_app::{ActorEvent, ActorState, PartitionSnapshot, Rate};
 use shore_base::{ConnId, NodeId};
-use shore_client::{Acks, Input, Output, SendId, SendProgress, TopicPartition};
+use shore_client::{Acks, Input, SendId, SendProgress, TopicPartition};
 use shore_tools::rest::HttpRequest;
 use shore_wire::api::ApiKey;
 
 use super::{
     Arrival, MAX_RECORDS, MAX_REPORTS, Partition, PartitionStatus, ProgramId, RecordNumber, Report, Status, Tick,
 };
-use crate::action::Rate;
-use crate::actor::{ActorId, Role};
-use crate::event::{ActorEvent, EventKind};
+use crate::actor::{ActorId, Body};
+use crate::event::EventKind;
 use crate::links::{Client, Endpoint};
 use crate::node::NodeSlot;
-use crate::snapshot::{ActorState, PartitionSnapshot};
-use crate::world::{Caller, World};
+use crate::world::{Sender, World};
 
 /// Limits for one program, and for each of its clients. They keep the stage small enough to draw.
 const MAX_CLIENTS: usize = 64;
@@ -43,8 +42,6 @@ pub(crate) struct Proxy {
     coordinator: Option<NodeId>,
     /// The size of the responses since the program's last reports.
     response_bytes: u64,
-    /// The event to forward to the program. One slot is enough, because the world polls after each input.
-    arrival: Option<Arrival>,
 }
 
 impl World {
@@ -60,7 +57,7 @@ impl World {
             return Err(MALFORMED.into());
         }
         for id in self.clients_of(program) {
-            if let Some(Role::Proxy(proxy)) = self.role_mut(id) {
+            if let Some(Body::Proxy(proxy)) = self.actors.body_mut(id) {
                 proxy.response_bytes = 0;
             }
         }
@@ -71,11 +68,7 @@ impl World {
                 (_, Report::Http { method, path, headers, body }) => {
                     let headers = headers.lines().filter_map(|line| line.split_once(':')).take(MAX_HEADERS);
                     let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-                    self.call_rest_proxy(
-                        Caller::Program(program, *client),
-                        &HttpRequest { method, path, headers, body },
-                    );
-                    self.run_tools();
+                    self.send_http(Sender::Program(program), *client, HttpRequest { method, path, headers, body });
                 }
                 (Some(id), report) => self.apply_report(id, report)?,
                 (None, Report::Opened { client_id, status }) => {
@@ -110,7 +103,7 @@ impl World {
 
     /// Counts a response if it is for a program. Returns false if that program exceeds its limit.
     pub(crate) fn count_response(&mut self, conn: ConnId, len: usize) -> bool {
-        let Some(Role::Proxy(proxy)) = self.actor_of_connection(conn).and_then(|id| self.role_mut(id)) else {
+        let Some(Body::Proxy(proxy)) = self.actor_of_connection(conn).and_then(|id| self.actors.body_mut(id)) else {
             return true;
         };
         proxy.response_bytes += len as u64;
@@ -123,7 +116,7 @@ impl World {
     /// wait for their sessions to expire.
     pub fn end_program(&mut self, program: ProgramId) {
         for id in self.clients_of(program) {
-            if let Some(Role::Proxy(proxy)) = self.role_mut(id)
+            if let Some(Body::Proxy(proxy)) = self.actors.body_mut(id)
                 && let Some((coordinator, request)) = proxy.leave_request()
             {
                 // The client's own connection may be waiting for the response to a JoinGroup request.
@@ -133,7 +126,7 @@ impl World {
             }
             self.remove_actor(id);
         }
-        self.cancel_http_of_program(program);
+        self.cancel_requests(Sender::Program(program), None);
     }
 
     /// Kills a program with all its clients. Its consumers stay in their groups until their sessions expire.
@@ -152,10 +145,10 @@ impl World {
     /// The name of the producer or consumer, of a program or a tool, that owns this connection. Unlike a client id, the
     /// name is unique.
     pub fn proxy_name(&self, conn: ConnId) -> Option<&str> {
-        let actor = self.actors.get(&self.actor_of_connection(conn)?)?;
-        match &actor.role {
-            Role::Proxy(proxy) if !matches!(proxy.status, Status::Admin) => Some(&actor.name),
-            Role::Tool(tool) if !matches!(tool.state, ActorState::Program) => Some(&actor.name),
+        let actor = self.actors.get(self.actor_of_connection(conn)?)?;
+        match &actor.body {
+            Body::Proxy(proxy) if !matches!(proxy.status, Status::Admin) => Some(&actor.name),
+            Body::Client(card) if !matches!(card.state, ActorState::Program) => Some(&actor.name),
             _ => None,
         }
     }
@@ -163,7 +156,7 @@ impl World {
     /// The name by which actions find a client of a program.
     pub(crate) fn name_of_client(&self, program: ProgramId, client: u32) -> Option<&str> {
         let (id, _) = self.proxies().find(|(_, proxy)| (proxy.program, proxy.client) == (program, client))?;
-        Some(&self.actors.get(&id)?.name)
+        Some(&self.actors.get(id)?.name)
     }
 
     pub(crate) fn actor_of_connection(&self, conn: ConnId) -> Option<ActorId> {
@@ -174,8 +167,8 @@ impl World {
     }
 
     fn proxies(&self) -> impl Iterator<Item = (ActorId, &Proxy)> {
-        self.actors.iter().filter_map(|(id, actor)| match &actor.role {
-            Role::Proxy(proxy) => Some((*id, &**proxy)),
+        self.actors.iter().filter_map(|(id, actor)| match &actor.body {
+            Body::Proxy(proxy) => Some((id, &**proxy)),
             _ => None,
         })
     }
@@ -198,9 +191,8 @@ impl World {
             failed: 0,
             coordinator: None,
             response_bytes: 0,
-            arrival: None,
         };
-        self.add_actor(name.clone(), Role::Proxy(Box::new(proxy)));
+        self.add_actor(name.clone(), Body::Proxy(Box::new(proxy)));
         if let Status::Consumer { group, .. } = status {
             self.recorder.add(self.now, || EventKind::ProgramConsumerAdded { name, group: group.clone() });
         }
@@ -209,8 +201,8 @@ impl World {
 
     fn apply_report(&mut self, id: ActorId, report: Report) -> Result<(), String> {
         let endpoint = Endpoint::Actor(id);
-        let Some(actor) = self.actors.get_mut(&id) else { return Ok(()) };
-        let Role::Proxy(proxy) = &mut actor.role else { return Ok(()) };
+        let Some(actor) = self.actors.get_mut(id) else { return Ok(()) };
+        let Body::Proxy(proxy) = &mut actor.body else { return Ok(()) };
         let mut emit = |event| {
             self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
         };
@@ -219,19 +211,19 @@ impl World {
             Report::Changed { status } => proxy.status = status,
             Report::Closed => self.remove_actor(id),
             Report::Dial { conn, host, port } => {
-                if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn)) {
+                if actor.conns.len() >= MAX_CONNECTIONS || actor.conns.contains_key(&ConnId(conn).into()) {
                     return Err(MALFORMED.into());
                 }
-                self.dial(endpoint, ConnId(conn), &host, port);
+                self.dial(endpoint, ConnId(conn).into(), &host, port);
             }
             Report::Send { conn, frame } => {
                 if frame.starts_with(&ApiKey::JoinGroup.key().to_be_bytes()) {
-                    let connection = actor.conns.get(&ConnId(conn)).and_then(|conn| self.links.get(*conn));
+                    let connection = actor.conns.get(&ConnId(conn).into()).and_then(|conn| self.links.get(*conn));
                     proxy.coordinator = connection.map(|connection| connection.node);
                 }
-                self.send_request(endpoint, ConnId(conn), frame);
+                self.send_request(endpoint, ConnId(conn).into(), frame);
             }
-            Report::Disconnect { conn } => self.disconnect_client(endpoint, ConnId(conn)),
+            Report::Disconnect { conn } => self.disconnect_client(endpoint, ConnId(conn).into()),
             Report::Queued { topic, numbers } => {
                 let records = send_ids(numbers);
                 let contents = Vec::new();
@@ -296,18 +288,15 @@ fn is_within_limits(report: &Report) -> bool {
 }
 
 impl Proxy {
-    pub fn handle(&mut self, input: Input) {
-        self.arrival = match input {
-            Input::Connected { conn } => Some(Arrival::Connected { conn: conn.0 }),
-            Input::Response { conn, frame } => Some(Arrival::Response { conn: conn.0, frame }),
-            Input::Closed { conn } => Some(Arrival::Closed { conn: conn.0 }),
-            Input::Wake => None,
+    /// The event that forwards an input to the program.
+    pub fn arrival(&self, input: Input) -> Option<EventKind> {
+        let arrival = match input {
+            Input::Connected { conn } => Arrival::Connected { conn: conn.0 },
+            Input::Response { conn, frame } => Arrival::Response { conn: conn.0, frame },
+            Input::Closed { conn } => Arrival::Closed { conn: conn.0 },
+            Input::Wake => return None,
         };
-    }
-
-    pub fn poll(&mut self) -> Option<Output<ActorEvent>> {
-        let arrival = self.arrival.take()?;
-        Some(Output::Event(ActorEvent::Arrived { program: self.program, client: self.client, arrival }))
+        Some(EventKind::Arrived { program: self.program, client: self.client, arrival })
     }
 
     pub fn state(&self) -> ActorState {

@@ -3,7 +3,7 @@ use shore_base::{Duration, Random};
 use shore_client::{Consumer, ConsumerConfig};
 
 use super::*;
-use crate::actor::tests::orders;
+use crate::apps::tests::orders;
 use crate::timeline::{Input, Timeline};
 use crate::{ActorEvent, AnyClient, EventKind, World, WorldOutput};
 
@@ -39,7 +39,7 @@ fn run_consumer() -> (Timeline<()>, Vec<Vec<u8>>) {
         replies.push(reply);
         let events = cluster.advance(cluster.world().now() + TICK_INTERVAL);
         let arrivals = events.into_iter().filter_map(|event| match event.kind {
-            EventKind::Actor { event: ActorEvent::Arrived { client, arrival, .. }, .. } => Some((client, arrival)),
+            EventKind::Arrived { client, arrival, .. } => Some((client, arrival)),
             _ => None,
         });
         program.follow(Tick::decode(&cluster.world().tick(arrivals.collect()).encode()).unwrap());

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_app::{ActorEvent, ClientId};
 use shore_base::{ConnId, Instant, WallTime};
 use shore_client::{AnyClient, ConsumerEvent, Input, Output, ProducerEvent, SendId, SendProgress, TopicPartition};
 use shore_tools::rest::{HttpRequest, HttpResponse};
@@ -9,8 +10,8 @@ use shore_tools::rest::{HttpRequest, HttpResponse};
 use super::{
     Arrival, MAX_RECORDS, MAX_REPORTS, Offset, Partition, PartitionStatus, RecordNumber, Report, Reports, Status, Tick,
 };
-use crate::actor::{Actor, ActorId, ProgramEvent, Role};
-use crate::event::ActorEvent;
+use crate::actor::{Actor, ActorId};
+use crate::apps::program::{ProgramApp, ProgramEvent};
 use crate::world::{World, WorldOutput};
 
 #[derive(Clone, Default)]
@@ -49,7 +50,6 @@ impl World {
     }
 
     fn deliver_arrival(&mut self, id: ActorId, arrival: Arrival) {
-        let clock = self.clock();
         let (conn, input) = match arrival {
             Arrival::Connected { conn } => (conn, Input::Connected { conn: ConnId(conn) }),
             Arrival::Response { conn, frame } => (conn, Input::Response { conn: ConnId(conn), frame }),
@@ -60,15 +60,14 @@ impl World {
                     .push_back(WorldOutput::Http { number: id.0, response: HttpResponse { status, body } });
             }
         };
-        let (Some(uplink), Some(actor)) = (&mut self.uplink, self.actors.get_mut(&id)) else { return };
+        let Some(uplink) = &mut self.uplink else { return };
         if !uplink.connections.contains(&(id, ConnId(conn))) {
             return;
         }
         if matches!(input, Input::Closed { .. }) {
             uplink.connections.remove(&(id, ConnId(conn)));
         }
-        actor.handle(clock, input);
-        self.drive_actor(id);
+        self.deliver_to_actor(id, ClientId::MAIN, input);
     }
 
     /// Reports an event of [`WorldOutput::Program`](crate::WorldOutput::Program). Does nothing in a world without an
@@ -107,7 +106,7 @@ impl World {
     pub fn take_reports(&mut self) -> Reports {
         let Some(uplink) = &mut self.uplink else { return Vec::new() };
         for (id, reported) in &mut uplink.reported {
-            if let Some(status) = self.actors.get(id).map(status).filter(|status| status != reported) {
+            if let Some(status) = self.actors.get(*id).map(status).filter(|status| status != reported) {
                 reported.clone_from(&status);
                 uplink.reports.push((id.0, Report::Changed { status }));
             }
@@ -207,10 +206,7 @@ fn numbers(records: &[SendId]) -> Vec<RecordNumber> {
 }
 
 fn client_of(actor: &Actor) -> Option<&AnyClient> {
-    match &actor.role {
-        Role::Program(program) => Some(&program.client),
-        _ => None,
-    }
+    Some(&actor.app::<ProgramApp>()?.client)
 }
 
 fn status(actor: &Actor) -> Status {

@@ -201,7 +201,7 @@ impl World {
         let name = match connection.client {
             _ if client_id == HOST_CLIENT_ID => return None,
             Client::External { .. } => client_id.to_owned(),
-            Client::Inside { endpoint: Endpoint::Actor(id), .. } => self.actors.get(&id)?.name.clone(),
+            Client::Inside { endpoint: Endpoint::Actor(id), .. } => self.actors.get(id)?.name.clone(),
             Client::Inside { .. } | Client::Host => return None,
         };
         let is_sender = |wanted: &str| wanted == client_id || wanted.strip_prefix("client:").unwrap_or(wanted) == name;

@@ -1,13 +1,15 @@
 //! Runs the actors of a world and connects them to its nodes.
 
-use shore_base::Random;
-use shore_client::{ClientConfig, Input, Output};
+use shore_app::{ActorEvent, Application, ClientId, ClientOutput, Clock, LocalFiles, Output};
+use shore_client::{AnyClient, ClientConfig, Input};
+use shore_tools::shell::ProcessId;
 
-use super::{World, WorldOutput};
-use crate::actor::{Actor, ActorId, Clock, ConsumerActor, ProducerActor, ProgramEvent, Role};
-use crate::event::{ActorEvent, EventKind};
-use crate::links::Endpoint;
-use crate::node::NodeSlot;
+use super::{Sender, World, WorldOutput};
+use crate::actor::{Actor, ActorId, Body};
+use crate::apps::program::{ProgramApp, ProgramEvent};
+use crate::client_card::ClientCard;
+use crate::event::EventKind;
+use crate::links::{Endpoint, LocalId};
 use crate::queue::WakeTarget;
 
 /// The name of the client that sends admin requests. It is created on first use.
@@ -23,38 +25,29 @@ impl World {
     }
 
     pub(crate) fn client_config(&self, name: &str) -> ClientConfig {
-        let address = |slot: &NodeSlot| (slot.config.advertised_host.clone(), slot.config.advertised_port);
-        ClientConfig {
-            bootstrap: match &self.uplink {
-                Some(uplink) => uplink.brokers.clone(),
-                None => self.nodes.values().filter(|slot| slot.is_broker()).map(address).collect(),
-            },
-            client_id: name.to_owned(),
-            seed: Random::stream(self.seed, &format!("client {name}")).next_u64(),
-            newest_versions: self.version_limits.get(name).cloned().unwrap_or_default(),
-            tracks_records: self.ledger.is_some() || self.uplink.is_some(),
-            ..ClientConfig::default()
-        }
+        let newest_versions = self.actors.version_limits.get(name).cloned().unwrap_or_default();
+        ClientConfig { newest_versions, ..self.app_host().client_config(name) }
     }
 
-    pub(crate) fn add_actor(&mut self, name: String, role: Role) -> ActorId {
-        let id = ActorId(self.next_actor);
-        self.next_actor += 1;
+    /// Starts an application that has no files yet.
+    pub(crate) fn add_app(&mut self, name: &str, app: impl Application) -> ActorId {
+        self.add_actor(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default()))
+    }
+
+    pub(crate) fn add_actor(&mut self, name: String, body: Body) -> ActorId {
+        let id = self.actors.next_id();
         self.recorder.add(self.now, || EventKind::ActorAdded { actor: id, name: name.clone() });
-        let actor = Actor::new(name, role);
+        let actor = Actor::new(name, body);
         if let Some(uplink) = &mut self.uplink {
             uplink.report_opened(id, &actor);
         }
-        self.actors.insert(id, actor);
+        self.actors.add(actor);
         self.drive_actor(id);
         id
     }
 
-    /// Finds an actor by name. Skips the clients of programs, which can have any name, even that of the cluster's own
-    /// admin client.
     pub(crate) fn find_actor(&self, name: &str) -> Result<ActorId, String> {
-        let found = self.actors.iter().find(|(_, actor)| actor.name == name && !matches!(actor.role, Role::Program(_)));
-        found.map(|(id, _)| *id).ok_or_else(|| format!("there is no client called {name}"))
+        self.actors.find(name).ok_or_else(|| format!("there is no client called {name}"))
     }
 
     /// A name for a client that has chosen its own `client.id`.
@@ -66,114 +59,175 @@ impl World {
         }
         let mut name = base.clone();
         let mut number = 1;
-        while self.find_actor(&name).is_ok() || [ADMIN, CONSOLE, ""].contains(&&*name) {
+        while self.actors.find(&name).is_some() || [ADMIN, CONSOLE, ""].contains(&&*name) {
             number += 1;
             name = format!("{base}-{number}");
         }
         name
     }
 
-    pub(crate) fn with_producer(&mut self, name: &str, change: impl FnOnce(&mut ProducerActor)) -> Result<(), String> {
-        let id = self.find_actor(name)?;
-        match self.actors.get_mut(&id).map(|actor| &mut actor.role) {
-            Some(Role::Producer(producer)) => change(producer),
-            _ => return Err(format!("{name} is not a producer")),
-        }
+    /// Calls an application and lets it run. Returns `None` unless the actor has an application of this type.
+    pub(crate) fn with_app<A: Application, T>(&mut self, id: ActorId, call: impl FnOnce(&mut A) -> T) -> Option<T> {
+        let result = call(self.actors.app_mut(id)?);
         self.drive_actor(id);
-        Ok(())
+        Some(result)
     }
 
-    pub(crate) fn with_consumer<T>(
-        &mut self,
-        name: &str,
-        change: impl FnOnce(&mut ConsumerActor) -> T,
-    ) -> Result<T, String> {
-        let id = self.find_actor(name)?;
-        let result = match self.actors.get_mut(&id).map(|actor| &mut actor.role) {
-            Some(Role::Consumer(consumer)) => change(consumer),
-            _ => return Err(format!("{name} is not a consumer")),
-        };
-        self.drive_actor(id);
-        Ok(result)
-    }
-
-    pub(crate) fn role_mut(&mut self, id: ActorId) -> Option<&mut Role> {
-        self.actors.get_mut(&id).map(|actor| &mut actor.role)
-    }
-
-    pub(super) fn wake_actor(&mut self, id: ActorId) {
-        let clock = self.clock();
-        if let Some(actor) = self.actors.get_mut(&id) {
-            actor.handle(clock, Input::Wake);
-        }
-        self.drive_actor(id);
-    }
-
-    /// Runs the application of an actor and carries out the outputs of its client.
-    pub(crate) fn drive_actor(&mut self, id: ActorId) {
-        if let Some(Role::Tool(tool)) = self.role_mut(id) {
-            let owner = tool.owner;
-            let client = tool.client;
-            let input = tool.input.take();
-            if let Some(input) = input {
-                self.deliver_to_tool(owner, client, input);
+    /// Passes a network event to a client of an actor.
+    pub(crate) fn deliver_to_actor(&mut self, id: ActorId, client: ClientId, input: Input) {
+        match self.actors.body_mut(id) {
+            Some(Body::App(running)) => {
+                running.app.handle(self.now, client, input);
+                self.drive_actor(id);
             }
-            return;
-        }
-        let clock = self.clock();
-        if let Some(actor) = self.actors.get_mut(&id) {
-            actor.run(clock);
-        }
-        let is_direct = self.is_direct_client(id);
-        while let Some(output) = self.actors.get_mut(&id).and_then(Actor::poll) {
-            if let Some(uplink) = &mut self.uplink {
-                uplink.report_output(id, output);
-                continue;
+            Some(Body::Client(card)) => {
+                let owner = card.owner;
+                self.deliver_to_actor(owner, client, input);
             }
-            if is_direct {
-                self.handle_direct_output(id, output);
-                continue;
-            }
-            match output {
-                Output::Dial { conn, host, port } => self.dial(Endpoint::Actor(id), conn, &host, port),
-                Output::Send { conn, frame } => self.send_request(Endpoint::Actor(id), conn, frame.body()),
-                Output::Disconnect { conn } => self.disconnect_client(Endpoint::Actor(id), conn),
-                Output::Event(event) => {
-                    self.track_actor_event(id, &event);
-                    self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
+            Some(Body::Proxy(proxy)) => {
+                if let Some(event) = proxy.arrival(input) {
+                    self.recorder.add(self.now, || event);
                 }
-            }
-        }
-        self.forward_program_events(id);
-        match self.actors.get(&id) {
-            Some(actor) if actor.is_done() => {
-                let successor = actor.successor.clone();
-                self.remove_actor(id);
-                if let Some(Err(reason)) = successor.map(|client| self.add_client(client)) {
-                    self.recorder.add(self.now, || EventKind::ActionFailed { reason });
-                }
-            }
-            Some(actor) => {
-                // An output may already have given the actor more to do.
-                let wake = actor.next_wake().map(|(at, reason)| (at.max(self.now), reason));
-                self.queue.set_wake(WakeTarget::Actor(id), wake);
             }
             None => {}
         }
     }
 
-    pub(crate) fn remove_actor(&mut self, id: ActorId) {
-        let Some(actor) = self.actors.remove(&id) else { return };
-        self.queue.set_wake(WakeTarget::Actor(id), None);
-        if let Role::Producer(producer) = &actor.role {
-            self.generated_records.insert(actor.name.clone(), producer.next_record());
+    pub(super) fn wake_actor(&mut self, id: ActorId) {
+        if let Some(running) = self.actors.running_mut(id) {
+            running.app.wake(self.now);
         }
-        if let Role::Program(_) = actor.role {
+        self.drive_actor(id);
+    }
+
+    /// Begins the clean shutdown of an application.
+    pub(crate) fn stop_actor(&mut self, id: ActorId) {
+        if let Some(running) = self.actors.running_mut(id) {
+            running.is_stopping = true;
+            running.app.stop(self.now);
+        }
+        self.drive_actor(id);
+    }
+
+    /// Runs the application of an actor, and carries out its outputs.
+    pub(crate) fn drive_actor(&mut self, id: ActorId) {
+        self.with_context(id, |app, context| app.run(context));
+        while let Some(output) = self.actors.running_mut(id).and_then(|running| running.app.poll()) {
+            self.handle_app_output(id, output);
+        }
+        self.forward_program_events(id);
+        let Some(running) = self.actors.running_mut(id) else { return };
+        if running.app.is_done() {
+            running.files.sync();
+            let successor = running.successor.take();
+            self.remove_actor(id);
+            if let Some(Err(reason)) = successor.map(|client| self.add_client(client)) {
+                self.recorder.add(self.now, || EventKind::ActionFailed { reason });
+            }
+            return;
+        }
+        // An output may already have given the application more to do.
+        let wake = running.app.next_wake().map(|(at, reason)| (at.max(self.now), reason));
+        self.queue.set_wake(WakeTarget::Actor(id), wake);
+        for client_actor in running.client_actors.clone().into_values() {
+            self.update_card(client_actor);
+        }
+    }
+
+    fn handle_app_output(&mut self, id: ActorId, output: Output) {
+        match output {
+            Output::Client(ClientOutput::Network { client, output }) => self.handle_client_output(id, client, output),
+            Output::Client(ClientOutput::Opened { client, name }) => self.add_client_actor(id, client, &name),
+            Output::Client(ClientOutput::Closed { client }) => {
+                let closed = self.actors.running_mut(id).and_then(|running| running.client_actors.remove(&client));
+                if let Some(closed) = closed {
+                    self.remove_actor(closed);
+                }
+            }
+            Output::Event(event) => self.handle_client_output(id, ClientId::MAIN, shore_client::Output::Event(event)),
+            Output::HttpRequest(number, request) => self.send_http(Sender::App(id), number, request),
+            Output::CancelHttp(number) => self.cancel_requests(Sender::App(id), Some(number)),
+            Output::HttpResponse(request, response) => self.send_http_response(request, response),
+            Output::StartProgram(process, file) => self.report_terminal_program(ProcessId(process), Some(file)),
+            Output::StopProgram(process) => self.report_terminal_program(ProcessId(process), None),
+        }
+    }
+
+    fn report_terminal_program(&mut self, process: ProcessId, file: Option<String>) {
+        self.recorder.add(self.now, || EventKind::TerminalProgram { process, file });
+    }
+
+    fn handle_client_output(&mut self, owner: ActorId, client: ClientId, output: shore_client::Output<ActorEvent>) {
+        use shore_client::Output::{Dial, Disconnect, Event, Send};
+        if let Some(uplink) = &mut self.uplink {
+            return uplink.report_output(owner, output);
+        }
+        let Some(actor) = self.actors.get(owner) else { return };
+        if actor.app::<ProgramApp>().is_some_and(|program| program.is_direct) {
+            return self.handle_direct_output(owner, output);
+        }
+        let client_actor = actor.running().and_then(|running| running.client_actors.get(&client));
+        let id = client_actor.copied().unwrap_or(owner);
+        let endpoint = Endpoint::Actor(id);
+        match output {
+            Dial { conn, host, port } => self.dial(endpoint, LocalId { conn, client }, &host, port),
+            Send { conn, frame } => self.send_request(endpoint, LocalId { conn, client }, frame.body()),
+            Disconnect { conn } => self.disconnect_client(endpoint, LocalId { conn, client }),
+            Event(event) => {
+                if let Some(Body::Client(card)) = self.actors.body_mut(id) {
+                    card.observe(&event);
+                }
+                self.track_actor_event(id, &event);
+                self.recorder.add(self.now, || EventKind::Actor { actor: id, event });
+            }
+        }
+    }
+
+    /// Gives a client of an application its own name, links and card.
+    fn add_client_actor(&mut self, owner: ActorId, client: ClientId, client_id: &str) {
+        let id = self.actors.next_id();
+        let Some(running) = self.actors.running_mut(owner) else { return };
+        running.client_actors.insert(client, id);
+        let (is_admin, group) = match running.app.client(client) {
+            Some(AnyClient::Consumer(consumer)) => (false, consumer.group_metadata().map(|member| member.group_id)),
+            Some(AnyClient::Producer(_)) => (false, None),
+            Some(AnyClient::Admin(_)) | None => (true, None),
+        };
+        let name = self.unused_name(client_id, is_admin);
+        self.add_actor(name.clone(), Body::Client(Box::new(ClientCard::new(owner, client))));
+        if let Some(group) = group {
+            self.recorder.add(self.now, || EventKind::ProgramConsumerAdded { name, group });
+        }
+    }
+
+    fn update_card(&mut self, id: ActorId) {
+        let Some(Actor { body: Body::Client(card), .. }) = self.actors.get(id) else { return };
+        let Some(owner) = self.actors.get(card.owner).and_then(Actor::running) else { return };
+        let Some(state) = owner.app.client(card.client).map(|client| card.state_of(client)) else { return };
+        if let Some(Body::Client(card)) = self.actors.body_mut(id) {
+            card.state = state;
+        }
+    }
+
+    /// Removes an actor at once. Its application loses the files that it has not synced.
+    pub(crate) fn remove_actor(&mut self, id: ActorId) {
+        let Some(actor) = self.actors.remove(id) else { return };
+        self.queue.set_wake(WakeTarget::Actor(id), None);
+        if actor.app::<ProgramApp>().is_some() {
             self.outputs.push_back(WorldOutput::Program { client: id, event: ProgramEvent::Closed });
         }
         for conn in actor.conns.into_values() {
-            self.direct_conns.remove(&conn);
+            self.actors.direct_conns.remove(&conn);
             self.disconnect(conn);
+        }
+        if let Body::App(running) = actor.body {
+            for client_actor in running.client_actors.into_values() {
+                self.remove_actor(client_actor);
+            }
+            if let Some(files) = running.files.into_synced() {
+                self.actors.orphaned_files.insert(actor.name, files);
+            }
+            self.break_http_connections(Endpoint::Actor(id), None);
         }
         self.recorder.add(self.now, || EventKind::Actor { actor: id, event: ActorEvent::Gone });
     }

@@ -9,7 +9,7 @@ use shore_wire::frame::Frame;
 
 use super::{World, WorldOutput};
 use crate::event::{Direction, EventKind};
-use crate::links::{Client, Endpoint};
+use crate::links::{Client, Endpoint, LocalId};
 use crate::queue::Pending;
 
 /// A connection event, as the client sees it.
@@ -21,20 +21,20 @@ enum ConnectionEvent {
 
 impl World {
     /// The connections of a client: a map from the client's local ids to the world's ids.
-    fn conns_of(&mut self, endpoint: Endpoint) -> Option<&mut BTreeMap<ConnId, ConnId>> {
+    fn conns_of(&mut self, endpoint: Endpoint) -> Option<&mut BTreeMap<LocalId, ConnId>> {
         match endpoint {
-            Endpoint::Actor(actor) => self.actors.get_mut(&actor).map(|actor| &mut actor.conns),
+            Endpoint::Actor(actor) => self.actors.get_mut(actor).map(|actor| &mut actor.conns),
             Endpoint::Node(node) => self.nodes.get_mut(&node).map(|slot| &mut slot.conns),
             Endpoint::External => None,
         }
     }
 
     /// Connects a client to the node that listens at an address.
-    pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: ConnId, host: &str, port: u16) {
+    pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: LocalId, host: &str, port: u16) {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
         if let (Endpoint::Node(node), None, Some(peers)) = (endpoint, listener, &mut self.peers) {
             let conn = self.links.new_conn();
-            peers.insert(conn, (node, local_id));
+            peers.insert(conn, (node, local_id.conn));
             self.outputs.push_back(WorldOutput::Dial { conn, host: host.to_owned(), port });
             if let Some(conns) = self.conns_of(endpoint) {
                 conns.insert(local_id, conn);
@@ -51,7 +51,7 @@ impl World {
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    pub(crate) fn send_request(&mut self, endpoint: Endpoint, local_id: ConnId, frame: Bytes) {
+    pub(crate) fn send_request(&mut self, endpoint: Endpoint, local_id: LocalId, frame: Bytes) {
         let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&local_id)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
             return self.outputs.push_back(WorldOutput::SendRequest { conn, frame });
@@ -60,7 +60,7 @@ impl World {
         self.recorder.add(self.now, || EventKind::RequestSent { conn, frame });
     }
 
-    pub(crate) fn disconnect_client(&mut self, endpoint: Endpoint, local_id: ConnId) {
+    pub(crate) fn disconnect_client(&mut self, endpoint: Endpoint, local_id: LocalId) {
         if let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.remove(&local_id)) {
             self.close_client_side(conn);
         }
@@ -117,9 +117,9 @@ impl World {
 
     fn notify_client(&mut self, conn: ConnId, event: ConnectionEvent) {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.is_client_closed) else { return };
-        let (endpoint, conn) = match connection.client {
+        let (endpoint, LocalId { conn, client }) = match connection.client {
             Client::Inside { endpoint, local_id, .. } => (endpoint, local_id),
-            Client::Host | Client::External { .. } => (Endpoint::External, conn),
+            Client::Host | Client::External { .. } => (Endpoint::External, conn.into()),
         };
         match endpoint {
             Endpoint::External => self.outputs.push_back(match event {
@@ -131,17 +131,13 @@ impl World {
                 }
             }),
             Endpoint::Actor(id) => {
-                let clock = self.clock();
-                if let Some(actor) = self.actors.get_mut(&id) {
-                    use shore_client::Input;
-                    let input = match event {
-                        ConnectionEvent::Opened => Input::Connected { conn },
-                        ConnectionEvent::Response(frame) => Input::Response { conn, frame },
-                        ConnectionEvent::Closed => Input::Closed { conn },
-                    };
-                    actor.handle(clock, input);
-                }
-                self.drive_actor(id);
+                use shore_client::Input;
+                let input = match event {
+                    ConnectionEvent::Opened => Input::Connected { conn },
+                    ConnectionEvent::Response(frame) => Input::Response { conn, frame },
+                    ConnectionEvent::Closed => Input::Closed { conn },
+                };
+                self.deliver_to_actor(id, client, input);
             }
             Endpoint::Node(node) => {
                 use shore_broker::Input;
@@ -178,7 +174,7 @@ impl World {
     pub fn peer_closed(&mut self, conn: ConnId) {
         if let Some((node, local_id)) = self.peers.as_mut().and_then(|peers| peers.remove(&conn)) {
             if let Some(conns) = self.conns_of(Endpoint::Node(node)) {
-                conns.remove(&local_id);
+                conns.remove(&local_id.into());
             }
             self.drive_node(node, shore_broker::Input::ChannelClosed { conn: local_id });
         }

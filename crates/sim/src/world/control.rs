@@ -12,7 +12,7 @@ impl World {
             ("POST", "/actions") => match parse_action(&request.body) {
                 Ok(action) => {
                     let ticket = self.act_and_track(action);
-                    self.http_actions.push((number, ticket));
+                    self.http.actions.push((number, ticket));
                     return true;
                 }
                 Err(error) => HttpResponse::error(400, &error),
@@ -27,10 +27,10 @@ impl World {
 
     /// The response for an action that is done.
     pub(super) fn take_control_response(&mut self) -> Option<WorldOutput> {
-        let (index, result) = (0..self.http_actions.len())
-            .find_map(|index| Some((index, self.take_action_result(self.http_actions[index].1)?)))?;
+        let (index, result) = (0..self.http.actions.len())
+            .find_map(|index| Some((index, self.take_action_result(self.http.actions[index].1)?)))?;
         let response = result.map_or_else(|error| HttpResponse::error(400, &error), |()| HttpResponse::success());
-        Some(WorldOutput::Http { number: self.http_actions.remove(index).0, response })
+        Some(WorldOutput::Http { number: self.http.actions.remove(index).0, response })
     }
 }
 

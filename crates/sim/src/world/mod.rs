@@ -1,27 +1,30 @@
 //! The world: nodes, disks, links and clients on one virtual clock.
 
 mod actors;
+mod app_host;
 mod clients;
 mod connections;
 mod control;
+mod http;
 mod logs;
 mod nodes;
 mod programs;
-mod tools;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
+use shore_app::Host;
 use shore_base::{ConnId, Instant, NodeId, Random, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
-use shore_tools::rest::HttpResponse;
-use shore_wire::api::ApiKey;
+use shore_tools::rest::{HttpResponse, RestProxy};
+use shore_tools::shell::Shell;
 use shore_wire::frame::Frame;
 
-use crate::action::{Action, ActionId, RollingRestart, Speed, Ticket, TrackedActions};
-use crate::actor::{Actor, ActorId, ProgramEvent};
+use crate::action::{Action, RollingRestart, Speed, TrackedActions};
+use crate::actor::{ActorId, Actors};
+use crate::apps::program::ProgramEvent;
 use crate::disk::Disk;
 use crate::event::{Event, EventKind, EventRecorder};
 use crate::ledger::Ledger;
@@ -31,10 +34,10 @@ use crate::queue::{Due, Pending, Queue, WakeTarget};
 use crate::remote::Uplink;
 use crate::rules::Rules;
 use crate::trace::{EntryKind, Trace};
+use http::Http;
 
 pub(crate) use actors::{ADMIN, CONSOLE};
-pub(crate) use tools::Caller;
-use tools::Tools;
+pub(crate) use http::Sender;
 
 /// A message from the world to its host.
 #[derive(Clone, Debug)]
@@ -93,24 +96,11 @@ pub struct World {
     /// Outbound connections to remote nodes, each with its local node and that node's id for it. `None` if the host has
     /// no network.
     peers: Option<BTreeMap<ConnId, (NodeId, ConnId)>>,
-    pub(crate) actors: BTreeMap<ActorId, Actor>,
-    /// The first program client with each client id. Later ones share its links, so that a link fault affects them all.
-    pub(crate) link_owners: BTreeMap<String, ActorId>,
-    /// The connections of direct clients, each with its client and that client's id for it.
-    direct_conns: BTreeMap<ConnId, (ActorId, ConnId)>,
-    pub(crate) tools: Tools,
-    /// The requests to `/actions` that have no response yet, by the host's numbers.
-    http_actions: Vec<(u32, Ticket)>,
-    next_actor: u32,
-    /// The record count of each removed producer, by name. A new producer with that name continues the numbering, so
-    /// that records stay unique.
-    pub(crate) generated_records: BTreeMap<String, u64>,
-    next_action: u64,
+    pub(crate) actors: Actors,
+    http: Http,
     pub(crate) tracked: TrackedActions,
     pub(crate) rules: Rules,
     pub(crate) rolling_restart: Option<RollingRestart>,
-    /// The newest API versions that clients may use, by the clients' names.
-    pub(crate) version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
     pub(crate) queue: Queue,
     /// The number of simulation steps so far.
     steps: u64,
@@ -120,8 +110,6 @@ pub struct World {
     pub(crate) trace: Trace,
     /// Decides which writes survive a crash.
     crashes: Random,
-    /// Detects busy loops: the last wake-up's target and time, and how often that wake-up has repeated.
-    last_wake: (Option<WakeTarget>, Instant, u32),
 }
 
 /// The default wall clock: 2026-01-01T00:00:00Z.
@@ -129,7 +117,7 @@ const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 
 impl World {
     pub fn new(seed: u64) -> Self {
-        Self {
+        let mut world = Self {
             seed,
             now: Instant::ZERO,
             wall: DEFAULT_WALL,
@@ -140,18 +128,11 @@ impl World {
             links: Links::new(seed),
             uplink: None,
             peers: None,
-            actors: BTreeMap::new(),
-            link_owners: BTreeMap::new(),
-            direct_conns: BTreeMap::new(),
-            tools: Tools::default(),
-            http_actions: Vec::new(),
-            next_actor: 1,
-            generated_records: BTreeMap::new(),
-            next_action: 1,
+            actors: Actors::default(),
+            http: Http::default(),
             tracked: TrackedActions::default(),
             rules: Rules::new(seed),
             rolling_restart: None,
-            version_limits: BTreeMap::new(),
             queue: Queue::default(),
             steps: 0,
             outputs: VecDeque::new(),
@@ -159,8 +140,11 @@ impl World {
             ledger: None,
             trace: Trace::new(seed),
             crashes: Random::stream(seed, "crashes"),
-            last_wake: (None, Instant::ZERO, 0),
-        }
+        };
+        let rest_proxy = RestProxy::new(Host::environment(&world.app_host(), "tools"));
+        world.actors.add_built_in(ActorId::REST_PROXY, "rest", rest_proxy);
+        world.actors.add_built_in(ActorId::SHELL, "terminal", Shell::default());
+        world
     }
 
     /// Adds a node and starts it.
@@ -251,16 +235,6 @@ impl World {
         }
     }
 
-    pub(crate) fn next_action_id(&mut self) -> ActionId {
-        self.next_action += 1;
-        ActionId(self.next_action)
-    }
-
-    /// The id that [`World::next_action_id`] will return.
-    pub(crate) fn peek_action_id(&self) -> ActionId {
-        ActionId(self.next_action + 1)
-    }
-
     /// Schedules an action.
     pub fn act_at(&mut self, at: Instant, action: Action) {
         self.queue.push(at.max(self.now), Pending::Act(action), self.recorder.cause);
@@ -316,10 +290,7 @@ impl World {
 
     /// The files of a node, if its disk is modelled.
     pub fn files_of(&self, node: NodeId) -> Option<&MemoryStore> {
-        match &self.nodes.get(&node)?.disk {
-            NodeDisk::Model(disk) => Some(disk.files()),
-            NodeDisk::External(_) => None,
-        }
+        self.nodes.get(&node)?.files()
     }
 
     /// Changes the files on a modelled disk, as another program would.
@@ -358,7 +329,7 @@ impl World {
             }
             Due::Wake(target, reason) => {
                 self.recorder.cause = None;
-                self.check_for_busy_loop(target, reason);
+                self.queue.check_for_busy_loop(self.now, target, reason);
                 match target {
                     WakeTarget::Node(node) => {
                         self.trace.record(self.now, EntryKind::Wake, &[0, node.0 as u64], &[]);
@@ -368,7 +339,6 @@ impl World {
                         self.trace.record(self.now, EntryKind::Wake, &[1, u64::from(actor.0)], &[]);
                         self.wake_actor(actor);
                     }
-                    WakeTarget::Tools => self.wake_tools(),
                     WakeTarget::RollingRestart => self.continue_rolling_restart(),
                     WakeTarget::Timer(timer) => self.outputs.push_back(WorldOutput::Timer(timer)),
                 }
@@ -377,16 +347,6 @@ impl World {
         self.recorder.cause = None;
         self.update_ledger();
         self.sample_metrics();
-    }
-
-    fn check_for_busy_loop(&mut self, target: WakeTarget, reason: &str) {
-        let (last, at, count) = &mut self.last_wake;
-        if *last == Some(target) && *at == self.now {
-            *count += 1;
-            assert!(*count < 10_000, "{target:?} was woken 10,000 times in a row at {}: {reason}", self.now);
-        } else {
-            self.last_wake = (Some(target), self.now, 0);
-        }
     }
 
     fn handle_pending(&mut self, pending: Pending) {

@@ -116,9 +116,9 @@ impl World {
             match output {
                 Output::Respond { conn, frame } => self.send_response(conn, frame),
                 Output::Close { conn, reason } => self.close_node_side(conn, reason),
-                Output::Dial { conn, host, port } => self.dial(Endpoint::Node(node), conn, &host, port),
-                Output::Send { conn, frame } => self.send_request(Endpoint::Node(node), conn, frame),
-                Output::Disconnect { conn } => self.disconnect_client(Endpoint::Node(node), conn),
+                Output::Dial { conn, host, port } => self.dial(Endpoint::Node(node), conn.into(), &host, port),
+                Output::Send { conn, frame } => self.send_request(Endpoint::Node(node), conn.into(), frame),
+                Output::Disconnect { conn } => self.disconnect_client(Endpoint::Node(node), conn.into()),
                 Output::Store(call) => self.submit_store_call(node, call),
                 Output::Event(event) => {
                     self.recorder.add(self.now, || EventKind::Node { node, event });

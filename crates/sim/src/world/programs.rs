@@ -1,11 +1,12 @@
 //! Clients of programs outside of the world. They run on the world's clock.
 
+use shore_app::{ActorEvent, ClientId, Clock};
 use shore_base::{ConnId, Duration, NodeId, Random};
 use shore_client::{Admin, AnyClient, ClientConfig, Input, Output};
 
 use super::{World, WorldOutput};
-use crate::actor::{ActorId, Clock, ProgramActor, Role};
-use crate::event::ActorEvent;
+use crate::actor::{ActorId, Body};
+use crate::apps::program::ProgramApp;
 use crate::links::Endpoint;
 use crate::queue::WakeTarget;
 use crate::rules::HOST_CLIENT_ID;
@@ -14,34 +15,30 @@ impl World {
     /// Adds a client for a program. [`WorldOutput::Program`] delivers its events.
     pub fn open_client(&mut self, client_id: &str, open: impl FnOnce(ClientConfig) -> AnyClient) -> ActorId {
         let client = open(self.client_config(client_id));
-        self.link_owners.entry(client_id.to_owned()).or_insert(ActorId(self.next_actor));
-        self.add_actor(client_id.to_owned(), Role::Program(Box::new(ProgramActor::new(client, false))))
+        let id = self.actors.next_id();
+        self.actors.link_owners.entry(client_id.to_owned()).or_insert(id);
+        self.add_app(client_id, ProgramApp::new(client, false))
     }
 
     /// Adds an admin client for the host's own requests. Link faults and a paused clock do not affect it.
     pub fn open_direct_admin(&mut self) -> ActorId {
         let config = ClientConfig { allow_auto_create_topics: false, ..self.client_config(HOST_CLIENT_ID) };
-        let actor = ProgramActor::new(AnyClient::Admin(Box::new(Admin::new(config))), true);
-        self.add_actor(HOST_CLIENT_ID.to_owned(), Role::Program(Box::new(actor)))
-    }
-
-    pub(super) fn is_direct_client(&self, id: ActorId) -> bool {
-        matches!(self.actors.get(&id).map(|actor| &actor.role), Some(Role::Program(program)) if program.is_direct)
+        let actor = ProgramApp::new(AnyClient::Admin(Box::new(Admin::new(config))), true);
+        self.add_app(HOST_CLIENT_ID, actor)
     }
 
     pub(super) fn handle_direct_output(&mut self, id: ActorId, output: Output<ActorEvent>) {
-        let world_conn = |world: &Self, local_id: ConnId| world.actors[&id].conns.get(&local_id).copied();
+        let world_conn = |world: &Self, local_id: ConnId| world.actors.get(id)?.conns.get(&local_id.into()).copied();
         match output {
             Output::Dial { conn: local_id, host, port } => {
                 let node = self.nodes.iter().find(|(_, slot)| slot.listener(&host, port).is_some());
                 let conn = self.connect(node.map_or(NodeId(-1), |(node, _)| *node));
-                self.direct_conns.insert(conn, (id, local_id));
-                let clock = self.clock();
+                self.actors.direct_conns.insert(conn, (id, local_id));
                 let is_open = self.links.get(conn).is_some();
-                let Some(actor) = self.actors.get_mut(&id) else { return };
-                actor.conns.insert(local_id, conn);
-                if is_open {
-                    actor.handle(clock, Input::Connected { conn: local_id });
+                let Some(actor) = self.actors.get_mut(id) else { return };
+                actor.conns.insert(local_id.into(), conn);
+                if is_open && let Body::App(running) = &mut actor.body {
+                    running.app.handle(self.now, ClientId::MAIN, Input::Connected { conn: local_id });
                 }
             }
             Output::Send { conn, frame } => {
@@ -63,33 +60,24 @@ impl World {
         let (WorldOutput::Respond { conn, .. } | WorldOutput::Close { conn, .. }) = &output else {
             return Some(output);
         };
-        let Some(&(id, conn)) = self.direct_conns.get(conn) else { return Some(output) };
+        let Some(&(id, conn)) = self.actors.direct_conns.get(conn) else { return Some(output) };
         let input = match output {
             WorldOutput::Respond { frame, .. } => Input::Response { conn, frame: frame.body() },
             _ => Input::Closed { conn },
         };
-        let clock = self.clock();
-        self.actors.get_mut(&id)?.handle(clock, input);
-        self.drive_actor(id);
+        self.deliver_to_actor(id, ClientId::MAIN, input);
         None
     }
 
     /// Calls a client for its program. Returns `None` if the client is closed.
     pub fn use_client<T>(&mut self, id: ActorId, call: impl FnOnce(&mut AnyClient, Clock) -> T) -> Option<T> {
         let clock = self.clock();
-        let Some(Role::Program(program)) = self.role_mut(id) else { return None };
-        let result = call(&mut program.client, clock);
-        self.drive_actor(id);
-        Some(result)
+        self.with_app(id, |program: &mut ProgramApp| call(&mut program.client, clock))
     }
 
     /// Closes a client cleanly. [`crate::ProgramEvent::Closed`] follows.
     pub fn close_client(&mut self, id: ActorId) {
-        let clock = self.clock();
-        if let Some(actor) = self.actors.get_mut(&id) {
-            actor.stop(clock);
-        }
-        self.drive_actor(id);
+        self.stop_actor(id);
     }
 
     /// Closes a client at once. It sends nothing more.
@@ -110,14 +98,13 @@ impl World {
     /// The endpoint whose links a client uses.
     pub(super) fn link_owner(&self, endpoint: Endpoint) -> Endpoint {
         let Endpoint::Actor(id) = endpoint else { return endpoint };
-        let owner = self.actors.get(&id).and_then(|actor| self.link_owners.get(&actor.name));
+        let owner = self.actors.get(id).and_then(|actor| self.actors.link_owners.get(&actor.name));
         owner.map_or(endpoint, |owner| Endpoint::Actor(*owner))
     }
 
     /// Forwards a client's events to its program.
     pub(super) fn forward_program_events(&mut self, client: ActorId) {
-        let Some(actor) = self.actors.get_mut(&client) else { return };
-        let Role::Program(program) = &mut actor.role else { return };
+        let Some(program) = self.actors.app_mut::<ProgramApp>(client) else { return };
         let events = program.take_events();
         self.outputs.extend(events.map(|event| WorldOutput::Program { client, event }));
     }

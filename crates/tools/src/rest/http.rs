@@ -1,10 +1,10 @@
 //! Reads HTTP/1.1 requests from the bytes of a connection, and decides who may send them.
 
-use core::net::IpAddr;
-
 use bytes::Bytes;
+use core::net::IpAddr;
+use shore_app::{HttpRequest, HttpResponse};
 
-use super::{Credentials, HttpRequest, HttpResponse, MAX_BODY_BYTES};
+use super::{Credentials, MAX_BODY_BYTES};
 
 const MAX_HEAD_BYTES: usize = 16 << 10;
 

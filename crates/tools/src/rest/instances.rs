@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
+use shore_app::{ClientId, HttpResponse, RequestId};
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, Commit, Consumer, ConsumerConfig, ConsumerEvent, TopicPartition, calls};
 use shore_wire::messages::Uuid;
 
 use super::messages::Messages;
 use super::request::{InstanceCall, InstanceName};
-use super::{Context, HttpResponse, RequestId, TIMEOUT};
-use crate::clients::ClientId;
+use super::{Context, TIMEOUT};
 use crate::failure::Failure;
 
 #[derive(Clone, Default)]

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 use serde::Serialize;
+use shore_app::HttpResponse;
 use shore_client::{ConsumedRecord, TopicPartition};
 use shore_wire::error::ErrorCode;
 
-use super::HttpResponse;
 use super::request::Header;
 use crate::failure::Failure;
 

@@ -9,22 +9,26 @@ mod messages;
 mod queries;
 mod request;
 
+pub use shore_app::{HttpRequest, HttpResponse};
+
 use std::collections::{BTreeMap, VecDeque};
 
-use base64::prelude::{BASE64_STANDARD, Engine};
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use serde::Serialize;
+use shore_app::{Application, ClientId, Clients, Environment, Output, RequestId, Signal};
 use shore_base::{Duration, Instant};
-use shore_client::{AnyEvent, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, Record, SendId};
+use shore_client::{
+    AnyClient, AnyEvent, CallOptions, ClientConfig, Input, ProducerConfig, ProducerEvent, Record, SendId,
+};
 
 use self::instances::Instances;
 use self::request::{InstanceCall, NewRecord, Operation};
-use crate::clients::{ClientId, ClientOutput, Clients};
 use crate::failure::{Failure, Stop};
-use crate::process::Environment;
 use crate::script::Journal;
 
-/// To drive the proxy, pass it inputs, call `poll` until that returns `None`, and wait until `next_wake`.
+/// The proxy opens its clients when a request needs them.
 #[derive(Clone)]
 pub struct RestProxy {
     context: Context,
@@ -39,32 +43,6 @@ pub struct RestProxy {
     admin: Option<ClientId>,
     producer: Option<ClientId>,
     instances: Instances,
-    last_request: u64,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HttpRequest {
-    pub method: String,
-    /// With the query.
-    pub path: String,
-    pub headers: Vec<(String, String)>,
-    pub body: Bytes,
-}
-
-/// The body is always JSON.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HttpResponse {
-    pub status: u16,
-    pub body: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct RequestId(pub u64);
-
-#[derive(Clone, Debug)]
-pub enum RestOutput {
-    Client(ClientOutput),
-    Response(RequestId, HttpResponse),
 }
 
 /// The user and the password for HTTP's basic authentication.
@@ -115,40 +93,6 @@ impl RestProxy {
             admin: None,
             producer: None,
             instances: Instances::default(),
-            last_request: 0,
-        }
-    }
-
-    pub fn clients(&self) -> &Clients {
-        &self.context.clients
-    }
-
-    /// Each request gets exactly one [`RestOutput::Response`].
-    pub fn request(&mut self, environment: Environment, request: &HttpRequest) -> RequestId {
-        self.context.now = environment.now;
-        self.context.environment = environment;
-        self.last_request += 1;
-        let id = RequestId(self.last_request);
-        match Operation::parse(request) {
-            Err(error) => self.context.responses.push_back((id, error)),
-            Ok(operation) if !self.has_room_for(&operation) => {
-                self.context
-                    .responses
-                    .push_back((id, HttpResponse::error(429, "Too many requests are pending; try again later.")));
-            }
-            Ok(operation) => self.start_query(id, operation),
-        }
-        id
-    }
-
-    /// The caller has gone. A `consume` must then take no records, because they would count as delivered.
-    pub fn cancel(&mut self, id: RequestId) {
-        let is_consume = |(operation, _): &(Operation, Journal)| {
-            matches!(operation, Operation::Instance(_, InstanceCall::Consume { .. }))
-        };
-        let was_starting = self.queries.get(&id).is_some_and(is_consume) && self.queries.remove(&id).is_some();
-        if was_starting || self.sleeping.remove(&id).is_some() || self.instances.cancel(id) {
-            self.context.responses.push_back((id, HttpResponse::json(&[(); 0])));
         }
     }
 
@@ -165,47 +109,6 @@ impl RestProxy {
             self.queries.values().map(|(pending, _)| pending).chain(self.sleeping.values().map(|(pending, _)| pending));
         self.queries.len() + self.produced.len() + self.instances.pending_requests() < MAX_PENDING_REQUESTS
             && pending.chain([operation]).map(fetches).sum::<usize>() <= MAX_PENDING_FETCHES
-    }
-
-    pub fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
-        self.context.now = now;
-        self.context.clients.handle(now, client, input);
-    }
-
-    pub fn wake(&mut self, now: Instant) {
-        self.context.now = now;
-        self.context.clients.wake(now);
-        for (id, (operation, _)) in Vec::from_iter(self.sleeping.extract_if(.., |_, (_, at)| *at <= now)) {
-            self.start_query(id, operation);
-        }
-    }
-
-    /// Drops a consumer instance, as if it had crashed. Returns false for the proxy's other clients.
-    pub fn kill_consumer(&mut self, client: ClientId) -> bool {
-        self.instances.kill(&mut self.context, client)
-    }
-
-    pub fn poll(&mut self) -> Option<RestOutput> {
-        if let Some(output) = self.context.next_output() {
-            return Some(output);
-        }
-        loop {
-            self.run_queries();
-            self.instances.run(&mut self.context);
-            self.context.clients.collect();
-            let events: Vec<_> = core::iter::from_fn(|| self.context.clients.next_event()).collect();
-            if events.is_empty() {
-                return self.context.next_output();
-            }
-            for (client, event) in events {
-                self.handle_event(client, event);
-            }
-        }
-    }
-
-    pub fn next_wake(&self) -> Option<Instant> {
-        let fetches = self.sleeping.values().map(|(_, at)| *at);
-        fetches.chain(self.context.clients.next_wake()).chain(self.instances.next_wake()).min()
     }
 
     /// Each operation begins with admin calls, which at least check that its topics exist.
@@ -320,6 +223,88 @@ impl RestProxy {
     }
 }
 
+impl Application for RestProxy {
+    fn http_port(&self) -> Option<u16> {
+        Some(8082)
+    }
+
+    fn serve_http(&mut self, context: &mut shore_app::Context<'_>, id: RequestId, request: &HttpRequest) {
+        self.context.now = context.clock.now;
+        self.context.environment = context.host.environment("tools");
+        match Operation::parse(request) {
+            Err(error) => self.context.responses.push_back((id, error)),
+            Ok(operation) if !self.has_room_for(&operation) => {
+                self.context
+                    .responses
+                    .push_back((id, HttpResponse::error(429, "Too many requests are pending; try again later.")));
+            }
+            Ok(operation) => self.start_query(id, operation),
+        }
+    }
+
+    /// The caller has gone. A `consume` must then take no records, because they would count as delivered.
+    fn cancel_http(&mut self, id: RequestId) {
+        let is_consume = |(operation, _): &(Operation, Journal)| {
+            matches!(operation, Operation::Instance(_, InstanceCall::Consume { .. }))
+        };
+        let was_starting = self.queries.get(&id).is_some_and(is_consume) && self.queries.remove(&id).is_some();
+        if was_starting || self.sleeping.remove(&id).is_some() || self.instances.cancel(id) {
+            self.context.responses.push_back((id, HttpResponse::json(&[(); 0])));
+        }
+    }
+
+    fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
+        self.context.now = now;
+        self.context.clients.handle(now, client, input);
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.context.now = now;
+        self.context.clients.wake(now);
+        for (id, (operation, _)) in Vec::from_iter(self.sleeping.extract_if(.., |_, (_, at)| *at <= now)) {
+            self.start_query(id, operation);
+        }
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        if let Some(output) = self.context.next_output() {
+            return Some(output);
+        }
+        loop {
+            self.run_queries();
+            self.instances.run(&mut self.context);
+            self.context.clients.collect();
+            let events: Vec<_> = core::iter::from_fn(|| self.context.clients.next_event()).collect();
+            if events.is_empty() {
+                return self.context.next_output();
+            }
+            for (client, event) in events {
+                self.handle_event(client, event);
+            }
+        }
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        let fetches = self.sleeping.values().map(|(_, at)| *at);
+        let due = fetches.chain(self.context.clients.next_wake()).chain(self.instances.next_wake()).min()?;
+        Some((due, "a timer of a tool"))
+    }
+
+    fn client(&self, id: ClientId) -> Option<&AnyClient> {
+        self.context.clients.get(id)
+    }
+
+    /// Only a consumer instance can crash.
+    fn signal_client(&mut self, now: Instant, id: ClientId, signal: Signal) -> bool {
+        self.context.now = now;
+        signal == Signal::Kill && self.instances.kill(&mut self.context, id)
+    }
+
+    fn describe_client_owner(&self) -> &'static str {
+        "the REST proxy, which only HTTP requests control"
+    }
+}
+
 impl Context {
     fn wall_millis(&self) -> i64 {
         self.environment.wall.as_millis() + self.now.since(self.environment.now).as_millis() as i64
@@ -333,46 +318,9 @@ impl Context {
         }
     }
 
-    fn next_output(&mut self) -> Option<RestOutput> {
-        let response = || self.responses.pop_front().map(|(id, response)| RestOutput::Response(id, response));
-        self.clients.next_output().map(RestOutput::Client).or_else(response)
-    }
-}
-
-impl HttpRequest {
-    pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
-    }
-}
-
-impl HttpResponse {
-    pub fn error(status: u16, message: &str) -> Self {
-        Self { status, body: serde_json::json!({ "error": message, "status": status }).to_string() }
-    }
-
-    pub fn json(value: &impl Serialize) -> Self {
-        Self { status: 200, body: serde_json::to_string(value).expect("plain data can always be encoded") }
-    }
-
-    pub fn success() -> Self {
-        Self { status: 200, body: r#"{"result":"Success","error":"","status":200}"#.to_owned() }
-    }
-
-    /// The status line and the headers of HTTP/1.1.
-    pub fn head(&self) -> String {
-        let reason = match self.status {
-            200 => "OK",
-            401 => "Unauthorized\r\nWWW-Authenticate: Basic realm=\"kafka-shore\"",
-            403 => "Forbidden",
-            404 => "Not Found",
-            400..500 => "Bad Request",
-            _ => "Service Unavailable",
-        };
-        format!(
-            "HTTP/1.1 {} {reason}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n",
-            self.status,
-            self.body.len()
-        )
+    fn next_output(&mut self) -> Option<Output> {
+        let response = || self.responses.pop_front().map(|(id, response)| Output::HttpResponse(id, response));
+        self.clients.next_output().map(Output::Client).or_else(response)
     }
 }
 

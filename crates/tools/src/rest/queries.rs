@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use shore_app::HttpResponse;
 use shore_client::consumer::read_partition;
 use shore_client::{Isolation, TopicPartition, calls};
 use shore_wire::error::ErrorCode;
 
-use super::HttpResponse;
 use super::messages::{MAX_RESPONSE_BYTES, Messages};
 use super::request::{InstanceCall, Operation, Position};
 use crate::admin::partitions;

@@ -3,10 +3,11 @@
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use shore_app::{HttpRequest, HttpResponse};
 use shore_base::Duration;
 use shore_client::{OffsetReset, TopicPartition, calls};
 
-use super::{HttpRequest, HttpResponse, MAX_BODY_BYTES};
+use super::MAX_BODY_BYTES;
 
 #[derive(Clone)]
 pub(super) enum Operation {

@@ -1,6 +1,7 @@
 //! Finds out what a command is, and runs the built-in ones.
 
 use bytes::Bytes;
+use shore_app::HttpRequest;
 
 use super::curl::{self, CurlOutput};
 use super::files::{HOME, View};
@@ -9,7 +10,6 @@ use super::{Context, filters, tutorials};
 use crate::java::{format_time, join};
 use crate::options::Tool;
 use crate::process::{Files, Job};
-use crate::rest::HttpRequest;
 use crate::{TOOLS, find_tool};
 
 pub(super) enum Launch {

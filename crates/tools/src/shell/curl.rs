@@ -1,10 +1,10 @@
-//! `curl`, for requests to the REST proxy.
+//! `curl`, for requests to the HTTP services of the cluster.
 
 use bytes::Bytes;
+use shore_app::{HttpRequest, HttpResponse};
 
 use super::commands::Launch;
 use crate::process::Files;
-use crate::rest::{HttpRequest, HttpResponse};
 
 /// How `curl` reports the response.
 #[derive(Clone, Copy, Default)]
@@ -50,7 +50,9 @@ pub(super) fn launch(arguments: &[&str], files: &dyn Files) -> Result<Launch, St
     }
     let url = url.ok_or("the address is missing; try curl localhost:8082/topics")?;
     let address = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let path = address.find('/').map_or("/", |at| &address[at..]).to_owned();
+    let (host, path) = address.find('/').map_or((address, "/"), |at| address.split_at(at));
+    let path = path.to_owned();
+    headers.push(("Host".to_owned(), host.to_owned()));
     let method = method.unwrap_or(if body.is_some() { "POST" } else { "GET" }).to_owned();
     Ok(Launch::Http(HttpRequest { method, path, headers, body: body.unwrap_or_default() }, output))
 }

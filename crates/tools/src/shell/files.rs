@@ -3,16 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use shore_app::LogDirectories;
 
 use crate::TOOLS;
 use crate::process::Files;
-
-/// The disks of a cluster's nodes, which the terminals can read.
-pub trait LogDirectories {
-    /// The ids of the nodes, each with the paths of its files within its log directory.
-    fn list(&self) -> Vec<(i32, Vec<String>)>;
-    fn read(&self, node: i32, path: &str) -> Option<Bytes>;
-}
 
 #[derive(Clone, Default)]
 pub(super) struct FileSystem {

@@ -19,26 +19,27 @@ mod tutorials;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
+use shore_app::{Application, ClientId, ClientOutput, Environment, HttpResponse, LogDirectories, Output, Signal};
 use shore_base::Instant;
-use shore_client::Input;
+use shore_client::{AnyClient, Input};
+
+use self::files::FileSystem;
+use self::pipeline::Stage;
+use self::terminal::Terminal;
+use crate::process::Process;
 
 pub use self::completion::{Candidate, Completion, Names};
-use self::files::FileSystem;
-pub use self::files::LogDirectories;
-use self::pipeline::Stage;
 pub use self::screen::{Line, LineKind, TerminalView};
-use self::terminal::Terminal;
-use crate::clients::{ClientId, ClientOutput, Clients};
-use crate::process::{Environment, Process};
-use crate::rest::{HttpRequest, HttpResponse};
 
-/// All terminals of a page, with the files that they share. To drive it, pass it inputs, call `run` until that returns
-/// nothing, and wait until `next_wake`.
+/// All terminals of a page, with the files that they share.
 #[derive(Clone, Default)]
 pub struct Shell {
     terminals: BTreeMap<u32, Terminal>,
     files: FileSystem,
     last_process: u32,
+    /// The clients of all processes, each with its process and its id in that.
+    clients: BTreeMap<ClientId, (ProcessId, ClientId)>,
+    last_client: u32,
     outputs: VecDeque<ShellOutput>,
 }
 
@@ -57,22 +58,18 @@ pub enum TerminalInput {
     Close,
 }
 
-/// An output of the shell, which the host must handle.
+/// An output of a command.
 #[derive(Clone, Debug)]
-pub enum ShellOutput {
+enum ShellOutput {
+    /// The client's id is that within its process.
     Client(ProcessId, ClientOutput),
-    /// A request for the REST proxy. The host replies with [`Shell::handle_response`].
-    Http(ProcessId, HttpRequest),
-    CancelHttp(ProcessId),
-    /// Runs a file of the Code tab. The host replies with [`Shell::handle_program_output`].
-    StartProgram(ProcessId, String),
-    StopProgram(ProcessId),
+    Host(Output),
 }
 
 /// The environment and the brokers' log directories, which the host provides.
-pub struct Host<'a> {
-    pub environment: Environment,
-    pub logs: &'a dyn LogDirectories,
+struct Host<'a> {
+    environment: Environment,
+    logs: &'a dyn LogDirectories,
 }
 
 /// The state that all terminals share while they run.
@@ -84,6 +81,8 @@ struct Context<'a> {
 }
 
 pub const MAX_TERMINALS: usize = 12;
+/// The exit status of a process that SIGKILL has ended.
+const KILLED: u8 = 137;
 
 impl Shell {
     /// The first input for a number opens that terminal.
@@ -92,25 +91,6 @@ impl Shell {
             return Err(format!("there are {MAX_TERMINALS} terminals already; close one"));
         }
         self.terminals.entry(number).or_default().handle_input(now, input, &mut self.outputs)
-    }
-
-    pub fn handle(&mut self, now: Instant, process: ProcessId, client: ClientId, input: Input) {
-        if let Some(process) = self.process_mut(process) {
-            process.handle(now, client, input.clone());
-        }
-    }
-
-    pub fn wake(&mut self, now: Instant) {
-        let processes = self.terminals.values_mut().flat_map(Terminal::stages_mut).filter_map(Stage::process_mut);
-        for process in processes.filter(|process| process.next_wake().is_some_and(|at| at <= now)) {
-            process.wake(now);
-        }
-    }
-
-    pub fn handle_response(&mut self, process: ProcessId, response: &HttpResponse) {
-        if let Some(stage) = self.stage_mut(process) {
-            stage.handle_response(response);
-        }
     }
 
     /// A line from a program, and its exit status if it has ended.
@@ -126,24 +106,8 @@ impl Shell {
         }
     }
 
-    pub fn process_mut(&mut self, process: ProcessId) -> Option<&mut Process> {
+    fn process_mut(&mut self, process: ProcessId) -> Option<&mut Process> {
         self.stage_mut(process)?.process_mut()
-    }
-
-    pub fn clients(&self, process: ProcessId) -> Option<&Clients> {
-        let mut stages = self.terminals.values().flat_map(Terminal::stages);
-        Some(stages.find(|stage| stage.id == process)?.process()?.clients())
-    }
-
-    /// Runs all terminals until they wait, and returns what the host has to do.
-    pub fn run(&mut self, host: &Host) -> Vec<ShellOutput> {
-        let Self { terminals, files, last_process, outputs } = self;
-        terminals.retain(|_, terminal| terminal.run(&mut Context { host, files, last_process, outputs }));
-        outputs.drain(..).collect()
-    }
-
-    pub fn next_wake(&self) -> Option<Instant> {
-        self.terminals.values().flat_map(Terminal::stages).filter_map(|stage| stage.process()?.next_wake()).min()
     }
 
     pub fn views(&self) -> Vec<TerminalView> {
@@ -172,7 +136,93 @@ impl Shell {
         completion::complete(line, names, &files::View { files: &self.files, logs, directory })
     }
 
+    /// Replaces the id that a client has within its process by one that is unique in the shell.
+    fn renumber_client(&mut self, process: ProcessId, output: ClientOutput) -> ClientOutput {
+        let find = |client| {
+            let found = self.clients.iter().find(|(_, owned)| **owned == (process, client));
+            *found.expect("the first output of a client opens it").0
+        };
+        match output {
+            ClientOutput::Opened { client, name } => {
+                self.last_client += 1;
+                self.clients.insert(ClientId(self.last_client), (process, client));
+                ClientOutput::Opened { client: ClientId(self.last_client), name }
+            }
+            ClientOutput::Network { client, output } => ClientOutput::Network { client: find(client), output },
+            ClientOutput::Closed { client } => {
+                let client = find(client);
+                self.clients.remove(&client);
+                ClientOutput::Closed { client }
+            }
+        }
+    }
+
+    fn stages(&self) -> impl Iterator<Item = &Stage> {
+        self.terminals.values().flat_map(Terminal::stages)
+    }
+
     fn stage_mut(&mut self, process: ProcessId) -> Option<&mut Stage> {
         self.terminals.values_mut().flat_map(Terminal::stages_mut).find(|stage| stage.id == process)
+    }
+}
+
+impl Application for Shell {
+    fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
+        if let Some(&(process, client)) = self.clients.get(&client)
+            && let Some(process) = self.process_mut(process)
+        {
+            process.handle(now, client, input);
+        }
+    }
+
+    fn wake(&mut self, now: Instant) {
+        let processes = self.terminals.values_mut().flat_map(Terminal::stages_mut).filter_map(Stage::process_mut);
+        for process in processes.filter(|process| process.next_wake().is_some_and(|at| at <= now)) {
+            process.wake(now);
+        }
+    }
+
+    /// Runs all terminals until they wait.
+    fn run(&mut self, context: &mut shore_app::Context<'_>) {
+        let host = &Host { environment: context.host.environment("tools"), logs: context.host };
+        let Self { terminals, files, last_process, outputs, .. } = self;
+        terminals.retain(|_, terminal| terminal.run(&mut Context { host, files, last_process, outputs }));
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        Some(match self.outputs.pop_front()? {
+            ShellOutput::Client(process, output) => Output::Client(self.renumber_client(process, output)),
+            ShellOutput::Host(output) => output,
+        })
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        let due = self.stages().filter_map(|stage| stage.process()?.next_wake()).min()?;
+        Some((due, "a timer of a tool"))
+    }
+
+    fn client(&self, id: ClientId) -> Option<&AnyClient> {
+        let &(process, client) = self.clients.get(&id)?;
+        self.stages().find(|stage| stage.id == process)?.process()?.clients().get(client)
+    }
+
+    fn signal_client(&mut self, now: Instant, id: ClientId, signal: Signal) -> bool {
+        let Some(&(process, _)) = self.clients.get(&id) else { return false };
+        let Some(process) = self.process_mut(process) else { return false };
+        match signal {
+            Signal::Stop => process.interrupt(now),
+            Signal::Kill => process.kill(KILLED),
+        }
+        true
+    }
+
+    fn describe_client_owner(&self) -> &'static str {
+        "a command; stop it in the Terminal tab"
+    }
+
+    fn handle_http_response(&mut self, number: u32, response: &HttpResponse) {
+        if let Some(stage) = self.stage_mut(ProcessId(number)) {
+            stage.handle_response(response);
+        }
     }
 }

@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use shore_app::{HttpResponse, Output};
 use shore_base::Instant;
 
 use super::curl::CurlOutput;
 use super::screen::{LineKind, Screen};
 use super::{Context, ProcessId, ShellOutput};
 use crate::process::{INTERRUPTED, Process, ProcessOutput};
-use crate::rest::HttpResponse;
 
 /// One command of a running pipeline.
 #[derive(Clone)]
@@ -72,11 +72,11 @@ impl Stage {
         match &mut self.work {
             Work::Process(process) => process.interrupt(now),
             Work::Program => {
-                outputs.push_back(ShellOutput::StopProgram(self.id));
+                outputs.push_back(ShellOutput::Host(Output::StopProgram(self.id.0)));
                 self.finish(INTERRUPTED);
             }
             Work::Http(_) => {
-                outputs.push_back(ShellOutput::CancelHttp(self.id));
+                outputs.push_back(ShellOutput::Host(Output::CancelHttp(self.id.0)));
                 self.finish(INTERRUPTED);
             }
             Work::Finished | Work::Exited(_) => {}

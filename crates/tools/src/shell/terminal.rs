@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use shore_app::{Environment, Output};
 use shore_base::{Instant, Random};
 
-use super::arithmetic;
 use super::commands::{self, Launch};
 use super::files::{HOME, View};
 use super::pipeline::{self, Stage, Target, Work};
 use super::screen::{LineKind, Screen, TerminalView};
 use super::syntax::{self, Command, List, Part, Pipeline, Redirection, Stream, SyntaxError, Word};
 use super::tutorials::is_shell;
-use super::{Context, ProcessId, ShellOutput, TerminalInput};
-use crate::process::{Environment, Files, INTERRUPTED, Process, ProcessOutput};
+use super::{Context, ProcessId, ShellOutput, TerminalInput, arithmetic};
+use crate::process::{Files, INTERRUPTED, Process, ProcessOutput};
 use crate::streaming::kcat;
 
 #[derive(Clone)]
@@ -327,11 +327,11 @@ impl Terminal {
             }
             Launch::Http(request, output) => {
                 stage.work = Work::Http(output);
-                outputs.push(ShellOutput::Http(stage.id, request));
+                outputs.push(ShellOutput::Host(Output::HttpRequest(stage.id.0, request)));
             }
             Launch::Program(file) => {
                 stage.work = Work::Program;
-                outputs.push(ShellOutput::StartProgram(stage.id, file));
+                outputs.push(ShellOutput::Host(Output::StartProgram(stage.id.0, file)));
             }
         }
         if is_first {

@@ -4,11 +4,11 @@ use bytes::Bytes;
 use shore_client::{AnyEvent, ProducerEvent, Record, SendError};
 
 use super::{send_failure, split};
-use crate::clients::ClientId;
 use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::options::{Args, Run, Tool};
 use crate::process::{Io, Job, Started};
 use crate::properties::Properties;
+use shore_app::ClientId;
 
 pub const TOOL: Tool = Tool {
     name: "console-producer",

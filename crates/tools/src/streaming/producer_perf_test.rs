@@ -7,11 +7,11 @@ use shore_base::{Duration, Instant, Random};
 use shore_client::{AnyEvent, ProducerEvent, Record, SendError, TransactionState};
 
 use super::send_failure;
-use crate::clients::ClientId;
 use crate::failure::{ErrorStyle, Failure, Stop};
 use crate::options::{Args, Run, Tool};
 use crate::process::{Io, Job, Started};
 use crate::properties::Properties;
+use shore_app::ClientId;
 
 pub const TOOL: Tool = Tool {
     name: "producer-perf-test",

@@ -5,11 +5,11 @@ use shore_base::{Duration, Instant};
 use shore_client::{AnyEvent, CallOptions, ConsumerConfig, ConsumerEvent, Records, TopicPartition, calls};
 use shore_wire::messages::MetadataResponse;
 
-use crate::clients::ClientId;
 use crate::failure::{Failure, Stop};
 use crate::java::topic_pattern;
 use crate::options::Args;
 use crate::process::Io;
+use shore_app::ClientId;
 
 /// A consumer of the topic of `--topic`, or of all topics that match `--include`.
 #[derive(Clone)]

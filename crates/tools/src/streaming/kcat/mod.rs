@@ -9,15 +9,15 @@ mod options;
 mod producer;
 mod queries;
 
+use shore_app::{ClientId, Environment};
 use shore_client::{AnyEvent, CallOptions, ConsumerConfig, ProducerConfig};
 use shore_wire::error::ErrorCode;
 
 use self::consumer::{KcatConsumer, Plan};
 use self::options::{Mode, Options};
 use self::producer::KcatProducer;
-use crate::clients::ClientId;
 use crate::failure::{Failure, Stop};
-use crate::process::{Environment, Files, Io, Job, Process, Started};
+use crate::process::{Files, Io, Job, Process, Started};
 use crate::script::{Journal, Script};
 
 pub(crate) use self::options::option_specs;

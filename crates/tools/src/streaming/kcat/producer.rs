@@ -8,11 +8,11 @@ use shore_wire::error::ErrorCode;
 
 use super::options::Options;
 use super::{describe_error, error_of};
-use crate::clients::ClientId;
 use crate::failure::Stop;
 use crate::process::{Io, Job};
 use crate::script::Script;
 use crate::streaming::split;
+use shore_app::ClientId;
 
 #[derive(Clone)]
 pub(super) struct KcatProducer {

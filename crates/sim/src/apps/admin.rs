@@ -2,22 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use shore_app::{ActionId, ActorEvent, ActorState, Application, ClientId, Output};
 use shore_base::Instant;
-use shore_client::{Admin, AdminEvent, AnyCall, CallId, CallOptions, ClientConfig, ClientError, Output, Response};
+use shore_client::{Admin, AdminEvent, AnyCall, CallId, CallOptions, ClientConfig, ClientError, Input, Response};
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 
-use crate::action::ActionId;
-use crate::event::ActorEvent;
-
 #[derive(Clone)]
-pub(crate) struct AdminActor {
+pub(crate) struct AdminApp {
     pub admin: Admin,
     /// The action that started each pending call, and its success message.
     pending_actions: BTreeMap<CallId, (ActionId, String)>,
 }
 
-impl AdminActor {
+impl AdminApp {
     pub fn new(client: ClientConfig) -> Self {
         Self { admin: Admin::new(client), pending_actions: BTreeMap::new() }
     }
@@ -26,13 +24,31 @@ impl AdminActor {
         let id = self.admin.call(now, call, CallOptions::default());
         self.pending_actions.insert(id, (action, success_message));
     }
+}
 
-    pub(super) fn poll(&mut self) -> Option<Output<ActorEvent>> {
-        let output = self.admin.poll()?;
-        Some(output.map_event(|AdminEvent { call, result }| {
+impl Application for AdminApp {
+    fn handle(&mut self, now: Instant, _: ClientId, input: Input) {
+        self.admin.handle(now, input);
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.admin.handle(now, Input::Wake);
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        let output = self.admin.poll()?.map_event(|AdminEvent { call, result }| {
             let (action, success_message) = self.pending_actions.remove(&call).expect("every call has an action");
             ActorEvent::Done { action, result: find_error(result).map_or(Ok(success_message), Err) }
-        }))
+        });
+        Some(Output::of_client(ClientId::MAIN, output))
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
+        self.admin.next_wake()
+    }
+
+    fn state(&self) -> ActorState {
+        ActorState::Admin { pending_calls: self.admin.pending_calls() as u64 }
     }
 }
 

@@ -1,12 +1,12 @@
-use shore_base::{NodeId, Uuid};
+use shore_app::{ActorEvent, ActorState};
+use shore_base::{Duration, Instant, NodeId, Uuid};
 use shore_broker::{Durability, NodeConfig};
 
-use crate::action::{ConsumerSpec, ProducerSpec};
+use super::consumer::ConsumerSpec;
+use super::producer::ProducerSpec;
 use crate::disk::{Disk, DiskModel};
-use crate::event::{ActorEvent, EventKind};
-use crate::snapshot::ActorState;
+use crate::event::EventKind;
 use crate::{Action, AdminAction, ClientAction, World};
-use shore_base::{Duration, Instant};
 
 pub(crate) fn orders() -> World {
     let mut world = World::new(7);

@@ -1,23 +1,25 @@
 //! A consumer whose application processes records at some pace.
 
+mod spec;
+
+pub use spec::{CommitTime, ConsumerSpec, OnError};
+
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use core::time::Duration;
+use shore_app::{
+    ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
+    producer_event,
+};
 use shore_base::Instant;
 use shore_client::{
-    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, ConsumerEvent, Input, Output, Producer, ProducerConfig,
-    Record, Records, TopicPartition,
+    ClientConfig, ConsumedRecord, Consumer, ConsumerConfig, Input, Producer, ProducerConfig, Record, Records,
+    TopicPartition,
 };
 
-use super::Clock;
-use super::multiplex::{from_consumer, from_producer, route_input};
-use super::producer::producer_event;
-use crate::action::{CommitTime, ConsumerSpec, OnError};
-use crate::event::ActorEvent;
-
 #[derive(Clone)]
-pub(crate) struct ConsumerActor {
+pub(crate) struct ConsumerApp {
     pub consumer: Consumer,
     pub spec: ConsumerSpec,
     /// The application is busy with its records until then.
@@ -35,7 +37,10 @@ pub(crate) struct ConsumerActor {
 /// The delay before the application retries a failed record.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
-impl ConsumerActor {
+const CONSUMER: ClientId = ClientId::MAIN;
+const PRODUCER: ClientId = ClientId(1);
+
+impl ConsumerApp {
     pub fn new(client: ClientConfig, spec: ConsumerSpec, now: Instant) -> Self {
         // A slow application takes few records at a time, so that it polls often enough.
         let max_poll_records = match spec.records_per_second {
@@ -88,54 +93,6 @@ impl ConsumerActor {
         }
     }
 
-    pub(super) fn handle(&mut self, now: Instant, input: Input) {
-        route_input(&mut self.consumer, self.dead_letters.as_deref_mut(), now, input);
-    }
-
-    pub(super) fn stop(&mut self, now: Instant) {
-        self.commit_if_due(now, CommitTime::After);
-        self.consumer.close(now);
-        if let Some(producer) = &mut self.dead_letters {
-            producer.close(now);
-        }
-    }
-
-    pub(super) fn is_done(&self) -> bool {
-        self.consumer.is_closed() && self.dead_letters.as_ref().is_none_or(|producer| producer.is_closed())
-    }
-
-    pub(super) fn run(&mut self, clock: Clock) {
-        if self.paused {
-            self.pause_assigned(clock.now);
-        }
-        while self.busy_until <= clock.now && !self.consumer.is_closed() {
-            self.commit_if_due(clock.now, CommitTime::After);
-            let Some(polled) = self.consumer.poll_records(clock.now) else { return };
-            let mut count = 0;
-            let mut pause = Duration::ZERO;
-            for Records { tp: at, mut records } in polled {
-                if self.handle_failures(clock, &at, &mut records) {
-                    pause = RETRY_BACKOFF;
-                }
-                if records.is_empty() {
-                    continue;
-                }
-                count += records.len() as u64;
-                let records_read = records.into_iter().map(|record| (record.offset, record.value)).collect();
-                let TopicPartition { topic, partition } = at;
-                self.events.push_back(ActorEvent::Consumed { topic, partition, records: records_read });
-            }
-            self.has_uncommitted = true;
-            self.commit_if_due(clock.now, CommitTime::Before);
-            self.consumed += count;
-            let micros = (count * 1_000_000).checked_div(self.spec.records_per_second);
-            let work = Duration::from_micros(micros.unwrap_or_default());
-            if work + pause > Duration::ZERO {
-                self.busy_until = clock.now + work + pause;
-            }
-        }
-    }
-
     /// Commits the polled records if `time` is the configured commit time.
     fn commit_if_due(&mut self, now: Instant, time: CommitTime) {
         if self.spec.commit == Some(time) && core::mem::take(&mut self.has_uncommitted) {
@@ -180,20 +137,68 @@ impl ConsumerActor {
             Err(error) => self.events.push_back(ActorEvent::Problem(error.to_string())),
         }
     }
+}
 
-    pub(super) fn poll(&mut self) -> Option<Output<ActorEvent>> {
+impl Application for ConsumerApp {
+    fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
+        if client == CONSUMER {
+            self.consumer.handle(now, input);
+        } else if let Some(producer) = &mut self.dead_letters {
+            producer.handle(now, input);
+        }
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.handle(now, PRODUCER, Input::Wake);
+        self.handle(now, CONSUMER, Input::Wake);
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) {
+        let clock = context.clock;
+        if self.paused {
+            self.pause_assigned(clock.now);
+        }
+        while self.busy_until <= clock.now && !self.consumer.is_closed() {
+            self.commit_if_due(clock.now, CommitTime::After);
+            let Some(polled) = self.consumer.poll_records(clock.now) else { return };
+            let mut count = 0;
+            let mut pause = Duration::ZERO;
+            for Records { tp: at, mut records } in polled {
+                if self.handle_failures(clock, &at, &mut records) {
+                    pause = RETRY_BACKOFF;
+                }
+                if records.is_empty() {
+                    continue;
+                }
+                count += records.len() as u64;
+                let records_read = records.into_iter().map(|record| (record.offset, record.value)).collect();
+                let TopicPartition { topic, partition } = at;
+                self.events.push_back(ActorEvent::Consumed { topic, partition, records: records_read });
+            }
+            self.has_uncommitted = true;
+            self.commit_if_due(clock.now, CommitTime::Before);
+            self.consumed += count;
+            let micros = (count * 1_000_000).checked_div(self.spec.records_per_second);
+            let work = Duration::from_micros(micros.unwrap_or_default());
+            if work + pause > Duration::ZERO {
+                self.busy_until = clock.now + work + pause;
+            }
+        }
+    }
+
+    fn poll(&mut self) -> Option<Output> {
         if let Some(event) = self.events.pop_front() {
             return Some(Output::Event(event));
         }
         if let Some(output) = self.consumer.poll() {
-            return Some(from_consumer(output.map_event(consumer_event)));
+            return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));
         }
         let output = self.dead_letters.as_mut()?.poll()?;
         let no_transaction = |call, _| unreachable!("{call:?} without a transactional.id");
-        Some(from_producer(output.map_event(|event| producer_event(event, no_transaction))))
+        Some(Output::of_client(PRODUCER, output.map_event(|event| producer_event(event, no_transaction))))
     }
 
-    pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
         // Even without records the application must poll, because a rebalance waits for that.
         let has_unfinished_poll = self.busy_until > Instant::ZERO && self.consumer.is_processing();
         let must_poll = !self.consumer.is_closed() && (self.consumer.has_records() || has_unfinished_poll);
@@ -201,29 +206,29 @@ impl ConsumerActor {
         let dead_letters = self.dead_letters.as_ref().and_then(|producer| producer.next_wake());
         next_poll.into_iter().chain(self.consumer.next_wake()).chain(dead_letters).min_by_key(|(at, _)| *at)
     }
-}
 
-/// Converts a consumer event to an actor event.
-pub(super) fn consumer_event(event: ConsumerEvent) -> ActorEvent {
-    let pairs = |partitions: Vec<TopicPartition>| partitions.into_iter().map(|at| (at.topic, at.partition)).collect();
-    match event {
-        ConsumerEvent::Assigned { generation, partitions, .. } => {
-            ActorEvent::Assigned { generation, partitions: pairs(partitions) }
+    fn stop(&mut self, now: Instant) {
+        self.commit_if_due(now, CommitTime::After);
+        self.consumer.close(now);
+        if let Some(producer) = &mut self.dead_letters {
+            producer.close(now);
         }
-        ConsumerEvent::Revoked { partitions } => ActorEvent::Revoked { partitions: pairs(partitions) },
-        ConsumerEvent::Lost { partitions } => ActorEvent::Lost { partitions: pairs(partitions) },
-        ConsumerEvent::Positioned { tp, offset, committed } => {
-            ActorEvent::Positioned { topic: tp.topic, partition: tp.partition, offset, committed }
+    }
+
+    fn is_done(&self) -> bool {
+        self.consumer.is_closed() && self.dead_letters.as_ref().is_none_or(|producer| producer.is_closed())
+    }
+
+    fn state(&self) -> ActorState {
+        ActorState::Consumer {
+            group: self.spec.group.clone(),
+            instance: self.spec.instance_id.clone(),
+            topics: self.spec.topics.clone(),
+            state: self.consumer.state(),
+            member_id: self.consumer.member_id().to_owned(),
+            consumed: self.consumed,
+            paused: self.paused,
+            partitions: assigned_partitions(&self.consumer),
         }
-        ConsumerEvent::Committed { offsets } => {
-            let offsets = offsets.into_iter().map(|(at, offset)| (at.topic, at.partition, offset)).collect();
-            ActorEvent::Committed { offsets }
-        }
-        ConsumerEvent::CommitFailed { error } => ActorEvent::CommitFailed { error: error.to_string() },
-        ConsumerEvent::NeedsProtocols | ConsumerEvent::NeedsAssignment { .. } => {
-            ActorEvent::Problem("the consumer has no assignor".to_owned())
-        }
-        ConsumerEvent::NoOffset { tp } => ActorEvent::Problem(format!("there is no offset to start from in {tp}")),
-        ConsumerEvent::Failed { what, error } => ActorEvent::Problem(format!("{what}: {error}")),
     }
 }

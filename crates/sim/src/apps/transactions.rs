@@ -2,13 +2,16 @@
 
 use std::collections::VecDeque;
 
-use shore_base::{Instant, Random};
+use shore_app::{ActorEvent, TransactionStep, TransactionsSnapshot};
+use shore_base::{Duration, Instant, Random};
 use shore_client::{
     ClientError, GroupMetadata, Producer, TopicPartition, TransactionCall, TransactionError, TransactionState,
 };
 
-use crate::action::TransactionSpec;
-use crate::event::{ActorEvent, TransactionStep};
+use super::spec::check_timeout;
+use crate::action::ParseActionError;
+use crate::action::syntax::{Fields, Line};
+use crate::action::values::Percent;
 
 #[derive(Clone)]
 pub(crate) struct TransactionDriver {
@@ -80,6 +83,16 @@ impl TransactionDriver {
             TransactionState::Initializing | TransactionState::Committing | TransactionState::Aborting => {}
         }
         Readiness::Waiting
+    }
+
+    pub fn snapshot(&self, producer: &Producer) -> TransactionsSnapshot {
+        TransactionsSnapshot {
+            transactional_id: self.spec.id.clone(),
+            state: producer.transaction_state().cloned().unwrap_or(TransactionState::Uninitialized),
+            records: self.records,
+            committed: self.committed,
+            aborted: self.aborted,
+        }
     }
 
     /// Whether the producer can be closed without leaving a transaction open.
@@ -206,5 +219,44 @@ impl TransactionDriver {
                 TransactionStep::Aborted
             }
         })
+    }
+}
+
+/// How a client uses transactions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TransactionSpec {
+    /// `transactional.id`. If two producers use the same id, the newer one fences the older.
+    pub id: String,
+    /// The number of records in each transaction.
+    pub records: u32,
+    /// The percentage of transactions that are aborted on purpose.
+    pub abort_percent: u32,
+    /// `transaction.timeout.ms`
+    pub timeout: Duration,
+}
+
+impl TransactionSpec {
+    /// Five records in each transaction, none aborted. Everything else is Kafka's default.
+    pub fn new(id: impl Into<String>) -> Self {
+        Self { id: id.into(), records: 5, abort_percent: 0, timeout: Duration::from_secs(60) }
+    }
+
+    pub(super) fn read(mut self, fields: &mut Fields) -> Result<Self, ParseActionError> {
+        let mut aborts = Percent(self.abort_percent);
+        fields.set("transaction-records", &mut self.records)?;
+        fields.set("transaction-aborts", &mut aborts)?;
+        fields.set("transaction-timeout", &mut self.timeout)?;
+        Ok(Self { abort_percent: aborts.0, ..self })
+    }
+
+    pub(super) fn write(&self, line: Line) -> Line {
+        line.field("transactional-id", &self.id)
+            .field("transaction-records", &self.records)
+            .field("transaction-aborts", &Percent(self.abort_percent))
+            .field("transaction-timeout", &self.timeout)
+    }
+
+    pub(super) fn check(&self) -> Result<(), String> {
+        check_timeout("transaction-timeout", self.timeout)
     }
 }

@@ -1,12 +1,14 @@
-//! The clients that a program owns.
+//! A set of clients, for an application that opens and closes them while it runs.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use shore_base::Instant;
 use shore_client::{
-    Admin, AnyClient, AnyEvent, ClientConfig, Consumer, ConsumerConfig, ConsumerEvent, Input, Output, Producer,
-    ProducerConfig, ProducerEvent, Records,
+    Admin, AnyClient, AnyEvent, ClientConfig, Consumer, ConsumerConfig, Input, Output, Producer, ProducerConfig,
+    ProducerEvent, Records, TopicPartition,
 };
+
+use crate::event::{ActorEvent, consumer_event, producer_event};
 
 #[derive(Clone, Default)]
 pub struct Clients {
@@ -16,9 +18,14 @@ pub struct Clients {
     events: VecDeque<(ClientId, AnyEvent)>,
 }
 
-/// Identifies a client within its program. Ids are never reused.
+/// Identifies a client within its application. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClientId(pub u32);
+
+impl ClientId {
+    /// The id of the first or only client of an application that does not use [`Clients`].
+    pub const MAIN: Self = Self(0);
+}
 
 /// An output of a client, which the host must handle.
 #[derive(Clone, Debug)]
@@ -30,20 +37,12 @@ pub enum ClientOutput {
     },
     Network {
         client: ClientId,
-        output: Output<Activity>,
+        output: Output<ActorEvent>,
     },
     /// The host closes the client's remaining connections.
     Closed {
         client: ClientId,
     },
-}
-
-/// A client's event, for a host that displays it. Only with [`ClientConfig::tracks_records`].
-#[derive(Clone, Debug)]
-pub enum Activity {
-    Producer(ProducerEvent),
-    Consumer(ConsumerEvent),
-    Consumed(Records),
 }
 
 #[derive(Clone)]
@@ -59,16 +58,16 @@ impl Clients {
         self.open.get(&id).map(|open| &open.client)
     }
 
-    pub(crate) fn open_admin(&mut self, config: ClientConfig) -> ClientId {
+    pub fn open_admin(&mut self, config: ClientConfig) -> ClientId {
         let config = ClientConfig { allow_auto_create_topics: false, ..config };
         self.open(&config, AnyClient::Admin(Box::new(Admin::new(config.clone()))))
     }
 
-    pub(crate) fn open_producer(&mut self, config: ProducerConfig) -> ClientId {
+    pub fn open_producer(&mut self, config: ProducerConfig) -> ClientId {
         self.open(&config.client.clone(), AnyClient::Producer(Box::new(Producer::new(config))))
     }
 
-    pub(crate) fn open_consumer(&mut self, config: ConsumerConfig) -> ClientId {
+    pub fn open_consumer(&mut self, config: ConsumerConfig) -> ClientId {
         self.open(&config.client.clone(), AnyClient::Consumer(Box::new(Consumer::new(config))))
     }
 
@@ -80,86 +79,88 @@ impl Clients {
         id
     }
 
-    pub(crate) fn all(&mut self) -> impl Iterator<Item = &mut AnyClient> {
+    pub fn all(&mut self) -> impl Iterator<Item = &mut AnyClient> {
         self.open.values_mut().map(|open| &mut open.client)
     }
 
-    pub(crate) fn admin(&mut self, id: ClientId) -> &mut Admin {
+    pub fn admin(&mut self, id: ClientId) -> &mut Admin {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Admin(admin)) => admin,
             _ => panic!("{id:?} is not an open admin client"),
         }
     }
 
-    pub(crate) fn producer(&mut self, id: ClientId) -> &mut Producer {
+    pub fn producer(&mut self, id: ClientId) -> &mut Producer {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Producer(producer)) => producer,
             _ => panic!("{id:?} is not an open producer"),
         }
     }
 
-    pub(crate) fn consumer(&mut self, id: ClientId) -> &mut Consumer {
+    pub fn consumer(&mut self, id: ClientId) -> &mut Consumer {
         match self.open.get_mut(&id).map(|open| &mut open.client) {
             Some(AnyClient::Consumer(consumer)) => consumer,
             _ => panic!("{id:?} is not an open consumer"),
         }
     }
 
-    /// Tells an observing host that the program has processed these records.
-    pub(crate) fn report_consumed(&mut self, client: ClientId, records: Records) {
+    /// Tells an observing host that the application has processed these records.
+    pub fn report_consumed(&mut self, client: ClientId, records: Records) {
         if self.open.get(&client).is_some_and(|open| open.is_observed) {
-            self.outputs
-                .push_back(ClientOutput::Network { client, output: Output::Event(Activity::Consumed(records)) });
+            let TopicPartition { topic, partition } = records.tp;
+            let records = records.records.into_iter().map(|record| (record.offset, record.value)).collect();
+            let output = Output::Event(ActorEvent::Consumed { topic, partition, records });
+            self.outputs.push_back(ClientOutput::Network { client, output });
         }
     }
 
-    /// Begins to close a client cleanly. The program must not use it afterwards.
-    pub(crate) fn close(&mut self, now: Instant, id: ClientId) {
+    /// Begins to close a client cleanly. The application must not use it afterwards.
+    pub fn close(&mut self, now: Instant, id: ClientId) {
         if let Some(open) = self.open.get_mut(&id).filter(|open| !open.is_closing) {
             open.is_closing = true;
             open.client.close(now);
         }
     }
 
-    pub(crate) fn close_all(&mut self, now: Instant) {
+    pub fn close_all(&mut self, now: Instant) {
         for id in self.open.keys().copied().collect::<Vec<_>>() {
             self.close(now, id);
         }
     }
 
     /// Drops a client without any further request.
-    pub(crate) fn abort(&mut self, client: ClientId) {
+    pub fn abort(&mut self, client: ClientId) {
         self.outputs.extend(self.open.remove(&client).map(|_| ClientOutput::Closed { client }));
     }
 
-    pub(crate) fn abort_all(&mut self) {
+    pub fn abort_all(&mut self) {
         for id in self.open.keys().copied().collect::<Vec<_>>() {
             self.abort(id);
         }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
-    pub(crate) fn handle(&mut self, now: Instant, id: ClientId, input: Input) {
+    pub fn handle(&mut self, now: Instant, id: ClientId, input: Input) {
         if let Some(open) = self.open.get_mut(&id) {
             open.client.handle(now, input);
         }
     }
 
-    pub(crate) fn wake(&mut self, now: Instant) {
+    pub fn wake(&mut self, now: Instant) {
         for client in self.all() {
             client.handle(now, Input::Wake);
         }
     }
 
-    pub(crate) fn next_wake(&self) -> Option<Instant> {
+    pub fn next_wake(&self) -> Option<Instant> {
         self.open.values().filter_map(|open| open.client.next_wake()).map(|(at, _)| at).min()
     }
 
     /// Collects what the clients have to say, for [`Clients::next_output`] and [`Clients::next_event`].
-    pub(crate) fn collect(&mut self) {
+    pub fn collect(&mut self) {
         let Self { open, outputs, events, .. } = self;
         open.retain(|&client, open| {
             while let Some(output) = open.client.poll() {
@@ -170,13 +171,11 @@ impl Clients {
                         continue;
                     }
                 };
-                let activity = match &event {
-                    AnyEvent::Producer(event) if open.is_observed => Some(Activity::Producer(event.clone())),
-                    AnyEvent::Consumer(event) if open.is_observed => Some(Activity::Consumer(event.clone())),
-                    _ => None,
-                };
-                outputs
-                    .extend(activity.map(|activity| ClientOutput::Network { client, output: Output::Event(activity) }));
+                if open.is_observed
+                    && let Some(observed) = to_actor_event(&event)
+                {
+                    outputs.push_back(ClientOutput::Network { client, output: Output::Event(observed) });
+                }
                 events.push_back((client, event));
             }
             let is_closed = open.is_closing && open.client.is_closed();
@@ -185,11 +184,19 @@ impl Clients {
         });
     }
 
-    pub(crate) fn next_output(&mut self) -> Option<ClientOutput> {
+    pub fn next_output(&mut self) -> Option<ClientOutput> {
         self.outputs.pop_front()
     }
 
-    pub(crate) fn next_event(&mut self) -> Option<(ClientId, AnyEvent)> {
+    pub fn next_event(&mut self) -> Option<(ClientId, AnyEvent)> {
         self.events.pop_front()
+    }
+}
+
+fn to_actor_event(event: &AnyEvent) -> Option<ActorEvent> {
+    match event {
+        AnyEvent::Admin(_) | AnyEvent::Producer(ProducerEvent::Transaction { .. }) => None,
+        AnyEvent::Producer(event) => Some(producer_event(event.clone(), |_, _| unreachable!("left out above"))),
+        AnyEvent::Consumer(event) => Some(consumer_event(event.clone())),
     }
 }

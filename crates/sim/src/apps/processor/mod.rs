@@ -3,25 +3,27 @@
 //! A transaction contains the written records and the consumed offsets. If it fails, the processor aborts it and reads
 //! the same records again, from the committed offsets.
 
+mod spec;
+
+pub use spec::ProcessorSpec;
+
 use std::collections::VecDeque;
 
 use core::time::Duration;
+use shore_app::{
+    ActorEvent, ActorState, Application, ClientId, Clock, Context, Output, assigned_partitions, consumer_event,
+    producer_event,
+};
 use shore_base::Instant;
 use shore_client::{
-    ClientConfig, Consumer, ConsumerConfig, GroupMetadata, Input, Isolation, OffsetReset, Output, Producer,
-    ProducerConfig, ProducerEvent, Record, TopicPartition, TransactionCall,
+    ClientConfig, Consumer, ConsumerConfig, GroupMetadata, Input, Isolation, OffsetReset, Producer, ProducerConfig,
+    ProducerEvent, Record, TopicPartition, TransactionCall,
 };
 
-use super::consumer::consumer_event;
-use super::multiplex::{from_consumer, from_producer, route_input};
-use super::producer::producer_event;
-use super::transactions::Readiness;
-use super::{Clock, TransactionDriver};
-use crate::action::ProcessorSpec;
-use crate::event::ActorEvent;
+use super::transactions::{Readiness, TransactionDriver};
 
 #[derive(Clone)]
-pub(crate) struct ProcessorActor {
+pub(crate) struct ProcessorApp {
     pub consumer: Consumer,
     pub producer: Producer,
     pub spec: ProcessorSpec,
@@ -50,7 +52,10 @@ enum Phase {
     Ending,
 }
 
-impl ProcessorActor {
+const CONSUMER: ClientId = ClientId::MAIN;
+const PRODUCER: ClientId = ClientId(1);
+
+impl ProcessorApp {
     pub fn new(client: ClientConfig, spec: ProcessorSpec, now: Instant) -> Self {
         let transactions = TransactionDriver::new(spec.transactions.clone(), client.seed);
         let producer = Producer::new(ProducerConfig {
@@ -80,53 +85,6 @@ impl ProcessorActor {
             phase: Phase::Reading,
             is_stopping: false,
             events: VecDeque::new(),
-        }
-    }
-
-    pub fn handle(&mut self, now: Instant, input: Input) {
-        route_input(&mut self.consumer, Some(&mut self.producer), now, input);
-    }
-
-    pub fn stop(&mut self) {
-        self.is_stopping = true;
-    }
-
-    pub fn is_done(&self) -> bool {
-        self.consumer.is_closed() && self.producer.is_closed()
-    }
-
-    pub fn run(&mut self, clock: Clock) {
-        let now = clock.now;
-        if self.producer.is_closing() {
-            return;
-        }
-        let open = match self.transactions.prepare(&mut self.producer, now, &mut self.events) {
-            Readiness::Ready { open } => open,
-            Readiness::Failed | Readiness::Waiting if self.is_stopping && self.transactions.can_close() => {
-                return self.close(now);
-            }
-            Readiness::Failed | Readiness::Waiting => return,
-        };
-        match &self.phase {
-            Phase::Reading if self.is_stopping => self.close(now),
-            Phase::Reading => self.read(clock),
-            // The transaction was aborted: read its records again.
-            _ if !open => {
-                self.phase = Phase::Reading;
-                self.consumer.rewind(now);
-            }
-            Phase::Working { until, .. } if *until > now => {}
-            Phase::Working { offsets, group, .. } => {
-                let offsets = offsets.clone();
-                let group = group.clone();
-                self.phase = Phase::SendingOffsets;
-                self.transactions.send_offsets(&mut self.producer, now, offsets, group, &mut self.events);
-            }
-            Phase::SendingOffsets => {
-                self.phase = Phase::Ending;
-                self.transactions.commit_or_abort(&mut self.producer, now, &mut self.events);
-            }
-            Phase::Ending => {}
         }
     }
 
@@ -188,17 +146,6 @@ impl ProcessorActor {
         self.phase = Phase::Working { until, offsets, group };
     }
 
-    pub fn poll(&mut self) -> Option<Output<ActorEvent>> {
-        if let Some(event) = self.events.pop_front() {
-            return Some(Output::Event(event));
-        }
-        if let Some(output) = self.consumer.poll() {
-            return Some(from_consumer(output.map_event(consumer_event)));
-        }
-        let output = self.producer.poll()?;
-        Some(from_producer(output.map_event(|event| self.handle_producer_event(event))))
-    }
-
     /// Applies a producer event to the state, and converts it to an actor event.
     fn handle_producer_event(&mut self, event: ProducerEvent) -> ActorEvent {
         producer_event(event, |call, result| {
@@ -209,8 +156,70 @@ impl ProcessorActor {
             self.transactions.handle_result(&self.producer, call, result)
         })
     }
+}
 
-    pub fn next_wake(&self) -> Option<(Instant, &'static str)> {
+impl Application for ProcessorApp {
+    fn handle(&mut self, now: Instant, client: ClientId, input: Input) {
+        if client == CONSUMER {
+            self.consumer.handle(now, input);
+        } else {
+            self.producer.handle(now, input);
+        }
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.producer.handle(now, Input::Wake);
+        self.consumer.handle(now, Input::Wake);
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) {
+        let clock = context.clock;
+        let now = clock.now;
+        if self.producer.is_closing() {
+            return;
+        }
+        let open = match self.transactions.prepare(&mut self.producer, now, &mut self.events) {
+            Readiness::Ready { open } => open,
+            Readiness::Failed | Readiness::Waiting if self.is_stopping && self.transactions.can_close() => {
+                return self.close(now);
+            }
+            Readiness::Failed | Readiness::Waiting => return,
+        };
+        match &self.phase {
+            Phase::Reading if self.is_stopping => self.close(now),
+            Phase::Reading => self.read(clock),
+            // The transaction was aborted: read its records again.
+            _ if !open => {
+                self.phase = Phase::Reading;
+                self.consumer.rewind(now);
+            }
+            Phase::Working { until, .. } if *until > now => {}
+            Phase::Working { offsets, group, .. } => {
+                let offsets = offsets.clone();
+                let group = group.clone();
+                self.phase = Phase::SendingOffsets;
+                self.transactions.send_offsets(&mut self.producer, now, offsets, group, &mut self.events);
+            }
+            Phase::SendingOffsets => {
+                self.phase = Phase::Ending;
+                self.transactions.commit_or_abort(&mut self.producer, now, &mut self.events);
+            }
+            Phase::Ending => {}
+        }
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        if let Some(event) = self.events.pop_front() {
+            return Some(Output::Event(event));
+        }
+        if let Some(output) = self.consumer.poll() {
+            return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));
+        }
+        let output = self.producer.poll()?;
+        Some(Output::of_client(PRODUCER, output.map_event(|event| self.handle_producer_event(event))))
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let phase_wake = match &self.phase {
             Phase::Reading if self.is_stopping => Some((Instant::ZERO, "stop")),
             Phase::Reading if self.consumer.has_records() => Some((Instant::ZERO, "records to process")),
@@ -224,5 +233,26 @@ impl ProcessorActor {
             .chain(self.consumer.next_wake())
             .chain(self.producer.next_wake())
             .min_by_key(|(at, _)| *at)
+    }
+
+    fn stop(&mut self, _: Instant) {
+        self.is_stopping = true;
+    }
+
+    fn is_done(&self) -> bool {
+        self.consumer.is_closed() && self.producer.is_closed()
+    }
+
+    fn state(&self) -> ActorState {
+        ActorState::Processor {
+            group: self.spec.group.clone(),
+            from: self.spec.from.clone(),
+            to: self.spec.to.clone(),
+            state: self.consumer.state(),
+            member_id: self.consumer.member_id().to_owned(),
+            processed: self.processed,
+            transactions: self.transactions.snapshot(&self.producer),
+            partitions: assigned_partitions(&self.consumer),
+        }
     }
 }

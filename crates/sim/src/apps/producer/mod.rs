@@ -1,22 +1,24 @@
 //! A producer that generates records at some rate, or only sends the records of actions.
 
+mod spec;
+
+pub use spec::ProducerSpec;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use core::time::Duration;
-use shore_base::{Instant, Random};
-use shore_client::{
-    ClientConfig, ClientError, Output, Producer, ProducerConfig, ProducerEvent, Record, SendError, SendId,
-    TransactionCall,
+use shore_app::{
+    ActionId, ActorEvent, ActorState, Application, ClientId, Clock, Context, LocalFiles, Output, Rate, producer_event,
 };
+use shore_base::{Instant, Random};
+use shore_client::{ClientConfig, Input, Producer, ProducerConfig, ProducerEvent, Record, SendError};
 
-use super::transactions::Readiness;
-use super::{Clock, TransactionDriver};
-use crate::action::{ActionId, ProducerSpec, Rate, RecordSpec};
-use crate::event::ActorEvent;
+use super::transactions::{Readiness, TransactionDriver};
+use crate::action::RecordSpec;
 
 #[derive(Clone)]
-pub(crate) struct ProducerActor {
+pub(crate) struct ProducerApp {
     pub producer: Producer,
     pub spec: ProducerSpec,
     random: Random,
@@ -40,9 +42,11 @@ pub(crate) struct ProducerActor {
 
 /// The minimum interval between two batches of generated records.
 const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1);
+/// A restarted producer continues the numbering in this file, so that its records stay unique.
+const NEXT_RECORD_FILE: &str = "next-record";
 
-impl ProducerActor {
-    pub fn new(client: ClientConfig, spec: ProducerSpec, first_record: u64, now: Instant) -> Self {
+impl ProducerApp {
+    pub fn new(client: ClientConfig, spec: ProducerSpec, files: &LocalFiles, now: Instant) -> Self {
         let seed = client.seed;
         let random = Random::stream(client.seed, "records");
         let idempotence = spec.is_idempotent();
@@ -65,7 +69,7 @@ impl ProducerActor {
             producer,
             spec,
             random,
-            first_record,
+            first_record: saved_next_record(files),
             next_record_at: None,
             sent: 0,
             rate_start: (now, 0),
@@ -83,11 +87,11 @@ impl ProducerActor {
     /// A producer that only sends the records of actions.
     pub fn console(client: ClientConfig, now: Instant) -> Self {
         let spec = ProducerSpec { rate: Rate::default(), ..ProducerSpec::new(client.client_id.clone(), "") };
-        Self::new(client, spec, 0, now)
+        Self::new(client, spec, &LocalFiles::default(), now)
     }
 
     /// The number of the next generated record.
-    pub fn next_record(&self) -> u64 {
+    fn next_record(&self) -> u64 {
         self.first_record + self.sent
     }
 
@@ -112,25 +116,8 @@ impl ProducerActor {
         });
     }
 
-    /// Stops generating records. An open transaction is completed first.
-    pub(super) fn stop(&mut self, now: Instant) {
-        self.next_record_at = None;
-        self.stopping = true;
-        if self.transactions.is_none() {
-            self.producer.close(now);
-        }
-    }
-
-    pub(super) fn run(&mut self, name: &str, clock: Clock) {
-        if self.transactions.is_some() {
-            self.run_transactions(name, clock);
-        } else {
-            self.send_due_records(name, clock, u64::MAX);
-        }
-    }
-
     /// Sends the due records in transactions, until the application has to wait.
-    fn run_transactions(&mut self, name: &str, clock: Clock) {
+    fn run_transactions(&mut self, clock: Clock) {
         while !self.producer.is_closing() {
             let is_last = self.stopping || self.has_reached_limit();
             let Some(transactions) = &mut self.transactions else { return };
@@ -159,7 +146,7 @@ impl ProducerActor {
                 transactions.begin(&mut self.producer, clock.now, &mut self.events);
             }
             let remaining = limit - transactions.records;
-            let sent = self.send_due_records(name, clock, remaining);
+            let sent = self.send_due_records(clock, remaining);
             if let Some(transactions) = &mut self.transactions {
                 transactions.records += sent;
             }
@@ -170,13 +157,13 @@ impl ProducerActor {
     }
 
     /// Generates and sends the records that are due, up to `max`. Returns their number.
-    fn send_due_records(&mut self, name: &str, clock: Clock, max: u64) -> u64 {
+    fn send_due_records(&mut self, clock: Clock, max: u64) -> u64 {
         let mut values = Vec::new();
         let mut keys = Vec::new();
         let first = self.sent;
         while self.sent - first < max && self.next_record_at.is_some_and(|at| at <= clock.now) {
             let number = self.next_record();
-            let (key, value) = self.spec.generator.record(&mut self.random, name, number, self.spec.keys);
+            let (key, value) = self.spec.generator.record(&mut self.random, &self.spec.name, number, self.spec.keys);
             let record = Record {
                 timestamp: clock.wall.as_millis(),
                 key: key.clone(),
@@ -229,14 +216,6 @@ impl ProducerActor {
         Ok(())
     }
 
-    pub(super) fn poll(&mut self) -> Option<Output<ActorEvent>> {
-        if let Some(event) = self.events.pop_front() {
-            return Some(Output::Event(event));
-        }
-        let output = self.producer.poll()?;
-        Some(output.map_event(|event| self.handle_event(event)))
-    }
-
     /// Counts a producer event in the statistics, and converts it to an actor event.
     fn handle_event(&mut self, event: ProducerEvent) -> ActorEvent {
         let event = producer_event(event, |call, result| {
@@ -263,8 +242,39 @@ impl ProducerActor {
             self.events.push_back(ActorEvent::Done { action, result: result.clone() });
         }
     }
+}
 
-    pub(super) fn next_wake(&self) -> Option<(Instant, &'static str)> {
+impl Application for ProducerApp {
+    fn handle(&mut self, now: Instant, _: ClientId, input: Input) {
+        self.producer.handle(now, input);
+    }
+
+    fn wake(&mut self, now: Instant) {
+        self.producer.handle(now, Input::Wake);
+    }
+
+    fn run(&mut self, context: &mut Context<'_>) {
+        if self.transactions.is_some() {
+            self.run_transactions(context.clock);
+        } else {
+            self.send_due_records(context.clock, u64::MAX);
+        }
+        let next_record = self.next_record();
+        if next_record != saved_next_record(context.files) {
+            context.files.write(NEXT_RECORD_FILE, Bytes::copy_from_slice(&next_record.to_be_bytes()));
+            context.files.sync();
+        }
+    }
+
+    fn poll(&mut self) -> Option<Output> {
+        if let Some(event) = self.events.pop_front() {
+            return Some(Output::Event(event));
+        }
+        let output = self.producer.poll()?;
+        Some(Output::of_client(ClientId::MAIN, output.map_event(|event| self.handle_event(event))))
+    }
+
+    fn next_wake(&self) -> Option<(Instant, &'static str)> {
         let next = self.next_record_at.map(|at| (at, "the next record"));
         let next = match &self.transactions {
             Some(transactions) => transactions.next_wake(&self.producer, self.stopping, next),
@@ -272,22 +282,35 @@ impl ProducerActor {
         };
         next.into_iter().chain(self.producer.next_wake()).min_by_key(|(at, _)| *at)
     }
+
+    /// Stops generating records. An open transaction is completed first.
+    fn stop(&mut self, now: Instant) {
+        self.next_record_at = None;
+        self.stopping = true;
+        if self.transactions.is_none() {
+            self.producer.close(now);
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        self.producer.is_closed()
+    }
+
+    fn state(&self) -> ActorState {
+        ActorState::Producer {
+            topic: self.spec.topic.clone(),
+            rate: self.spec.rate,
+            sent: self.sent,
+            acknowledged: self.acknowledged,
+            failed: self.failed,
+            unfinished: self.producer.unfinished(),
+            producer_id: self.producer.producer_id(),
+            transactions: self.transactions.as_ref().map(|driver| driver.snapshot(&self.producer)),
+        }
+    }
 }
 
-/// Converts a producer event to an actor event. `handle_result` handles the result of a transaction call.
-pub(super) fn producer_event(
-    event: ProducerEvent,
-    handle_result: impl FnOnce(TransactionCall, Result<(), ClientError>) -> ActorEvent,
-) -> ActorEvent {
-    let numbers = |records: Vec<SendId>| records.into_iter().map(|id| id.0).collect();
-    match event {
-        ProducerEvent::Delivered { topic, partition, base_offset, records, .. } => {
-            ActorEvent::Acknowledged { topic, partition, base_offset, numbers: numbers(records) }
-        }
-        ProducerEvent::Failed { topic, partition, error, records } => {
-            ActorEvent::Failed { topic, partition, error: error.to_string(), numbers: numbers(records) }
-        }
-        ProducerEvent::Transaction { call, result } => handle_result(call, result),
-        ProducerEvent::Progress(progress) => ActorEvent::Sending(progress),
-    }
+fn saved_next_record(files: &LocalFiles) -> u64 {
+    let saved = files.read(NEXT_RECORD_FILE).and_then(|content| content.first_chunk());
+    saved.map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }

@@ -1,0 +1,51 @@
+//! What a host gives to an application.
+
+use bytes::Bytes;
+use shore_base::{Instant, WallTime};
+use shore_client::ClientConfig;
+
+use crate::files::LocalFiles;
+
+/// What an application can use while it runs.
+pub struct Context<'a> {
+    /// The current time.
+    pub clock: Clock,
+    /// The application's own disk.
+    pub files: &'a mut LocalFiles,
+    /// The cluster around the application.
+    pub host: &'a dyn Host,
+}
+
+/// Describes the cluster on request, because few runs of an application need that.
+pub trait Host: LogDirectories {
+    /// The settings for new clients. Their random seed depends on `name`.
+    fn environment(&self, name: &str) -> Environment;
+}
+
+/// The current virtual time and wall time.
+#[derive(Clone, Copy)]
+pub struct Clock {
+    pub now: Instant,
+    pub wall: WallTime,
+}
+
+/// The time and the settings that the host gives to a process.
+#[derive(Clone, Debug)]
+pub struct Environment {
+    pub now: Instant,
+    /// The wall clock at `now`.
+    pub wall: WallTime,
+    /// The defaults of the clients. Any addresses in it replace host names that the host cannot resolve.
+    pub client: ClientConfig,
+    /// Like the addresses in `client`, for `--bootstrap-controller`.
+    pub controllers: Vec<(String, u16)>,
+    /// The standard input and output are a terminal.
+    pub is_interactive: bool,
+}
+
+/// The disks of a cluster's nodes, which the terminals can read.
+pub trait LogDirectories {
+    /// The ids of the nodes, each with the paths of its files within its log directory.
+    fn list(&self) -> Vec<(i32, Vec<String>)>;
+    fn read(&self, node: i32, path: &str) -> Option<Bytes>;
+}

@@ -1,0 +1,69 @@
+//! HTTP requests and responses between applications.
+
+use bytes::Bytes;
+use serde::Serialize;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HttpRequest {
+    pub method: String,
+    /// With the query.
+    pub path: String,
+    pub headers: Vec<(String, String)>,
+    pub body: Bytes,
+}
+
+/// The body is always JSON.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HttpResponse {
+    pub status: u16,
+    pub body: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RequestId(pub u64);
+
+impl HttpRequest {
+    /// The name and the port in the `Host` header.
+    pub fn address(&self) -> (&str, Option<u16>) {
+        let host = self.header("Host").unwrap_or_default();
+        match host.rsplit_once(':') {
+            Some((name, port)) => (name, port.parse().ok()),
+            None => (host, None),
+        }
+    }
+
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.headers.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
+    }
+}
+
+impl HttpResponse {
+    pub fn error(status: u16, message: &str) -> Self {
+        Self { status, body: serde_json::json!({ "error": message, "status": status }).to_string() }
+    }
+
+    pub fn json(value: &impl Serialize) -> Self {
+        Self { status: 200, body: serde_json::to_string(value).expect("plain data can always be encoded") }
+    }
+
+    pub fn success() -> Self {
+        Self { status: 200, body: r#"{"result":"Success","error":"","status":200}"#.to_owned() }
+    }
+
+    /// The status line and the headers of HTTP/1.1.
+    pub fn head(&self) -> String {
+        let reason = match self.status {
+            200 => "OK",
+            401 => "Unauthorized\r\nWWW-Authenticate: Basic realm=\"kafka-shore\"",
+            403 => "Forbidden",
+            404 => "Not Found",
+            400..500 => "Bad Request",
+            _ => "Service Unavailable",
+        };
+        format!(
+            "HTTP/1.1 {} {reason}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n",
+            self.status,
+            self.body.len()
+        )
+    }
+}

@@ -1,0 +1,23 @@
+//! The interface between an [`Application`] that uses Kafka and the host that runs it.
+//!
+//! An application is a state machine without I/O. It has any number of Kafka clients, a timer, [`LocalFiles`] that a
+//! crash can lose, and optionally an HTTP endpoint. It can be cloned, so that it rewinds with a simulated world.
+//!
+//! Observers see an application as one *actor*, with [`ActorEvent`]s and an [`ActorState`]. A client that it opens
+//! through [`Clients`] is an actor of its own.
+
+mod application;
+mod clients;
+mod event;
+mod files;
+mod host;
+mod http;
+mod state;
+
+pub use application::{Application, Output, Signal};
+pub use clients::{ClientId, ClientOutput, Clients};
+pub use event::{ActionId, ActorEvent, TransactionStep, consumer_event, producer_event};
+pub use files::LocalFiles;
+pub use host::{Clock, Context, Environment, Host, LogDirectories};
+pub use http::{HttpRequest, HttpResponse, RequestId};
+pub use state::{ActorState, PartitionSnapshot, Rate, TransactionsSnapshot, assigned_partitions};

@@ -1,0 +1,173 @@
+//! Actors: everything that connects to nodes from within a world. Each has a name and its own links.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+
+use shore_app::{ActorState, Application, ClientId, LocalFiles};
+use shore_base::ConnId;
+use shore_wire::api::ApiKey;
+
+use crate::apps::ClientSpec;
+use crate::apps::program::ProgramApp;
+use crate::client_card::ClientCard;
+use crate::links::LocalId;
+use crate::remote::Proxy;
+
+/// Identifies an actor within its world. Ids are never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ActorId(pub u32);
+
+impl ActorId {
+    /// The actors from this id on are built into every world. They have no card, and actions cannot stop them.
+    const FIRST_BUILT_IN: Self = Self(u32::MAX - 1);
+    pub(crate) const REST_PROXY: Self = Self::FIRST_BUILT_IN;
+    pub(crate) const SHELL: Self = Self(Self::FIRST_BUILT_IN.0 + 1);
+}
+
+#[derive(Clone)]
+pub(crate) struct Actor {
+    pub name: String,
+    pub body: Body,
+    /// The world's id of each connection.
+    pub conns: BTreeMap<LocalId, ConnId>,
+}
+
+/// Where the logic of an actor runs.
+#[derive(Clone)]
+pub(crate) enum Body {
+    App(Box<RunningApp>),
+    /// In the application of another actor, which has opened this client.
+    Client(Box<ClientCard>),
+    /// In another world, which reports what its client does.
+    Proxy(Box<Proxy>),
+}
+
+#[derive(Clone)]
+pub(crate) struct RunningApp {
+    pub app: Box<dyn Application>,
+    pub files: LocalFiles,
+    /// The clients that are actors of their own.
+    pub client_actors: BTreeMap<ClientId, ActorId>,
+    pub is_stopping: bool,
+    /// The application that replaces this one when it has stopped.
+    pub successor: Option<ClientSpec>,
+}
+
+/// The actors of a world, and what it remembers about their names.
+#[derive(Clone, Default)]
+pub(crate) struct Actors {
+    by_id: BTreeMap<ActorId, Actor>,
+    last_id: u32,
+    /// The local files of applications that have ended, by name.
+    pub orphaned_files: BTreeMap<String, LocalFiles>,
+    /// The first program client with each client id. Later ones share its links, so that a link fault affects them all.
+    pub link_owners: BTreeMap<String, ActorId>,
+    /// The connections of direct clients, each with its client and that client's id for it.
+    pub direct_conns: BTreeMap<ConnId, (ActorId, ConnId)>,
+    /// The newest API versions that clients may use, by the clients' names.
+    pub version_limits: BTreeMap<String, Vec<(ApiKey, i16)>>,
+}
+
+impl Actors {
+    /// The id that the next added actor gets.
+    pub fn next_id(&self) -> ActorId {
+        ActorId(self.last_id + 1)
+    }
+
+    pub fn add(&mut self, actor: Actor) {
+        self.by_id.insert(self.next_id(), actor);
+        self.last_id += 1;
+    }
+
+    pub fn add_built_in(&mut self, id: ActorId, name: &str, app: impl Application) {
+        self.by_id.insert(id, Actor::new(name.to_owned(), Body::of_app(Box::new(app), LocalFiles::default())));
+    }
+
+    pub fn remove(&mut self, id: ActorId) -> Option<Actor> {
+        self.by_id.remove(&id)
+    }
+
+    pub fn get(&self, id: ActorId) -> Option<&Actor> {
+        self.by_id.get(&id)
+    }
+
+    pub fn get_mut(&mut self, id: ActorId) -> Option<&mut Actor> {
+        self.by_id.get_mut(&id)
+    }
+
+    /// All actors except the built-in ones.
+    pub fn iter(&self) -> impl Iterator<Item = (ActorId, &Actor)> {
+        self.by_id.range(..ActorId::FIRST_BUILT_IN).map(|(id, actor)| (*id, actor))
+    }
+
+    pub fn built_in(&self) -> impl Iterator<Item = (ActorId, &Actor)> {
+        self.by_id.range(ActorId::FIRST_BUILT_IN..).map(|(id, actor)| (*id, actor))
+    }
+
+    /// Skips the clients of programs, which can have any name, even that of the cluster's own admin client.
+    pub fn find(&self, name: &str) -> Option<ActorId> {
+        let (id, _) = self.iter().find(|(_, actor)| actor.name == name && actor.app::<ProgramApp>().is_none())?;
+        Some(id)
+    }
+
+    pub fn running_mut(&mut self, id: ActorId) -> Option<&mut RunningApp> {
+        match &mut self.get_mut(id)?.body {
+            Body::App(running) => Some(running),
+            _ => None,
+        }
+    }
+
+    /// The application of an actor, if it has this type.
+    pub fn app_mut<A: Application>(&mut self, id: ActorId) -> Option<&mut A> {
+        let app: &mut dyn Any = &mut *self.running_mut(id)?.app;
+        app.downcast_mut()
+    }
+
+    pub fn body_mut(&mut self, id: ActorId) -> Option<&mut Body> {
+        Some(&mut self.get_mut(id)?.body)
+    }
+}
+
+impl Actor {
+    pub fn new(name: String, body: Body) -> Self {
+        Self { name, body, conns: BTreeMap::new() }
+    }
+
+    pub fn running(&self) -> Option<&RunningApp> {
+        match &self.body {
+            Body::App(running) => Some(running),
+            _ => None,
+        }
+    }
+
+    /// The actor's application, if it has this type.
+    pub fn app<A: Application>(&self) -> Option<&A> {
+        let app: &dyn Any = &*self.running()?.app;
+        app.downcast_ref()
+    }
+
+    /// The current settings, if an action has added the actor.
+    pub fn spec(&self) -> Option<ClientSpec> {
+        ClientSpec::of(&*self.running()?.app)
+    }
+
+    pub fn state(&self) -> ActorState {
+        match &self.body {
+            Body::App(running) => running.app.state(),
+            Body::Client(card) => card.state.clone(),
+            Body::Proxy(proxy) => proxy.state(),
+        }
+    }
+}
+
+impl Body {
+    pub fn of_app(app: Box<dyn Application>, files: LocalFiles) -> Self {
+        Self::App(Box::new(RunningApp {
+            app,
+            files,
+            client_actors: BTreeMap::new(),
+            is_stopping: false,
+            successor: None,
+        }))
+    }
+}

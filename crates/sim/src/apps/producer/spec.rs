@@ -1,0 +1,167 @@
+//! The settings of a simulated producer, and their text form.
+
+use shore_app::{LocalFiles, Rate};
+use shore_base::{Duration, Instant};
+use shore_client::{Acks, ClientConfig, ProducerConfig};
+use shore_wire::compress::Codec;
+
+use super::ProducerApp;
+use crate::action::ParseActionError;
+use crate::action::syntax::{Fields, Line};
+use crate::apps::generator::Generator;
+use crate::apps::spec::{AppSpec, read_name};
+use crate::apps::transactions::TransactionSpec;
+
+/// A client that produces generated records.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ProducerSpec {
+    pub name: String,
+    pub topic: String,
+    pub rate: Rate,
+    pub generator: Generator,
+    /// The number of different keys; 0 for records without a key.
+    pub keys: u32,
+    /// The producer stops after this many records.
+    pub limit: Option<u64>,
+    pub acks: Acks,
+    pub idempotence: bool,
+    pub linger: Duration,
+    pub batch_bytes: u32,
+    pub compression: Codec,
+    /// `request.timeout.ms`
+    pub request_timeout: Duration,
+    /// `delivery.timeout.ms`
+    pub delivery_timeout: Duration,
+    pub retries: u32,
+    /// `max.in.flight.requests.per.connection`
+    pub max_in_flight: u32,
+    /// Needs idempotence and `acks=all`.
+    pub transactions: Option<TransactionSpec>,
+}
+
+impl ProducerSpec {
+    /// One order a second. Everything else is Kafka's default.
+    pub fn new(name: impl Into<String>, topic: impl Into<String>) -> Self {
+        let defaults = ProducerConfig::default();
+        Self {
+            name: name.into(),
+            topic: topic.into(),
+            rate: Rate::per_second(1),
+            generator: Generator::Orders,
+            keys: 20,
+            limit: None,
+            acks: Acks::All,
+            idempotence: true,
+            linger: Duration::from_millis(5),
+            batch_bytes: 16_384,
+            compression: Codec::None,
+            request_timeout: defaults.client.request_timeout,
+            delivery_timeout: defaults.delivery_timeout,
+            retries: defaults.retries,
+            max_in_flight: defaults.max_in_flight,
+            transactions: None,
+        }
+    }
+
+    /// Idempotence is always off unless all in-sync replicas acknowledge.
+    pub fn is_idempotent(&self) -> bool {
+        self.idempotence && self.acks == Acks::All
+    }
+}
+
+impl AppSpec for ProducerSpec {
+    type App = ProducerApp;
+
+    const DOC: &'static str = "Adds a simulated producer that sends `rate` generated records per second.";
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn set_name(&mut self, name: String) {
+        self.name = name;
+    }
+
+    fn name_prefix(&self) -> String {
+        format!("{}-producer", self.topic)
+    }
+
+    fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> ProducerApp {
+        ProducerApp::new(client, self, files, now)
+    }
+
+    fn of(app: &ProducerApp) -> &Self {
+        &app.spec
+    }
+
+    /// Refuses the combinations that Kafka's producer refuses.
+    fn check(&self) -> Result<(), String> {
+        if let Some(transactions) = &self.transactions {
+            transactions.check()?;
+        }
+        let problem = if self.max_in_flight == 0 {
+            "a producer needs at least 1 request in flight"
+        } else if self.is_idempotent() && self.max_in_flight > 5 {
+            "idempotence allows at most 5 requests in flight; use fewer, or turn idempotence off"
+        } else if self.is_idempotent() && self.retries == 0 {
+            "idempotence needs retries; allow at least 1, or turn idempotence off"
+        } else if self.request_timeout.is_zero() {
+            "the request timeout must be above 0"
+        } else if self.delivery_timeout < self.linger.saturating_add(self.request_timeout) {
+            "the delivery timeout must be at least the linger time plus the request timeout"
+        } else {
+            return Ok(());
+        };
+        Err(problem.to_owned())
+    }
+
+    fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
+        let mut spec = Self::new(read_name(fields)?, fields.require::<String>("topic")?);
+        fields.set("rate", &mut spec.rate)?;
+        fields.set("generator", &mut spec.generator)?;
+        fields.set("keys", &mut spec.keys)?;
+        fields.set("limit", &mut spec.limit)?;
+        fields.set("acks", &mut spec.acks)?;
+        fields.set("idempotence", &mut spec.idempotence)?;
+        fields.set("linger", &mut spec.linger)?;
+        fields.set("batch", &mut spec.batch_bytes)?;
+        fields.set("compression", &mut spec.compression)?;
+        fields.set("request-timeout", &mut spec.request_timeout)?;
+        fields.set("delivery-timeout", &mut spec.delivery_timeout)?;
+        fields.set("retries", &mut spec.retries)?;
+        fields.set("in-flight", &mut spec.max_in_flight)?;
+        if let Some(id) = fields.get::<String>("transactional-id")? {
+            spec.transactions = Some(TransactionSpec::new(id).read(fields)?);
+        }
+        Ok(spec)
+    }
+
+    fn write(&self, line: Line) -> Line {
+        // Few producers change the last settings, and links stay shorter without them.
+        let defaults = Self::new("", "");
+        let line = line
+            .field("name", &self.name)
+            .field("topic", &self.topic)
+            .field("rate", &self.rate)
+            .field("generator", &self.generator)
+            .field("keys", &self.keys)
+            .field("limit", &self.limit)
+            .field("acks", &self.acks)
+            .field("idempotence", &self.idempotence)
+            .field("linger", &self.linger)
+            .field("batch", &self.batch_bytes)
+            .field("compression", &self.compression)
+            .field("request-timeout", &unless_default(self.request_timeout, defaults.request_timeout))
+            .field("delivery-timeout", &unless_default(self.delivery_timeout, defaults.delivery_timeout))
+            .field("retries", &unless_default(self.retries, defaults.retries))
+            .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight));
+        match &self.transactions {
+            Some(transactions) => transactions.write(line),
+            None => line,
+        }
+    }
+}
+
+fn unless_default<T: PartialEq>(value: T, default: T) -> Option<T> {
+    (value != default).then_some(value)
+}

@@ -1,0 +1,129 @@
+//! What a kind of application needs so that actions can add it.
+
+use shore_app::{Application, LocalFiles};
+use shore_base::{Duration, Instant};
+use shore_client::ClientConfig;
+
+use crate::action::ParseActionError;
+use crate::action::syntax::{Fields, Line};
+
+/// The settings of a kind of application.
+pub(crate) trait AppSpec: Sized {
+    type App: Application;
+
+    /// Describes the action that adds the application, for docs/actions.md.
+    const DOC: &'static str;
+
+    fn name(&self) -> &str;
+
+    fn set_name(&mut self, name: String);
+
+    /// The prefix of the generated name, if the action gives none.
+    fn name_prefix(&self) -> String;
+
+    /// `files` are those that the last application with this name has left.
+    fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Self::App;
+
+    /// The current settings of a running application.
+    fn of(app: &Self::App) -> &Self;
+
+    /// Refuses invalid settings, before the application is added or its predecessor is stopped.
+    fn check(&self) -> Result<(), String>;
+
+    fn read(fields: &mut Fields) -> Result<Self, ParseActionError>;
+
+    fn write(&self, line: Line) -> Line;
+}
+
+/// Declares `ClientSpec`, with the actions `add-KIND` and `restart-KIND` for each kind.
+macro_rules! applications {
+    ($($kind:literal => $variant:ident($spec:ty),)*) => {
+        /// An application to add. If its name is empty, it gets one such as `orders-producer-1`.
+        #[derive(Clone, Debug, PartialEq)]
+        #[non_exhaustive]
+        pub enum ClientSpec {
+            $(#[doc = concat!("`add-", $kind, "`")] $variant($spec),)*
+        }
+
+        impl ClientSpec {
+            pub(crate) const RESTART_VERBS: &[&str] = &[$(concat!("restart-", $kind)),*];
+
+            /// The name by which actions find the application.
+            pub fn name(&self) -> &str {
+                match self { $(Self::$variant(spec) => spec.name(),)* }
+            }
+
+            /// Also sets what defaults to the name.
+            pub fn set_name(&mut self, name: String) {
+                match self { $(Self::$variant(spec) => spec.set_name(name),)* }
+            }
+
+            pub(crate) fn name_prefix(&self) -> String {
+                match self { $(Self::$variant(spec) => spec.name_prefix(),)* }
+            }
+
+            pub(crate) fn check(&self) -> Result<(), String> {
+                match self { $(Self::$variant(spec) => spec.check(),)* }
+            }
+
+            pub(crate) fn start(self, client: ClientConfig, files: &LocalFiles, now: Instant) -> Box<dyn Application> {
+                match self { $(Self::$variant(spec) => Box::new(spec.start(client, files, now)),)* }
+            }
+
+            /// `None` for an application that no action adds.
+            pub(crate) fn of(app: &dyn Any) -> Option<Self> {
+                $(if let Some(app) = app.downcast_ref() {
+                    return Some(Self::$variant(<$spec>::of(app).clone()));
+                })*
+                None
+            }
+
+            pub(crate) fn restart_verb(&self) -> &'static str {
+                match self { $(Self::$variant(_) => concat!("restart-", $kind),)* }
+            }
+
+            /// Returns `None` unless the verb of the line is `prefix` and a kind.
+            pub(crate) fn read_after(prefix: &str, fields: &mut Fields) -> Result<Option<Self>, ParseActionError> {
+                match fields.verb().strip_prefix(prefix) {
+                    $(Some($kind) => Ok(Some(Self::$variant(<$spec>::read(fields)?))),)*
+                    _ => Ok(None),
+                }
+            }
+        }
+
+        impl Verbs for ClientSpec {
+            const VERBS: &'static [&'static str] = &[$(concat!("add-", $kind)),*];
+            const DOCS: &'static [&'static str] = &[$(<$spec>::DOC),*];
+
+            fn verb(&self) -> &'static str {
+                match self { $(Self::$variant(_) => concat!("add-", $kind),)* }
+            }
+
+            fn read(fields: &mut Fields) -> Result<Option<Self>, ParseActionError> {
+                Self::read_after("add-", fields)
+            }
+
+            fn write(&self, line: Line) -> Line {
+                match self { $(Self::$variant(spec) => spec.write(line),)* }
+            }
+        }
+
+        $(impl From<$spec> for ClientSpec {
+            fn from(spec: $spec) -> Self {
+                Self::$variant(spec)
+            }
+        })*
+    };
+}
+pub(super) use applications;
+
+pub(super) fn read_name(fields: &mut Fields) -> Result<String, ParseActionError> {
+    Ok(fields.get("name")?.unwrap_or_default())
+}
+
+pub(super) fn check_timeout(field: &str, timeout: Duration) -> Result<(), String> {
+    if i32::try_from(timeout.as_millis()).is_err() {
+        return Err(format!("{field} is too long for Kafka's protocol; use at most {}ms", i32::MAX));
+    }
+    Ok(())
+}

@@ -1,0 +1,173 @@
+//! Carries HTTP requests to the applications that have an endpoint, and their responses back.
+
+use std::collections::BTreeMap;
+
+use shore_app::{Host, HttpRequest, HttpResponse, RequestId};
+
+use super::{World, WorldOutput};
+use crate::action::Ticket;
+use crate::actor::ActorId;
+use crate::event::EventKind;
+use crate::links::{Endpoint, Route, connects};
+use crate::remote::ProgramId;
+
+#[derive(Clone, Default)]
+pub(super) struct Http {
+    exchanges: BTreeMap<RequestId, Exchange>,
+    last_id: u64,
+    /// The requests to `/actions` that have no response yet, by the host's numbers.
+    pub actions: Vec<(u32, Ticket)>,
+}
+
+/// A request whose sender has no response yet.
+#[derive(Clone)]
+struct Exchange {
+    sender: Sender,
+    /// The sender's number for the request.
+    number: u32,
+    service: ActorId,
+    phase: Phase,
+}
+
+#[derive(Clone)]
+enum Phase {
+    Requesting(HttpRequest),
+    Serving,
+    Responding(HttpResponse),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sender {
+    /// A client of the host's HTTP port.
+    Host,
+    App(ActorId),
+    Program(ProgramId),
+}
+
+impl World {
+    /// Serves a request of the HTTP port. [`WorldOutput::Http`] has the response, with the same number.
+    pub fn request_http(&mut self, number: u32, request: HttpRequest) {
+        if let Some(uplink) = &mut self.uplink {
+            uplink.report_http(number, request);
+        } else if !self.serve_control_request(number, &request) {
+            self.send_http(Sender::Host, number, request);
+        }
+    }
+
+    /// Cancels a request whose client has disconnected. The host still gets a response for it.
+    pub fn cancel_http(&mut self, number: u32) {
+        self.cancel_requests(Sender::Host, Some(number));
+    }
+
+    pub(crate) fn send_http(&mut self, sender: Sender, number: u32, request: HttpRequest) {
+        self.http.last_id += 1;
+        let id = RequestId(self.http.last_id);
+        let service = self.find_service(&request);
+        self.http.exchanges.insert(id, Exchange { sender, number, service, phase: Phase::Requesting(request) });
+        self.deliver_http(id);
+    }
+
+    /// The service with the request's host name, or else with its port. All other addresses lead to the REST proxy,
+    /// because code for a hosted Kafka has that provider's URL.
+    fn find_service(&self, request: &HttpRequest) -> ActorId {
+        let (host, port) = request.address();
+        let mut by_port = None;
+        for (id, actor) in self.actors.built_in().chain(self.actors.iter()) {
+            let Some(own_port) = actor.running().and_then(|running| running.app.http_port()) else { continue };
+            if actor.name == host {
+                return id;
+            }
+            if port == Some(own_port) {
+                by_port.get_or_insert(id);
+            }
+        }
+        by_port.unwrap_or(ActorId::REST_PROXY)
+    }
+
+    pub(super) fn send_http_response(&mut self, id: RequestId, response: HttpResponse) {
+        let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
+        exchange.phase = Phase::Responding(response);
+        self.deliver_http(id);
+    }
+
+    /// Delivers the request or the response of an exchange, unless its connection has broken.
+    pub(super) fn deliver_http(&mut self, id: RequestId) {
+        let Some(exchange) = self.http.exchanges.get_mut(&id) else { return };
+        let service = exchange.service;
+        match core::mem::replace(&mut exchange.phase, Phase::Serving) {
+            Phase::Requesting(request) => {
+                self.with_context(service, |app, context| app.serve_http(context, id, &request));
+                self.drive_actor(service);
+            }
+            Phase::Serving => {}
+            Phase::Responding(response) => self.finish_exchange(id, response),
+        }
+    }
+
+    fn finish_exchange(&mut self, id: RequestId, response: HttpResponse) {
+        let Some(Exchange { sender, number, .. }) = self.http.exchanges.remove(&id) else { return };
+        match sender {
+            Sender::Host => self.outputs.push_back(WorldOutput::Http { number, response }),
+            Sender::App(actor) => {
+                if let Some(running) = self.actors.running_mut(actor) {
+                    running.app.handle_http_response(number, &response);
+                }
+                self.drive_actor(actor);
+            }
+            Sender::Program(program) => {
+                self.recorder.add(self.now, || EventKind::HttpResponded { program, number, response });
+            }
+        }
+    }
+
+    /// Cancels one request of a sender, or all of them. Otherwise a waiting `consume` would take records that nobody
+    /// receives.
+    pub(crate) fn cancel_requests(&mut self, sender: Sender, number: Option<u32>) {
+        let is_cancelled =
+            |exchange: &Exchange| exchange.sender == sender && number.is_none_or(|number| number == exchange.number);
+        for id in self.http.find(is_cancelled) {
+            self.cancel_in_service(id);
+        }
+    }
+
+    fn cancel_in_service(&mut self, id: RequestId) {
+        let Some(service) = self.http.exchanges.get(&id).map(|exchange| exchange.service) else { return };
+        if let Some(running) = self.actors.running_mut(service) {
+            running.app.cancel_http(id);
+        }
+        self.drive_actor(service);
+    }
+
+    /// Fails the exchanges between two endpoints, or all exchanges of the first one.
+    pub(crate) fn break_http_connections(&mut self, one: Endpoint, other: Option<Endpoint>) {
+        for id in self.http.find(|exchange| connects(exchange.route(), one, other)) {
+            self.break_exchange(id);
+        }
+    }
+
+    fn break_exchange(&mut self, id: RequestId) {
+        let Some(service) = self.http.exchanges.get(&id).map(|exchange| exchange.service) else { return };
+        self.finish_exchange(id, HttpResponse::error(503, "The connection broke. The request may have been executed."));
+        if let Some(running) = self.actors.running_mut(service) {
+            running.app.cancel_http(id);
+        }
+        self.drive_actor(service);
+    }
+}
+
+impl Http {
+    fn find(&self, is_match: impl Fn(&Exchange) -> bool) -> Vec<RequestId> {
+        self.exchanges.iter().filter(|(_, exchange)| is_match(exchange)).map(|(id, _)| *id).collect()
+    }
+}
+
+impl Exchange {
+    /// The route of the request.
+    fn route(&self) -> Route {
+        let from = match self.sender {
+            Sender::App(actor) => Endpoint::Actor(actor),
+            Sender::Host | Sender::Program(_) => Endpoint::External,
+        };
+        (from, Endpoint::Actor(self.service))
+    }
+}
