@@ -27,9 +27,14 @@ const median = (values) => values.sort((one, other) => one - other)[values.lengt
 for (const [tool, main, options] of COMMANDS) {
   const args = [...server, ...options.split(' ')];
   // Kafka's scripts take longer still, because they first assemble the class path.
-  const round = () => [millis(shore, [tool, ...args]), millis('java', ['-Xmx256M', '-cp', `${kafkaJars(VERSION)}/*`, main, ...args])];
+  const round = () => [
+    millis(shore, [tool, ...args]),
+    millis('java', ['-Xmx256M', '-cp', `${kafkaJars(VERSION)}/*`, main, ...args]),
+  ];
   const times = Array.from({ length: Number(rounds) + 1 }, round).slice(1);
   const [ours, java] = [0, 1].map((side) => median(times.map((pair) => pair[side])));
-  console.log(`| \`shore ${tool} ${options}\` | ${ours.toFixed(1)} ms | Kafka's tool: ${java.toFixed(0)} ms | ${(java / ours).toFixed(0)}× | 50× |`);
+  console.log(
+    `| \`shore ${tool} ${options}\` | ${ours.toFixed(1)} ms | Kafka's tool: ${java.toFixed(0)} ms | ${(java / ours).toFixed(0)}× | 50× |`,
+  );
 }
 await kafka.stop();

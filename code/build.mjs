@@ -14,7 +14,15 @@ export async function buildCodeTab(outdir) {
   installPackages(here);
   const { build } = await import('esbuild');
   const bundle = (entry, options) =>
-    build({ entryPoints: [join(here, 'src', entry)], outdir, bundle: true, minify: true, target: 'es2022', logLevel: 'warning', ...options });
+    build({
+      entryPoints: [join(here, 'src', entry)],
+      outdir,
+      bundle: true,
+      minify: true,
+      target: 'es2022',
+      logLevel: 'warning',
+      ...options,
+    });
 
   const samples = Object.fromEntries(readdirSync(join(here, 'samples')).map((name) => [name, read(`samples/${name}`)]));
   await bundle('tab.ts', { format: 'esm', define: { SAMPLE_SOURCES: JSON.stringify(samples) } });
@@ -26,12 +34,21 @@ export async function buildCodeTab(outdir) {
     setup: (plugin) => plugin.onResolve({ filter: /\/wasm\/kafka_shore\.js$/ }, () => ({ path: bindings })),
   };
   // Programs print class names. The runtime receives the wasm as bytes, so it needs no URL.
-  await bundle('sandbox/runtime.ts', { keepNames: true, define: { 'import.meta.url': 'undefined' }, plugins: [useTrunkBindings] });
+  await bundle('sandbox/runtime.ts', {
+    keepNames: true,
+    define: { 'import.meta.url': 'undefined' },
+    plugins: [useTrunkBindings],
+  });
   rmSync(bindings);
   renameSync(join(outdir, 'shore-js_bg.wasm'), join(outdir, 'kafka-shore.wasm'));
 
   // The frame's script is inline, so that its policy allows no URL at all. Workers inherit that policy.
   const script = (await bundle('sandbox/frame.ts', { write: false })).outputFiles[0].text;
   const hash = createHash('sha256').update(script).digest('base64');
-  writeFileSync(join(outdir, 'sandbox.html'), read('src/sandbox/frame.html').replace('{hash}', hash).replace('{script}', () => script));
+  writeFileSync(
+    join(outdir, 'sandbox.html'),
+    read('src/sandbox/frame.html')
+      .replace('{hash}', hash)
+      .replace('{script}', () => script),
+  );
 }

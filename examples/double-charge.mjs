@@ -8,11 +8,14 @@ export default async function test(shore, { isFixed }) {
   const charges = [];
   const charge = async (order, idempotencyKey) => {
     await shore.sleep(10);
-    if (!idempotencyKey || !charges.some((earlier) => earlier.idempotencyKey === idempotencyKey)) charges.push({ order, idempotencyKey });
+    if (!idempotencyKey || !charges.some((earlier) => earlier.idempotencyKey === idempotencyKey))
+      charges.push({ order, idempotencyKey });
   };
   const consumer = await subscribe(kafkaOf(shore, 'payments'), 'payments');
   // The bug: Kafka delivers a record at least once, so the charge needs a key.
-  await consumer.run({ eachMessage: ({ message }) => charge(String(message.value), isFixed ? String(message.key) : undefined) });
+  await consumer.run({
+    eachMessage: ({ message }) => charge(String(message.value), isFixed ? String(message.key) : undefined),
+  });
 
   await shore.waitUntilConsumed('payments');
   assert.equal(charges.length, ORDERS.length);

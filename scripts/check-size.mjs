@@ -16,7 +16,11 @@ if (process.argv[2] === 'package') {
 } else {
   const files = filesBelow(join(root, 'dist'));
   const isInCodeTab = (file) => file.includes(`${sep}code${sep}`, root.length);
-  check('A first visit', 4.5 * MIB, files.filter((file) => !isInCodeTab(file)));
+  check(
+    'A first visit',
+    4.5 * MIB,
+    files.filter((file) => !isInCodeTab(file)),
+  );
   check('The Code tab', 4.5 * MIB, files.filter(isInCodeTab));
 }
 

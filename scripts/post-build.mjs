@@ -21,7 +21,9 @@ writeFileSync(index, html.replaceAll('"./assets/', `"./${folder}/`));
 
 /** Joins all lessons into one download. src/ui/learn/course.rs splits it again. */
 function bundleLessons(folder) {
-  const paths = readdirSync(folder, { recursive: true }).filter((path) => path.endsWith('.md')).sort();
+  const paths = readdirSync(folder, { recursive: true })
+    .filter((path) => path.endsWith('.md'))
+    .sort();
   return paths.map((path) => `\f${path.replaceAll('\\', '/')}\n${readFileSync(join(folder, path), 'utf8')}`).join('');
 }
 

@@ -23,13 +23,20 @@
       tab?.reset(name);
     },
     async show(container) {
-      const showMessage = (textContent) => container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
+      const showMessage = (textContent) =>
+        container.replaceChildren(Object.assign(document.createElement('p'), { textContent }));
       showMessage('Loading the editor');
       const shown = await load().catch(() => showMessage(NOT_LOADED));
       if (shown && container.isConnected) container.replaceChildren(shown.tools, shown.body);
     },
     runFile(process, file, onOutput) {
-      runs.set(process, load().then((shown) => shown.runInTerminal(file, onOutput), () => onOutput(NOT_LOADED, true, 1)));
+      runs.set(
+        process,
+        load().then(
+          (shown) => shown.runInTerminal(file, onOutput),
+          () => onOutput(NOT_LOADED, true, 1),
+        ),
+      );
     },
     async stopFile(process) {
       (await runs.get(process))?.stop();

@@ -21,7 +21,11 @@ export class Program {
   constructor(name: string, source: string, on: { edit(): void; state(): void }) {
     this.name = name;
     this.editor = new Editor(name, source, { change: on.edit, run: () => this.run() });
-    this.output = element('div', { className: 'output', role: 'log', ariaLabel: `Output of ${name}`, tabIndex: 0 }, this.#entries);
+    this.output = element(
+      'div',
+      { className: 'output', role: 'log', ariaLabel: `Output of ${name}`, tabIndex: 0 },
+      this.#entries,
+    );
     this.#onState = on.state;
   }
 

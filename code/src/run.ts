@@ -24,7 +24,9 @@ export class Run {
   constructor(source: string, onEntry: (entry: Entry) => void) {
     this.#onEntry = onEntry;
     runs.add(this);
-    this.#start(source).catch((error: Error) => this.end({ kind: 'failed', text: `The program cannot start: ${error.message}` }));
+    this.#start(source).catch((error: Error) =>
+      this.end({ kind: 'failed', text: `The program cannot start: ${error.message}` }),
+    );
   }
 
   stop(): void {
@@ -60,7 +62,9 @@ export class Run {
     document.body.append(this.#frame);
     const frame = this.#frame.contentWindow!;
     const { signal } = this.#ended;
-    return new Promise((resolve) => addEventListener('message', ({ source }) => source === frame && resolve(frame), { signal }));
+    return new Promise((resolve) =>
+      addEventListener('message', ({ source }) => source === frame && resolve(frame), { signal }),
+    );
   }
 }
 

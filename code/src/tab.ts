@@ -31,7 +31,13 @@ const tabs = new Map<string, Tab>();
 
 /** Each lesson has its own programs, initially `programs`. Both arguments are empty outside of lessons. */
 export function tabOf(lesson: string, programs: InitialProgram[]): Tab {
-  const tab = tabs.get(lesson) ?? new Tab(`kafka-shore programs ${lesson}`.trim(), programs.length > 0 ? programs : FIRST_PROGRAMS, programs.length > 0);
+  const tab =
+    tabs.get(lesson) ??
+    new Tab(
+      `kafka-shore programs ${lesson}`.trim(),
+      programs.length > 0 ? programs : FIRST_PROGRAMS,
+      programs.length > 0,
+    );
   tabs.set(lesson, tab);
   return tab;
 }
@@ -50,9 +56,23 @@ class Tab {
   #shown!: Program;
 
   readonly #chips = element('div', { className: 'programs', role: 'group', ariaLabel: 'Programs' });
-  readonly #unsaved = element('span', { className: 'small error', role: 'alert', hidden: true }, 'This browser does not save your programs');
-  readonly #run = element('button', { className: 'button slim primary', onclick: () => this.#shown.run() }, icon('M7 4l13 8-13 8z'), 'Run');
-  readonly #stop = element('button', { className: 'button slim', onclick: () => this.#shown.stop() }, icon('M6 6h12v12H6z'), 'Stop');
+  readonly #unsaved = element(
+    'span',
+    { className: 'small error', role: 'alert', hidden: true },
+    'This browser does not save your programs',
+  );
+  readonly #run = element(
+    'button',
+    { className: 'button slim primary', onclick: () => this.#shown.run() },
+    icon('M7 4l13 8-13 8z'),
+    'Run',
+  );
+  readonly #stop = element(
+    'button',
+    { className: 'button slim', onclick: () => this.#shown.stop() },
+    icon('M6 6h12v12H6z'),
+    'Stop',
+  );
 
   constructor(storageKey: string, initial: InitialProgram[], isLesson: boolean) {
     this.#storageKey = storageKey;
@@ -60,7 +80,9 @@ class Tab {
     const remove = element('button', { className: 'button slim plain', onclick: () => this.#deleteShown() }, 'Delete');
     const rename = element('button', { className: 'button slim plain', onclick: () => this.#renameShown() }, 'Rename');
     const onclick = () => this.#restore();
-    const files = isLesson ? [element('button', { className: 'button slim plain', onclick }, 'Restore')] : [this.#menu(), rename, remove];
+    const files = isLesson
+      ? [element('button', { className: 'button slim plain', onclick }, 'Restore')]
+      : [this.#menu(), rename, remove];
     const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
     this.tools = element('div', { className: 'code-tools' }, this.#chips, this.#unsaved, actions);
     for (const [name, source] of this.#load()) this.#add(name, source);
@@ -86,7 +108,12 @@ class Tab {
 
   #menu(): HTMLElement {
     const options = Object.entries(MENU).map(([value, label]) => element('option', { value }, label));
-    const menu = element('select', { ariaLabel: 'New program' }, element('option', { value: '', hidden: true }, 'New'), ...options);
+    const menu = element(
+      'select',
+      { ariaLabel: 'New program' },
+      element('option', { value: '', hidden: true }, 'New'),
+      ...options,
+    );
     menu.onchange = () => {
       this.#show(this.#add(menu.value));
       this.#save();
@@ -159,7 +186,11 @@ class Tab {
 
   #update(): void {
     for (const [program, chip] of this.#programs) {
-      const [dot, state] = program.isRunning ? ['on', 'Running'] : program.hasFailed ? ['dot-error', 'Failed'] : ['off', 'Not running'];
+      const [dot, state] = program.isRunning
+        ? ['on', 'Running']
+        : program.hasFailed
+          ? ['dot-error', 'Failed']
+          : ['off', 'Not running'];
       chip.firstElementChild!.className = `dot ${dot}`;
       chip.title = state;
       chip.ariaPressed = String(program === this.#shown);
@@ -173,7 +204,10 @@ class Tab {
   #load(): [name: string, source: string][] {
     if (IS_EMBEDDED) return [];
     try {
-      return Object.entries(JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}')).map(([name, source]) => [name, String(source)]);
+      return Object.entries(JSON.parse(localStorage.getItem(this.#storageKey) ?? '{}')).map(([name, source]) => [
+        name,
+        String(source),
+      ]);
     } catch {
       return [];
     }

@@ -11,7 +11,10 @@ export function findFile(programs: Program[], wanted: string): Program | undefin
   const stem = (name: string) => name.replace(/\.[cm]?[jt]s$/, '');
   const script = wanted.replace(/^(produce|consume)\b/, '$1r').replaceAll(':', '-');
   const stems = [stem(wanted), script, ...(['start', 'dev'].includes(wanted) ? ['index', 'main', 'program'] : [])];
-  return programs.find(({ name }) => name === wanted) ?? stems.flatMap((one) => programs.filter(({ name }) => stem(name) === one))[0];
+  return (
+    programs.find(({ name }) => name === wanted) ??
+    stems.flatMap((one) => programs.filter(({ name }) => stem(name) === one))[0]
+  );
 }
 
 export function runInTerminal({ name, editor }: Program, onOutput: OnOutput): Run {

@@ -19,6 +19,14 @@ export async function bundleForPage(entry, outfile, alias = {}) {
     nodePaths: [fileURLToPath(new URL('../node_modules', import.meta.url))],
     define: { global: 'globalThis' },
     inject: [join(stubs, 'globals.js')],
-    alias: { net: unused, tls: unused, crypto: unused, zlib: unused, util: unused, assert: join(stubs, 'assert.cjs'), ...alias },
+    alias: {
+      net: unused,
+      tls: unused,
+      crypto: unused,
+      zlib: unused,
+      util: unused,
+      assert: join(stubs, 'assert.cjs'),
+      ...alias,
+    },
   });
 }

@@ -9,7 +9,12 @@ import { chromium } from 'playwright-core';
 
 import { EXECUTABLE, FLAGS } from '../../tests/web/chromium.mjs';
 
-const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.mjs': 'text/javascript', '.wasm': 'application/wasm' };
+const TYPES = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.mjs': 'text/javascript',
+  '.wasm': 'application/wasm',
+};
 
 /**
  * Opens the page in a directory and prints what it logs. Fails unless the page sets its title to `ok` and logs no
@@ -22,7 +27,9 @@ export async function inChromium(directory) {
     const page = await browser.newPage();
     const problems = [];
     page.on('pageerror', (error) => problems.push(String(error)));
-    page.on('console', (message) => (message.type() === 'error' ? problems.push(message.text()) : console.log(message.text())));
+    page.on('console', (message) =>
+      message.type() === 'error' ? problems.push(message.text()) : console.log(message.text()),
+    );
     await page.goto(url);
     await page.waitForFunction(() => document.title !== '', undefined, { timeout: 30_000 }).catch(() => undefined);
     assert.deepEqual([await page.title(), problems], ['ok', []]);

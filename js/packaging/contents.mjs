@@ -18,8 +18,14 @@ export function checkContents(files, manifest) {
   assert.equal(manifest.dependencies, undefined, 'no runtime dependencies');
   assert.equal(manifest.optionalDependencies, undefined);
   assert.equal(manifest.peerDependencies, undefined);
-  for (const script of ['preinstall', 'install', 'postinstall', 'prepare']) assert.equal(manifest.scripts[script], undefined, `no ${script} script`);
-  for (const file of named(manifest.exports).concat(Object.values(manifest.bin), manifest.main, manifest.module, manifest.types)) {
+  for (const script of ['preinstall', 'install', 'postinstall', 'prepare'])
+    assert.equal(manifest.scripts[script], undefined, `no ${script} script`);
+  for (const file of named(manifest.exports).concat(
+    Object.values(manifest.bin),
+    manifest.main,
+    manifest.module,
+    manifest.types,
+  )) {
     assert.ok(files.includes(file.replace(/^\.\//, '')), `${file} is in package.json but not in the tarball`);
   }
 }

@@ -4,9 +4,15 @@ export async function order({ CompressionTypes, Kafka, logLevel }) {
   const producer = kafka.producer();
   const consumer = kafka.consumer({ groupId: 'shop' });
   await Promise.all([producer.connect(), consumer.connect()]);
-  await producer.send({ topic: 'tea', compression: CompressionTypes.ZSTD, messages: [{ key: '7', value: 'grüner Tee', headers: { cups: '2' } }] });
+  await producer.send({
+    topic: 'tea',
+    compression: CompressionTypes.ZSTD,
+    messages: [{ key: '7', value: 'grüner Tee', headers: { cups: '2' } }],
+  });
   await consumer.subscribe({ topics: ['tea'], fromBeginning: true });
-  const { key, value, headers } = await new Promise((resolve) => consumer.run({ eachMessage: async ({ message }) => resolve(message) }));
+  const { key, value, headers } = await new Promise((resolve) =>
+    consumer.run({ eachMessage: async ({ message }) => resolve(message) }),
+  );
   // A minifier must not change the names of errors.
   const { name } = await producer.send({ topic: '' }).catch((error) => error);
   await Promise.all([producer.disconnect(), consumer.disconnect()]);

@@ -26,10 +26,16 @@ export async function tour({ KafkaShore, StoreLockedError }) {
   await second.close();
 
   const badConfig = await KafkaShore.create('idb://shop', { config: { 'num.partitions': 0 } }).catch((error) => error);
-  expect(badConfig.code === 'INVALID_OPTION' && badConfig.message.includes('num.partitions'), `a bad config is named: ${badConfig}`);
+  expect(
+    badConfig.code === 'INVALID_OPTION' && badConfig.message.includes('num.partitions'),
+    `a bad config is named: ${badConfig}`,
+  );
   await changeMeta('shop', 'note:cluster id', new TextEncoder().encode('A'.repeat(22)));
   const foreign = await KafkaShore.create('idb://shop').catch((error) => error);
-  expect(foreign.code === 'STORE_FAILED' && foreign.message.includes(`has cluster.id=${first.clusterId}`), `foreign files are refused: ${foreign}`);
+  expect(
+    foreign.code === 'STORE_FAILED' && foreign.message.includes(`has cluster.id=${first.clusterId}`),
+    `foreign files are refused: ${foreign}`,
+  );
   await changeMeta('shop', 'format', 99);
   const newer = await KafkaShore.create('idb://shop').catch((error) => error);
   expect(newer.code === 'STORE_VERSION' && newer.message.includes('format 99'), `a newer format is refused: ${newer}`);

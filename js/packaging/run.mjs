@@ -23,9 +23,13 @@ export async function packaging({ all }) {
 
   await step('publint', () => quietly(join(tools, '.bin', 'publint'), ['run', '--strict', tarball], js));
   // The wasm is an asset, so it has no types.
-  await step('attw', () => quietly(join(tools, '.bin', 'attw'), [tarball, '--exclude-entrypoints', 'kafka-shore.wasm'], js));
+  await step('attw', () =>
+    quietly(join(tools, '.bin', 'attw'), [tarball, '--exclude-entrypoints', 'kafka-shore.wasm'], js),
+  );
   await step('node, ESM', () => node(project('esm', tarball, ['kafkajs']), 'esm.mjs'));
-  await step('NestJS, with register in Node and in Vitest', () => nest(project('nest', tarball, ['kafkajs', '@nestjs', 'reflect-metadata', 'vitest'])));
+  await step('NestJS, with register in Node and in Vitest', () =>
+    nest(project('nest', tarball, ['kafkajs', '@nestjs', 'reflect-metadata', 'vitest'])),
+  );
   await step('the alias for kafkajs, with a peer range and OpenTelemetry', () => alias(tarball));
   if (!all) return;
   await step('node, CommonJS', () => node(project('cjs', tarball, ['kafkajs']), 'cjs.cjs'));
@@ -35,7 +39,9 @@ export async function packaging({ all }) {
   await step('a worker, in Chromium', () => inChromium(page('worker', tarball)));
   await step('Vite, in Chromium', () => inChromium(vite(page('vite', tarball))));
   await step('webpack, in Chromium', async () => inChromium(await webpack(page('webpack', tarball))));
-  await step('unmodified kafkajs in a page, in Chromium', async () => inChromium(await kafkajs(project('kafkajs', tarball))));
+  await step('unmodified kafkajs in a page, in Chromium', async () =>
+    inChromium(await kafkajs(project('kafkajs', tarball))),
+  );
 }
 
 async function step(name, use) {
@@ -45,9 +51,16 @@ async function step(name, use) {
 }
 
 function pack() {
-  const [{ filename, files, size, unpackedSize }] = JSON.parse(quietly('npm', ['pack', '--json', '--pack-destination', workDirectory], js));
-  checkContents(files.map(({ path }) => path), JSON.parse(readFileSync(join(js, 'package.json'), 'utf8')));
-  console.log(`tarball ${(size / 1024).toFixed(0)} KiB, unpacked ${(unpackedSize / 1024).toFixed(0)} KiB, ${files.length} files`);
+  const [{ filename, files, size, unpackedSize }] = JSON.parse(
+    quietly('npm', ['pack', '--json', '--pack-destination', workDirectory], js),
+  );
+  checkContents(
+    files.map(({ path }) => path),
+    JSON.parse(readFileSync(join(js, 'package.json'), 'utf8')),
+  );
+  console.log(
+    `tarball ${(size / 1024).toFixed(0)} KiB, unpacked ${(unpackedSize / 1024).toFixed(0)} KiB, ${files.length} files`,
+  );
   return join(workDirectory, filename);
 }
 
@@ -56,8 +69,13 @@ function project(name, tarball, links = [], more = []) {
   const directory = join(workDirectory, name);
   cpSync(join(here, 'projects', name), directory, { recursive: true });
   cpSync(join(here, 'order.mjs'), join(directory, 'order.mjs'));
-  if (!existsSync(join(directory, 'package.json'))) writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
-  quietly('npm', ['install', '--offline', '--no-audit', '--no-fund', '--no-save', '--package-lock=false', tarball, ...more], directory);
+  if (!existsSync(join(directory, 'package.json')))
+    writeFileSync(join(directory, 'package.json'), '{ "private": true }\n');
+  quietly(
+    'npm',
+    ['install', '--offline', '--no-audit', '--no-fund', '--no-save', '--package-lock=false', tarball, ...more],
+    directory,
+  );
   for (const link of links) symlinkSync(join(tools, link), join(directory, 'node_modules', link), 'dir');
   return directory;
 }
@@ -68,7 +86,8 @@ function nest(directory) {
 }
 
 function alias(tarball) {
-  const packed = (folder) => join(workDirectory, quietly('npm', ['pack', '--silent', '--pack-destination', workDirectory], folder).trim());
+  const packed = (folder) =>
+    join(workDirectory, quietly('npm', ['pack', '--silent', '--pack-destination', workDirectory], folder).trim());
   // npm refuses to install a peer that is out of range.
   const more = [`kafkajs@file:${packed(join(js, 'alias'))}`, packed(join(here, 'projects', 'alias', 'peer'))];
   node(project('alias', tarball, ['@opentelemetry'], more), 'main.cjs');
@@ -76,7 +95,10 @@ function alias(tarball) {
 
 function node(directory, ...args) {
   const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'NOTHING' };
-  assert.equal(execFileSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8', timeout: 60_000 }), 'first light\n');
+  assert.equal(
+    execFileSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8', timeout: 60_000 }),
+    'first light\n',
+  );
 }
 
 function typescript(directory) {
@@ -88,7 +110,12 @@ function typescript(directory) {
 
 function jest(directory) {
   const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'NOTHING' };
-  const output = quietly(process.execPath, [join(tools, 'jest', 'bin', 'jest.js'), '--detectOpenHandles', '--ci'], directory, env);
+  const output = quietly(
+    process.execPath,
+    [join(tools, 'jest', 'bin', 'jest.js'), '--detectOpenHandles', '--ci'],
+    directory,
+    env,
+  );
   assert.doesNotMatch(output, /open handle|did not exit/);
 }
 
@@ -134,7 +161,13 @@ async function kafkajs(directory) {
 /** Runs a command and returns its output. Prints the output only if the command fails. */
 function quietly(command, args, cwd, env = process.env) {
   try {
-    return execFileSync(command, args, { cwd, env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], timeout: 300_000 });
+    return execFileSync(command, args, {
+      cwd,
+      env,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'pipe'],
+      timeout: 300_000,
+    });
   } catch (error) {
     console.error(`${error.stdout ?? ''}${error.stderr ?? ''}`);
     throw new Error(`${command} ${args.join(' ')} failed in ${cwd}`);

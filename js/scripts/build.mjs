@@ -60,8 +60,15 @@ async function buildHost() {
     chunkNames: 'node-[hash]',
     entryPoints: { core: entry('node-core'), cli: join(js, 'src', 'cli.ts') },
   });
-  await bundle({ ...forNode, format: 'cjs', outExtension: { '.js': '.cjs' }, entryPoints: { core: entry('node-core') } });
-  writeNodeEntries(Object.values(metafile.outputs).find(({ entryPoint }) => entryPoint?.endsWith('node-core.ts')).exports);
+  await bundle({
+    ...forNode,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    entryPoints: { core: entry('node-core') },
+  });
+  writeNodeEntries(
+    Object.values(metafile.outputs).find(({ entryPoint }) => entryPoint?.endsWith('node-core.ts')).exports,
+  );
   // A program that imports both the full and the slim entry gets one copy of their common code.
   await bundle({
     ...common,
@@ -87,7 +94,8 @@ function writeNodeEntries(exports) {
   for (const name of ['node', 'slim-node']) {
     const wasm = (url) => (name === 'node' ? `api.provideWasmFile(${url}.href);\n` : '');
     // Bundlers recognize the first expression and include the file. Under jsdom, Vitest turns it into an HTTP address.
-    const urls = "[new URL('./kafka-shore.wasm', import.meta.url), new URL(import.meta.url.replace(/[^/]*$/, 'kafka-shore.wasm'))]";
+    const urls =
+      "[new URL('./kafka-shore.wasm', import.meta.url), new URL(import.meta.url.replace(/[^/]*$/, 'kafka-shore.wasm'))]";
     const esm = `import * as core from './core.js';\n${shared}${wasm(`${urls}.find((url, index) => url.protocol === 'file:' || index === 1)`)}`;
     writeFileSync(join(dist, `${name}.js`), `${esm}export const { ${names} } = api;\nexport default { ${names} };\n`);
     const cjs = `const core = require('./core.cjs');\n${shared}${wasm("require('node:url').pathToFileURL(`${__dirname}/kafka-shore.wasm`)")}`;

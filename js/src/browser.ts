@@ -43,7 +43,10 @@ export const browser: Platform = {
 function openError(uri: string, { kind, message, page, since }: OpenFailure): Error {
   switch (kind) {
     case 'held':
-      return new StoreLockedError(uri, { description: page ? `the page ${page}` : 'another tab', ...(since && { since }) });
+      return new StoreLockedError(uri, {
+        description: page ? `the page ${page}` : 'another tab',
+        ...(since && { since }),
+      });
     case 'newer':
       return new StoreVersionError(`${uri} cannot be opened: ${message}`);
     case 'failed':

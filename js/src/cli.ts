@@ -5,7 +5,14 @@ import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 
-import { KafkaShore, ListenError, StoreFailedError, StoreLockedError, provideWasmFile, type CreateOptions } from './entry/node-core.js';
+import {
+  KafkaShore,
+  ListenError,
+  StoreFailedError,
+  StoreLockedError,
+  provideWasmFile,
+  type CreateOptions,
+} from './entry/node-core.js';
 import { InvalidOptionError, KafkaShoreError, messageOf } from './errors.js';
 import { listenForHttp, type Credentials } from './http.js';
 import { newestCluster } from './kafka/kafka.js';
@@ -99,11 +106,21 @@ async function main(args: string[]): Promise<void> {
 
 async function serve(options: ServeOptions): Promise<void> {
   const { data, durability, memoryBytes, config, brokers, listen, port, advertise } = options;
-  const shore = await KafkaShore.create(data === undefined ? 'memory://' : `file://${data}`, { brokers, config, memoryBytes, durability });
+  const shore = await KafkaShore.create(data === undefined ? 'memory://' : `file://${data}`, {
+    brokers,
+    config,
+    memoryBytes,
+    durability,
+  });
   shore.on('log', (line) => printError(line));
   shore.on('error', (error) => fail(error));
   try {
-    const listener = await shore.listen({ port, host: listen, advertisedHost: advertise?.host, advertisedPort: advertise?.port });
+    const listener = await shore.listen({
+      port,
+      host: listen,
+      advertisedHost: advertise?.host,
+      advertisedPort: advertise?.port,
+    });
     for (const { name, partitions } of options.topics) {
       await shore.createTopic(name, { partitions }).catch((error: unknown) => {
         if ((error as { errorCode?: number }).errorCode !== TOPIC_ALREADY_EXISTS) throw error;
@@ -112,9 +129,13 @@ async function serve(options: ServeOptions): Promise<void> {
     const http = await serveHttp(options);
     closeOnSignals(shore);
     if (!listener.host.startsWith('127.') && listener.host !== '::1') {
-      printError(`listening on ${listener.host} without authentication or encryption: anyone who can reach it can read and write`);
+      printError(
+        `listening on ${listener.host} without authentication or encryption: anyone who can reach it can read and write`,
+      );
     }
-    process.stdout.write(`shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${http}\n`);
+    process.stdout.write(
+      `shore ready: ${shore.brokers.join(',')} cluster=${shore.clusterId} data=${data ?? 'memory'}${http}\n`,
+    );
     if (options.readsActions) void runActions();
   } catch (error) {
     await shore.close();
@@ -128,7 +149,10 @@ async function runActions(): Promise<void> {
   process.stdin.unref?.();
   for await (const line of createInterface({ input: process.stdin })) {
     if (line.trim() === '') continue;
-    const result = await host.actAndWait(line).then(() => 'ok', (error: unknown) => `error: ${messageOf(error).replace(/[\r\n]/g, ' ')}`);
+    const result = await host.actAndWait(line).then(
+      () => 'ok',
+      (error: unknown) => `error: ${messageOf(error).replace(/[\r\n]/g, ' ')}`,
+    );
     process.stdout.write(`${result}\n`);
   }
 }
@@ -167,14 +191,26 @@ function parse(args: string[]): ServeOptions {
     if (token.value === undefined) throw new InvalidOptionError(`${token.rawName} needs a value`);
   }
   const options = values as OptionValues;
-  const { port = '9092', listen = ['127.0.0.1'], brokers, actions, advertise, data, durability, topic = [], config = [] } = options;
+  const {
+    port = '9092',
+    listen = ['127.0.0.1'],
+    brokers,
+    actions,
+    advertise,
+    data,
+    durability,
+    topic = [],
+    config = [],
+  } = options;
   const memoryCeiling = options['memory-ceiling'];
   if (data === undefined && durability !== undefined && durability !== 'memory') {
     throw new InvalidOptionError('--durability written and synced need --data');
   }
   if (listen.length > 1) throw new InvalidOptionError('--listen takes one address here; use 0.0.0.0 or :: for all');
-  if (actions !== undefined && actions !== '-') throw new InvalidOptionError(`--actions takes -, for the standard input, not \`${actions}\``);
-  if (brokers !== undefined && !/^\d+$/.test(brokers)) throw new InvalidOptionError(`--brokers takes a number, not \`${brokers}\``);
+  if (actions !== undefined && actions !== '-')
+    throw new InvalidOptionError(`--actions takes -, for the standard input, not \`${actions}\``);
+  if (brokers !== undefined && !/^\d+$/.test(brokers))
+    throw new InvalidOptionError(`--brokers takes a number, not \`${brokers}\``);
   return {
     port: parsePort(port),
     listen: stripBrackets(listen[0]!),
@@ -187,13 +223,15 @@ function parse(args: string[]): ServeOptions {
     topics: topic.map(parseTopic),
     config: Object.fromEntries(config.map(parseConfig)),
     httpPort: options.http === undefined ? undefined : parsePort(options.http),
-    httpCredentials: options['http-auth'] === undefined ? undefined : parseCredentials(options['http-auth'], options.http),
+    httpCredentials:
+      options['http-auth'] === undefined ? undefined : parseCredentials(options['http-auth'], options.http),
   };
 }
 
 function parseCredentials(text: string, port: string | undefined): Credentials {
   const [, user, password] = /^([^:]*):(.+)$/s.exec(text) ?? [];
-  if (user === undefined || !password || port === undefined) throw new InvalidOptionError('--http-auth takes USER:PASSWORD, and needs --http');
+  if (user === undefined || !password || port === undefined)
+    throw new InvalidOptionError('--http-auth takes USER:PASSWORD, and needs --http');
   return { user, password };
 }
 
@@ -227,7 +265,8 @@ function parseHostPort(text: string): { host: string; port: number } {
 
 function parseTopic(text: string): { name: string; partitions: number } {
   const [, name, partitions = '1'] = /^([^:]+)(?::(\d+))?$/.exec(text) ?? [];
-  if (!name || !(Number(partitions) >= 1)) throw new InvalidOptionError(`--topic takes name:partitions, not \`${text}\``);
+  if (!name || !(Number(partitions) >= 1))
+    throw new InvalidOptionError(`--topic takes name:partitions, not \`${text}\``);
   return { name, partitions: Number(partitions) };
 }
 

@@ -189,7 +189,10 @@ export class ClusterHost implements ClusterCallbacks {
   /** Like `act`, but resolves when the action is done. */
   async actAndWait(action: string): Promise<void> {
     const done = new Deferred();
-    this.#actions.set(this.use((cluster) => cluster.actAndTrack(action)), done);
+    this.#actions.set(
+      this.use((cluster) => cluster.actAndTrack(action)),
+      done,
+    );
     await done.promise;
   }
 
@@ -236,7 +239,9 @@ export class ClusterHost implements ClusterCallbacks {
   crashClients(clientId: string): void {
     const names = this.clientIds;
     if (!names.has(clientId)) {
-      throw new InvalidOptionError(`no connected client has the clientId '${clientId}'; there are: ${[...names].join(', ') || 'none'}`);
+      throw new InvalidOptionError(
+        `no connected client has the clientId '${clientId}'; there are: ${[...names].join(', ') || 'none'}`,
+      );
     }
     for (const consumer of [...this.consumers]) if (consumer.clientId === clientId) consumer.kill({ restarts: true });
     for (const [id, client] of [...this.#clients]) if (client.clientId === clientId) this.abortClient(id);
@@ -302,12 +307,21 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   /** Sends a request to the cluster's REST proxy. `headers` has names and values in turn. */
-  requestHttp(method: string, path: string, headers: string[], body: Uint8Array, signal?: AbortSignal): Promise<HttpResponse> {
+  requestHttp(
+    method: string,
+    path: string,
+    headers: string[],
+    body: Uint8Array,
+    signal?: AbortSignal,
+  ): Promise<HttpResponse> {
     return new Promise((resolve) => {
       const number = ++this.#lastHttpRequest;
       this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
       this.#httpRequests.set(number, resolve);
-      signal?.addEventListener('abort', () => this.#httpRequests.has(number) && this.use((cluster) => cluster.cancelHttp(number)));
+      signal?.addEventListener(
+        'abort',
+        () => this.#httpRequests.has(number) && this.use((cluster) => cluster.cancelHttp(number)),
+      );
     });
   }
 
@@ -464,7 +478,8 @@ export class ClusterHost implements ClusterCallbacks {
     const iterations = this.#iterations;
     this.#platform.soon(() => {
       if (this.#isIterationScheduled || iterations !== this.#iterations) return;
-      const maySkip = (this.activity!.waitsForCluster || this.#stopping) && this.#connections.size + this.#httpRequests.size === 0;
+      const maySkip =
+        (this.activity!.waitsForCluster || this.#stopping) && this.#connections.size + this.#httpRequests.size === 0;
       if (maySkip && this.#call((cluster) => cluster.skip())) this.#runIteration();
       else this.#startSleep(millis);
     });
@@ -493,8 +508,15 @@ export class ClusterHost implements ClusterCallbacks {
   /** A process that hangs because of a forgotten client would not say why. */
   #nameIdleClients(): void {
     const clients = [...this.#clients.values()];
-    const isAwaited = this.#timers.size + this.#actions.size + this.#connections.size > 0 || clients.some((client) => client.hasPendingCalls());
-    if (clients.length === 0 || isAwaited || performance.now() - (this.#idleSince ??= performance.now()) < IDLE_WARNING_MILLIS) return;
+    const isAwaited =
+      this.#timers.size + this.#actions.size + this.#connections.size > 0 ||
+      clients.some((client) => client.hasPendingCalls());
+    if (
+      clients.length === 0 ||
+      isAwaited ||
+      performance.now() - (this.#idleSince ??= performance.now()) < IDLE_WARNING_MILLIS
+    )
+      return;
     const names = [...new Set(clients.map(({ kind, clientId }) => `the ${kind} '${clientId}'`))].join(', ');
     const line = `kafka-shore: only these clients keep the process alive: ${names}. Disconnect them, or call shore.close().`;
     if (this.#platform.warnIfOtherwiseIdle?.(line)) this.#idleSince = Infinity;
@@ -502,7 +524,11 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Whether someone is waiting for the cluster, so that its timer must keep the process alive. */
   get #keepsProcessAlive(): boolean {
-    return this.#heldConnections + this.#clients.size + this.#timers.size + this.#actions.size > 0 || this.#booting !== undefined || this.#stopping !== undefined;
+    return (
+      this.#heldConnections + this.#clients.size + this.#timers.size + this.#actions.size > 0 ||
+      this.#booting !== undefined ||
+      this.#stopping !== undefined
+    );
   }
 
   /** Calls the core. A panic ends this cluster and no other. */
@@ -531,7 +557,8 @@ export class ClusterHost implements ClusterCallbacks {
     this.#cluster.kill();
     this.#iterations += 1;
     this.#cancelSleep();
-    for (const done of this.#actions.values()) done.reject(new ClosedError('The cluster stopped before the action was done.'));
+    for (const done of this.#actions.values())
+      done.reject(new ClosedError('The cluster stopped before the action was done.'));
     this.#actions.clear();
     this.#booting?.reject(new ClosedError('The cluster was closed while it was starting.'));
     this.#booting = undefined;
@@ -539,7 +566,8 @@ export class ClusterHost implements ClusterCallbacks {
     this.#fastForwarding = undefined;
     for (const client of [...this.#clients.keys()]) this.clientEvent(client, { type: 'closed' });
     for (const timer of this.#timers.keys()) this.timerExpired(timer);
-    for (const number of this.#httpRequests.keys()) this.httpResponse(number, 503, '{"error":"The cluster has stopped.","status":503}');
+    for (const number of this.#httpRequests.keys())
+      this.httpResponse(number, 503, '{"error":"The cluster has stopped.","status":503}');
     this.#isPaused = false;
     this.stopped();
   }
@@ -572,7 +600,10 @@ export class ClusterHost implements ClusterCallbacks {
 }
 
 function panicError(error: unknown): CoreFailedError {
-  return new CoreFailedError(`The broker failed, which is a bug in kafka-shore: ${takePanicMessage() ?? messageOf(error)}`, error);
+  return new CoreFailedError(
+    `The broker failed, which is a bug in kafka-shore: ${takePanicMessage() ?? messageOf(error)}`,
+    error,
+  );
 }
 
 /** Calls a user's listener. An error that it throws is reported as uncaught and does not affect the core. */

@@ -41,7 +41,8 @@ export async function listen(
 
 function attach(host: ClusterHost, broker: number, socket: Socket, idleMillis: number): void {
   let isMuted = false;
-  const updateFlow = (): void => void (isMuted || socket.writableLength > MAX_UNREAD_BYTES ? socket.pause() : socket.resume());
+  const updateFlow = (): void =>
+    void (isMuted || socket.writableLength > MAX_UNREAD_BYTES ? socket.pause() : socket.resume());
   const connection = host.connect(
     {
       data(bytes) {
@@ -69,7 +70,9 @@ function attach(host: ClusterHost, broker: number, socket: Socket, idleMillis: n
 
 function bind(server: Server, port: number, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => reject(new ListenError(bindFailure(error, port, address), error)));
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      reject(new ListenError(bindFailure(error, port, address), error)),
+    );
     server.listen(port, address, () => resolve());
   });
 }

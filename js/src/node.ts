@@ -22,7 +22,9 @@ export const node: Platform = {
   instantiate: (module) => initSync({ module }),
   async openStore(uri) {
     if (uri.kind !== 'file') {
-      throw new UnsupportedError(`${uri.text} needs a browser's IndexedDB. In Node use 'file://directory' or 'memory://'.`);
+      throw new UnsupportedError(
+        `${uri.text} needs a browser's IndexedDB. In Node use 'file://directory' or 'memory://'.`,
+      );
     }
     const files = await FileStore.open(uri.text, uri.path);
     return Store.files(files).catch(async (error: unknown) => {

@@ -71,7 +71,9 @@ export async function loadCore(wasmOption: WasmSource | undefined): Promise<void
     await loading;
   } else if (wasmOption === undefined) {
     await loading;
-  } else if (!isSameCode(await readCode(wasmOption), await loading.then(async () => ownCode ?? readCode(await packagedWasm!())))) {
+  } else if (
+    !isSameCode(await readCode(wasmOption), await loading.then(async () => ownCode ?? readCode(await packagedWasm!())))
+  ) {
     throw new InvalidOptionError(
       "the option 'wasm' is not the code that the first call of create() loaded; all clusters of a process share that one",
     );

@@ -101,7 +101,10 @@ export class Supervisor<T = unknown> {
     // release, or it could take a lock that nobody frees.
     void this.#host.startTimer(0).done.then(() => process.release());
     const pause = runAs(TEST, () => this.#host.sleep(RESTART_MILLIS, 'work'));
-    pause.then(() => this.#stopReason || this.#startProcess(), () => this.end());
+    pause.then(
+      () => this.#stopReason || this.#startProcess(),
+      () => this.end(),
+    );
   }
 
   #giveUp(error: Error): void {

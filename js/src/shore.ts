@@ -1,9 +1,31 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import './symbols.js';
 import { actionMethods, actionText, ruleText } from './actions.js';
-import { FLAG, FUNCTION, MILLIS, NAME, OBJECT, TEXT, check, checkName, checkOptions, format, integer, oneOf, readConfigs } from './arguments.js';
+import {
+  FLAG,
+  FUNCTION,
+  MILLIS,
+  NAME,
+  OBJECT,
+  TEXT,
+  check,
+  checkName,
+  checkOptions,
+  format,
+  integer,
+  oneOf,
+  readConfigs,
+} from './arguments.js';
 import { toBuffer } from './bytes.js';
-import { ClosedError, InvalidOptionError, ListenError, StoreFailedError, UnsupportedError, messageOf, type CoreFailedError } from './errors.js';
+import {
+  ClosedError,
+  InvalidOptionError,
+  ListenError,
+  StoreFailedError,
+  UnsupportedError,
+  messageOf,
+  type CoreFailedError,
+} from './errors.js';
 import type { Actions, ApiName, ErrorName } from './generated/actions.js';
 import { ClusterHost } from './host.js';
 import { Inspector } from './inspector.js';
@@ -78,7 +100,10 @@ export class KafkaShore implements AsyncDisposable {
   readonly #store: Store;
   readonly #options: ClusterOptions;
   readonly #layout: Layout;
-  readonly #listeners: { [E in keyof KafkaShoreEvents]: Set<KafkaShoreEvents[E]> } = { log: new Set(), error: new Set() };
+  readonly #listeners: { [E in keyof KafkaShoreEvents]: Set<KafkaShoreEvents[E]> } = {
+    log: new Set(),
+    error: new Set(),
+  };
   /** The advertised address of each broker. */
   #advertised: Address[];
   #listener: Listener | undefined;
@@ -93,14 +118,21 @@ export class KafkaShore implements AsyncDisposable {
   readonly #rules = new Map<string, { hits(): number; text: string }>();
 
   private constructor(platform: Platform, store: Store, layout: Layout, options: ClusterOptions) {
-    if (!(store instanceof Store)) throw new InvalidOptionError('KafkaShore has no public constructor; use await KafkaShore.create()');
+    if (!(store instanceof Store))
+      throw new InvalidOptionError('KafkaShore has no public constructor; use await KafkaShore.create()');
     this.#platform = platform;
     this.#store = store;
     this.#options = options;
     this.#layout = layout;
-    this.#advertised = consecutiveAddresses(options.isSealed ? { ...IN_PROCESS, host: 'localhost' } : IN_PROCESS, layout.brokers);
+    this.#advertised = consecutiveAddresses(
+      options.isSealed ? { ...IN_PROCESS, host: 'localhost' } : IN_PROCESS,
+      layout.brokers,
+    );
     this.#clusterId = store.clusterId;
-    const events = { log: (line: string) => this.#emit('log', line), failed: (error: CoreFailedError) => this.#recover(error) };
+    const events = {
+      log: (line: string) => this.#emit('log', line),
+      failed: (error: CoreFailedError) => this.#recover(error),
+    };
     this.#host = new ClusterHost(platform, store, events, options.skipsIdleTime);
   }
 
@@ -110,7 +142,9 @@ export class KafkaShore implements AsyncDisposable {
   static create(uri: string, options?: CreateOptions): Promise<KafkaShore>;
   static async create(first?: string | CreateOptions, options?: CreateOptions): Promise<KafkaShore> {
     const hasUri = options !== undefined || !(first === undefined || OBJECT[1](first));
-    return hasUri ? KafkaShore.#start(first ?? 'memory://', options === undefined ? {} : options, false) : KafkaShore.#start('memory://', (first ?? {}) as CreateOptions, false);
+    return hasUri
+      ? KafkaShore.#start(first ?? 'memory://', options === undefined ? {} : options, false)
+      : KafkaShore.#start('memory://', (first ?? {}) as CreateOptions, false);
   }
 
   /**
@@ -136,10 +170,13 @@ export class KafkaShore implements AsyncDisposable {
     const location = parseUri(uri);
     const clusterOptions = { ...readOptions(options), isSealed };
     if (options.seed !== undefined && location.kind !== 'memory') {
-      throw new InvalidOptionError(`a seed needs memory://, because writes to ${location.text} take a different time in each run`);
+      throw new InvalidOptionError(
+        `a seed needs memory://, because writes to ${location.text} take a different time in each run`,
+      );
     }
     await loadCore(options.wasm);
-    for (const name of Object.keys(clusterOptions.configs)) checkName('broker config', name, (configNames ??= brokerConfigNames()));
+    for (const name of Object.keys(clusterOptions.configs))
+      checkName('broker config', name, (configNames ??= brokerConfigNames()));
     const platform = currentPlatform();
     const store = location.kind === 'memory' ? Store.inMemory(options.seed) : await platform.openStore(location);
     try {
@@ -150,7 +187,10 @@ export class KafkaShore implements AsyncDisposable {
       await shore.#boot();
       clusters.add(shore);
       const early = implicit ? [...implicit.#host.clientIds] : [];
-      if (early.length > 0) console.warn(`kafka-shore: these clients connected before KafkaShore.create(), so they use another cluster: ${early.join(', ')}`);
+      if (early.length > 0)
+        console.warn(
+          `kafka-shore: these clients connected before KafkaShore.create(), so they use another cluster: ${early.join(', ')}`,
+        );
       implicit = undefined;
       return shore;
     } catch (error) {
@@ -160,7 +200,10 @@ export class KafkaShore implements AsyncDisposable {
   }
 
   static {
-    const start = () => (starting ??= this.create('memory://').then((shore) => (implicit = shore)).finally(() => (starting = undefined)));
+    const start = () =>
+      (starting ??= this.create('memory://')
+        .then((shore) => (implicit = shore))
+        .finally(() => (starting = undefined)));
     const peek = () => {
       const newest = [...clusters].at(-1);
       return newest && newest.#host;
@@ -269,10 +312,19 @@ export class KafkaShore implements AsyncDisposable {
    */
   async listen(options: ListenOptions = {}): Promise<Listener> {
     this.#refuseIfSealed('listen');
-    checkOptions(options, { port: PORT, host: NAME, advertisedHost: NAME, advertisedPort: PORT, maxConnections: integer(1), idleMillis: MILLIS });
+    checkOptions(options, {
+      port: PORT,
+      host: NAME,
+      advertisedHost: NAME,
+      advertisedPort: PORT,
+      maxConnections: integer(1),
+      idleMillis: MILLIS,
+    });
     return this.#exclusively(async () => {
       if (this.#listener) {
-        throw new ListenError(`This cluster already listens on ${this.#listener.host}:${this.#listener.port}; close that listener first.`);
+        throw new ListenError(
+          `This cluster already listens on ${this.#listener.host}:${this.#listener.port}; close that listener first.`,
+        );
       }
       const listeners: Listener[] = [];
       const closeAll = async (): Promise<void> => void (await Promise.all(listeners.map((opened) => opened.close())));
@@ -306,10 +358,21 @@ export class KafkaShore implements AsyncDisposable {
   /** Creates a topic with a CreateTopics request. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     check('a topic', name, NAME);
-    const configs = readConfigs(checkOptions(options, { partitions: integer(-(2 ** 31)), replication: integer(-1, 32_767), configs: OBJECT }).configs ?? {});
+    const configs = readConfigs(
+      checkOptions(options, { partitions: integer(-(2 ** 31)), replication: integer(-1, 32_767), configs: OBJECT })
+        .configs ?? {},
+    );
     await this.#inspect((inspector) => inspector.createTopic(name, options, configs));
     // Metadata takes time to reach the brokers of a sealed cluster.
-    if (this.#options.isSealed) await this.#wait({ goal: name, attempt: async () => (this.#host.use((cluster) => cluster.leaders(name)).length > 0 ? { result: 0 } : undefined) }, {});
+    if (this.#options.isSealed)
+      await this.#wait(
+        {
+          goal: name,
+          attempt: async () =>
+            this.#host.use((cluster) => cluster.leaders(name)).length > 0 ? { result: 0 } : undefined,
+        },
+        {},
+      );
   }
 
   /**
@@ -317,7 +380,10 @@ export class KafkaShore implements AsyncDisposable {
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<StoredRecord[]> {
     check('a topic', topic, NAME);
-    const { partition, readUncommitted = false } = checkOptions(options, { partition: PARTITION, readUncommitted: FLAG });
+    const { partition, readUncommitted = false } = checkOptions(options, {
+      partition: PARTITION,
+      readUncommitted: FLAG,
+    });
     return this.#inspect((inspector) => inspector.records(topic, partition, readUncommitted));
   }
 
@@ -329,13 +395,22 @@ export class KafkaShore implements AsyncDisposable {
 
   /** Waits until a group has committed all records of its topics, and its handlers have returned. */
   async waitUntilConsumed(groupId: string, options: WaitOptions = {}): Promise<void> {
-    await this.#wait(consumedWait(this.#openHost(), check('a group id', groupId, NAME)), checkOptions(options, { timeout: MILLIS }));
+    await this.#wait(
+      consumedWait(this.#openHost(), check('a group id', groupId, NAME)),
+      checkOptions(options, { timeout: MILLIS }),
+    );
   }
 
   /** The number of records that a group has not committed. Markers and aborted or open transactions do not count. */
   async lag(groupId: string): Promise<number> {
     check('a group id', groupId, NAME);
-    return this.#wait({ goal: `the coordinator of '${groupId}'`, attempt: async (inspector) => ({ result: await lagOf(inspector, groupId) }) }, {});
+    return this.#wait(
+      {
+        goal: `the coordinator of '${groupId}'`,
+        attempt: async (inspector) => ({ result: await lagOf(inspector, groupId) }),
+      },
+      {},
+    );
   }
 
   /** The id of the broker that leads a partition. */
@@ -374,7 +449,9 @@ export class KafkaShore implements AsyncDisposable {
    */
   async fastForward(millis: number): Promise<void> {
     if (!(typeof millis === 'number' && millis >= 0 && millis <= MAX_FAST_FORWARD_MILLIS)) {
-      throw new InvalidOptionError(`fastForward takes milliseconds, at most ${MAX_FAST_FORWARD_MILLIS} (10 years), not ${format(millis)}`);
+      throw new InvalidOptionError(
+        `fastForward takes milliseconds, at most ${MAX_FAST_FORWARD_MILLIS} (10 years), not ${format(millis)}`,
+      );
     }
     await this.#exclusively(() => this.#host.fastForward(millis));
   }
@@ -399,7 +476,11 @@ export class KafkaShore implements AsyncDisposable {
    */
   async snapshot(): Promise<Snapshot> {
     this.#refuseIfSealed('snapshot');
-    return this.#exclusively(async () => ({ ...this.#storeInMemory().contents()!, brokers: this.#layout.brokers, now: this.now() }));
+    return this.#exclusively(async () => ({
+      ...this.#storeInMemory().contents()!,
+      brokers: this.#layout.brokers,
+      now: this.now(),
+    }));
   }
 
   /**
@@ -411,7 +492,8 @@ export class KafkaShore implements AsyncDisposable {
       const store = this.#storeInMemory();
       try {
         if (!Number.isFinite(snapshot?.now)) throw 'it is not a result of snapshot()';
-        if (snapshot.brokers !== this.#layout.brokers) throw `it needs a cluster with { brokers: ${format(snapshot.brokers)} }`;
+        if (snapshot.brokers !== this.#layout.brokers)
+          throw `it needs a cluster with { brokers: ${format(snapshot.brokers)} }`;
         store.replace(snapshot);
       } catch (error) {
         throw new InvalidOptionError(`the snapshot cannot be restored: ${messageOf(error)}`);
@@ -472,7 +554,9 @@ export class KafkaShore implements AsyncDisposable {
 
   #refuseIfSealed(method: string): void {
     if (!this.#options.isSealed) return;
-    throw new UnsupportedError(`explore() cannot record a run that uses ${method}(). Each run gets a new cluster; use the clients of this package with it.`);
+    throw new UnsupportedError(
+      `explore() cannot record a run that uses ${method}(). Each run gets a new cluster; use the clients of this package with it.`,
+    );
   }
 
   #addRule(method: keyof Actions, options: RuleOptions): Fault {
@@ -494,7 +578,10 @@ export class KafkaShore implements AsyncDisposable {
   #reportUnusedRules(): void {
     const unused = [...this.#rules.values()].filter(({ hits }) => hits() === 0).map(({ text }) => text);
     this.#rules.clear();
-    if (unused.length > 0) console.warn(`kafka-shore: these rules have hit no request: ${unused.join(', ')}. If that is intended, remove() them.`);
+    if (unused.length > 0)
+      console.warn(
+        `kafka-shore: these rules have hit no request: ${unused.join(', ')}. If that is intended, remove() them.`,
+      );
   }
 
   #endServices(): void {
@@ -507,11 +594,16 @@ export class KafkaShore implements AsyncDisposable {
     if (consumers.length === 0) return;
     for (const consumer of consumers) consumer.kill({ restarts: false });
     const names = consumers.map(({ clientId, groupId }) => `'${clientId}' in the group '${groupId}'`).join(', ');
-    console.warn(`kafka-shore: ${method}() has stopped these consumers, which were still running: ${names}. Disconnect them at the end of their test.`);
+    console.warn(
+      `kafka-shore: ${method}() has stopped these consumers, which were still running: ${names}. Disconnect them at the end of their test.`,
+    );
   }
 
   #wait<T>(wait: Wait<T>, { timeout }: WaitOptions): Promise<T> {
-    return waitFor(this.#openHost(), wait, { timeout, afterSkipping: this.#options.isSealed && timeout === undefined ? SEALED_WAIT_MILLIS : undefined });
+    return waitFor(this.#openHost(), wait, {
+      timeout,
+      afterSkipping: this.#options.isSealed && timeout === undefined ? SEALED_WAIT_MILLIS : undefined,
+    });
   }
 
   #storeInMemory(): Store {
@@ -527,7 +619,8 @@ export class KafkaShore implements AsyncDisposable {
     await this.#work.catch(() => undefined);
     if (this.#crash) throw this.#crash;
     // Waiting for the end of a failover costs no time with this clock.
-    if (this.#host.activity && !this.#host.isPaused) return this.#wait({ goal: 'a broker', attempt: async (inspector) => ({ result: await use(inspector) }) }, {});
+    if (this.#host.activity && !this.#host.isPaused)
+      return this.#wait({ goal: 'a broker', attempt: async (inspector) => ({ result: await use(inspector) }) }, {});
     const inspector = new Inspector(this.#openHost());
     try {
       return await use(inspector);
@@ -579,10 +672,12 @@ export class KafkaShore implements AsyncDisposable {
   /** Runs work that starts or stops the broker, after all earlier work of this kind. */
   async #exclusively<T>(work: () => Promise<T>): Promise<T> {
     if (this.#closed) throw new ClosedError();
-    const result = this.#work.catch(() => undefined).then(() => {
-      if (this.#closed) throw new ClosedError();
-      return work();
-    });
+    const result = this.#work
+      .catch(() => undefined)
+      .then(() => {
+        if (this.#closed) throw new ClosedError();
+        return work();
+      });
     this.#work = result;
     return result;
   }
@@ -612,7 +707,13 @@ function consecutiveAddresses({ host, port }: Address, count: number): Address[]
 }
 
 function readOptions(options: CreateOptions): Omit<ClusterOptions, 'isSealed'> {
-  const { clock, config = {}, durability, memoryBytes, seed } = checkOptions(options, {
+  const {
+    clock,
+    config = {},
+    durability,
+    memoryBytes,
+    seed,
+  } = checkOptions(options, {
     brokers: integer(1, MAX_BROKERS),
     clock: oneOf('real', 'auto'),
     config: OBJECT,

@@ -31,16 +31,29 @@ function drive(tool: ToolProcess): void {
       if (tool.wantsInput()) stdin.resume();
       else stdin.pause();
       const millis = isOutputFull ? undefined : tool.nextWake();
-      if (millis !== undefined) timer = setTimeout(on(() => tool.wake()), millis);
+      if (millis !== undefined)
+        timer = setTimeout(
+          on(() => tool.wake()),
+          millis,
+        );
     };
 
   const handle = (output: ToolOutput): void => {
     switch (output.type) {
       case 'dial': {
         const socket = connect({ host: output.host, port: output.port, noDelay: true, autoSelectFamily: true });
-        socket.on('connect', on(() => tool.connected(output.socket)));
-        socket.on('data', on((bytes: Buffer) => tool.receive(output.socket, bytes)));
-        socket.on('close', on(() => (sockets.delete(output.socket), tool.disconnected(output.socket))));
+        socket.on(
+          'connect',
+          on(() => tool.connected(output.socket)),
+        );
+        socket.on(
+          'data',
+          on((bytes: Buffer) => tool.receive(output.socket, bytes)),
+        );
+        socket.on(
+          'close',
+          on(() => (sockets.delete(output.socket), tool.disconnected(output.socket))),
+        );
         // Node emits 'close' after each error.
         socket.on('error', () => undefined);
         return void sockets.set(output.socket, socket);
@@ -65,10 +78,19 @@ function drive(tool: ToolProcess): void {
   };
 
   if (tool.wantsInput()) {
-    stdin.on('data', on((bytes: Buffer) => tool.writeInput(bytes)));
-    stdin.on('end', on(() => tool.writeInput(undefined)));
+    stdin.on(
+      'data',
+      on((bytes: Buffer) => tool.writeInput(bytes)),
+    );
+    stdin.on(
+      'end',
+      on(() => tool.writeInput(undefined)),
+    );
   }
-  stdout.on('drain', on(() => (isOutputFull = false)));
+  stdout.on(
+    'drain',
+    on(() => (isOutputFull = false)),
+  );
   const closeOutput = (error: NodeJS.ErrnoException): void => {
     if (error.code !== 'EPIPE' && !isOutputClosed) {
       stderr.write(`kafka-shore: cannot write the output: ${error.message}\n`);
@@ -80,6 +102,10 @@ function drive(tool: ToolProcess): void {
   };
   stdout.on('error', on(closeOutput));
   // After the first signal, another one has its default effect.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, on(() => tool.interrupt()));
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.once(
+      signal,
+      on(() => tool.interrupt()),
+    );
   on(() => undefined)();
 }

@@ -27,14 +27,20 @@ export interface Patience {
   readonly afterSkipping?: number;
 }
 
-export function recordsWait(topic: string, { count = 1, partition, readUncommitted }: WaitForRecordsOptions): Wait<StoredRecord[]> {
+export function recordsWait(
+  topic: string,
+  { count = 1, partition, readUncommitted }: WaitForRecordsOptions,
+): Wait<StoredRecord[]> {
   const readings: Reading[] = [];
   const total = (): number => readings.reduce((sum, { records }) => sum + records.length, 0);
   return {
     goal: `${plural(count, 'record')} in ${partition === undefined ? topic : `${topic}-${partition}`}`,
     async attempt(inspector) {
       for (const index of inspector.partitionsOf(topic, partition)) {
-        const { records, position } = await inspector.read(topic, index, { from: readings[index]?.position, readUncommitted });
+        const { records, position } = await inspector.read(topic, index, {
+          from: readings[index]?.position,
+          readUncommitted,
+        });
         readings[index] = { records: readings[index]?.records.concat(records) ?? records, position };
       }
       return total() >= count ? { result: readings.flatMap(({ records }) => records) } : undefined;
@@ -49,7 +55,8 @@ export function recordsWait(topic: string, { count = 1, partition, readUncommitt
 
 export function consumedWait(host: ClusterHost, group: string): Wait<void> {
   // A handler may commit before its work.
-  const isHandling = (): boolean => [...host.consumers].some((consumer) => consumer.groupId === group && consumer.isHandling());
+  const isHandling = (): boolean =>
+    [...host.consumers].some((consumer) => consumer.groupId === group && consumer.isHandling());
   const hasNoLag = async (inspector: Inspector): Promise<boolean> => {
     if ([...host.services.values()].some((service) => service.isReturningTo(group))) return false;
     const progress = await inspector.groupProgress(group);
@@ -62,12 +69,17 @@ export function consumedWait(host: ClusterHost, group: string): Wait<void> {
     async attempt(inspector) {
       // A producer learns of its commit before the records become visible, so the lag must be read after this.
       const isCommitting = async () => (await inspector.transactions()).some(({ state }) => state === 'PrepareCommit');
-      return (await hasNoLag(inspector)) && !(await isCommitting()) && (await hasNoLag(inspector)) && !isHandling() ? { result: undefined } : undefined;
+      return (await hasNoLag(inspector)) && !(await isCommitting()) && (await hasNoLag(inspector)) && !isHandling()
+        ? { result: undefined }
+        : undefined;
     },
     async describeState(inspector) {
       const progress = await inspector.groupProgress(group);
-      if (progress.partitions.length === 0 && progress.members === 0) return 'It has no members and no committed offsets: its consumers have stopped, or have another groupId.';
-      const lags = (await lagsOf(inspector, progress)).map(({ name, offset, lag }) => `${plural(lag, 'record')} of ${name} from offset ${offset} on`);
+      if (progress.partitions.length === 0 && progress.members === 0)
+        return 'It has no members and no committed offsets: its consumers have stopped, or have another groupId.';
+      const lags = (await lagsOf(inspector, progress)).map(
+        ({ name, offset, lag }) => `${plural(lag, 'record')} of ${name} from offset ${offset} on`,
+      );
       return `It is ${progress.state} with ${plural(progress.members, 'member')}${lags.length > 0 ? `, and has not committed ${lags.join(', ')}` : ''}.`;
     },
   };
@@ -82,7 +94,11 @@ export async function lagOf(inspector: Inspector, group: string): Promise<number
 }
 
 /** Repeats an attempt on the cluster's clock, so that a seeded run stays deterministic. */
-export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = DEFAULT_TIMEOUT_MILLIS, afterSkipping = Infinity }: Patience): Promise<T> {
+export async function waitFor<T>(
+  host: ClusterHost,
+  wait: Wait<T>,
+  { timeout = DEFAULT_TIMEOUT_MILLIS, afterSkipping = Infinity }: Patience,
+): Promise<T> {
   const start = host.wall;
   let deadline = host.patienceClock + timeout;
   let inspector: Inspector | undefined;
@@ -91,11 +107,16 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
   const inspect = async <Result>(use: (inspector: Inspector) => Promise<Result>): Promise<Result | undefined> => {
     await host.whenRunning();
     try {
-      const result = await until(host, Math.max(deadline, host.patienceClock + 100), use((inspector ??= new Inspector(host))));
+      const result = await until(
+        host,
+        Math.max(deadline, host.patienceClock + 100),
+        use((inspector ??= new Inspector(host))),
+      );
       problem = undefined;
       return result;
     } catch (error) {
-      if (!isTemporary(error, host) && !(wait.describeState && (error as BrokerError).errorCode === UNKNOWN_TOPIC)) throw error;
+      if (!isTemporary(error, host) && !(wait.describeState && (error as BrokerError).errorCode === UNKNOWN_TOPIC))
+        throw error;
       problem = error as Error;
       inspector?.close();
       return (inspector = undefined);
@@ -125,10 +146,13 @@ export async function waitFor<T>(host: ClusterHost, wait: Wait<T>, { timeout = D
     if (host.activity) deadline = Math.min(deadline, host.patienceClock + afterSkipping);
     done ??= await repeat(false);
     if (done) return done.result;
-    const state = (wait.describeState && (await inspect(wait.describeState))) ?? problem?.message ?? 'The brokers do not respond.';
+    const state =
+      (wait.describeState && (await inspect(wait.describeState))) ?? problem?.message ?? 'The brokers do not respond.';
     if (problem && !wait.describeState) throw problem;
     const program = describeProgram(host);
-    throw new WaitTimeoutError(`Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${program}`);
+    throw new WaitTimeoutError(
+      `Timed out waiting for ${wait.goal}, after ${((host.wall - start) / 1_000).toFixed(1)} s on the cluster's clock. ${state}${program}`,
+    );
   } finally {
     inspector?.close();
   }
@@ -145,7 +169,11 @@ export function describeProgram(host: ClusterHost): string {
 }
 
 /** The partitions with records that the group has not committed. */
-async function lagsOf(inspector: Inspector, { partitions }: GroupProgress, limit = Infinity): Promise<{ name: string; offset: number; lag: number }[]> {
+async function lagsOf(
+  inspector: Inspector,
+  { partitions }: GroupProgress,
+  limit = Infinity,
+): Promise<{ name: string; offset: number; lag: number }[]> {
   const lags = partitions.map(async ({ topic, partition, offset }) => {
     const { records } = await inspector.read(topic, partition, { from: offset, limit });
     return { name: `${topic}-${partition}`, offset, lag: records.length };
@@ -154,7 +182,9 @@ async function lagsOf(inspector: Inspector, { partitions }: GroupProgress, limit
 }
 
 function isTemporary(error: unknown, host: ClusterHost): boolean {
-  return error instanceof ClosedError ? !host.isClosed : error instanceof BrokerError && TEMPORARY_ERRORS.includes(error.errorCode);
+  return error instanceof ClosedError
+    ? !host.isClosed
+    : error instanceof BrokerError && TEMPORARY_ERRORS.includes(error.errorCode);
 }
 
 /** Gives up at a time on the host's `patienceClock`. That works while the cluster is paused, too. */

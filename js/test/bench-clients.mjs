@@ -31,7 +31,9 @@ for (const [name, unit, goal, measure] of ROWS) {
   }
   // The first round warms up.
   const [ours, theirs] = figures.map((all) => median(all.slice(1)));
-  console.log(`| ${name}: our clients to kafkajs | ${ours.toFixed(0)} ${unit} | ${theirs.toFixed(0)} ${unit} | ${(ours / theirs).toFixed(2)}x | ${goal} |`);
+  console.log(
+    `| ${name}: our clients to kafkajs | ${ours.toFixed(0)} ${unit} | ${theirs.toFixed(0)} ${unit} | ${(ours / theirs).toFixed(2)}x | ${goal} |`,
+  );
 }
 await Promise.all([shore.close(), native.close()]);
 

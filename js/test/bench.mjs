@@ -58,7 +58,9 @@ for (let round = 0; round <= ROUNDS; round++) {
 }
 const base = median(medians['native over TCP']);
 for (const [name, values] of Object.entries(medians)) {
-  console.log(`${name.padEnd(16)} p50 ${median(values).toFixed(0).padStart(5)} us, ${(median(values) / base).toFixed(2)}x native over TCP`);
+  console.log(
+    `${name.padEnd(16)} p50 ${median(values).toFixed(0).padStart(5)} us, ${(median(values) / base).toFixed(2)}x native over TCP`,
+  );
 }
 
 const creations = [];

@@ -38,7 +38,9 @@ test('a topic can be created with configs, altered, and get more partitions', as
     assert.equal(await config('retention.ms'), '3600000');
     await admin.alterConfigs({
       validateOnly: false,
-      resources: [{ type: TOPIC_RESOURCE, name: 'shaped', configEntries: [{ name: 'cleanup.policy', value: 'compact' }] }],
+      resources: [
+        { type: TOPIC_RESOURCE, name: 'shaped', configEntries: [{ name: 'cleanup.policy', value: 'compact' }] },
+      ],
     });
     assert.deepEqual([await config('cleanup.policy'), await config('retention.ms')], ['compact', '604800000']);
     await admin.createPartitions({ topicPartitions: [{ topic: 'shaped', count: 5 }] });
@@ -49,12 +51,18 @@ test('a topic can be created with configs, altered, and get more partitions', as
 
 test('an invalid config rejects with the message of the broker', async () => {
   const refused = shore.createTopic('misshaped', { configs: { 'retention.ms': 'soon' } });
-  await assert.rejects(refused, (error) => error instanceof BrokerError && error.errorCode === 40 && /retention\.ms/.test(error.message));
+  await assert.rejects(
+    refused,
+    (error) => error instanceof BrokerError && error.errorCode === 40 && /retention\.ms/.test(error.message),
+  );
 });
 
 test('consumers do not receive deleted records', async () => {
   await shore.createTopic('shortened', { partitions: 1 });
-  await send('shortened', ['a', 'b', 'c'].map((value) => ({ value })));
+  await send(
+    'shortened',
+    ['a', 'b', 'c'].map((value) => ({ value })),
+  );
   await connected(client.admin(), async (admin) => {
     // kafkajs deletes records only in topics whose metadata it has.
     await admin.fetchTopicOffsets('shortened');
@@ -69,7 +77,10 @@ test('consumers receive committed transactions and no aborted ones', async () =>
   await shore.createTopic('atomic', { partitions: 1 });
   const sender = producer(client, { transactionalId: 'teller', maxInFlightRequests: 1, idempotent: true });
   await connected(sender, async () => {
-    for (const [word, end] of [['aborted', 'abort'], ['committed', 'commit']]) {
+    for (const [word, end] of [
+      ['aborted', 'abort'],
+      ['committed', 'commit'],
+    ]) {
       const transaction = await sender.transaction();
       await transaction.send({ topic: 'atomic', messages: [1, 2].map((number) => ({ value: `${word} ${number}` })) });
       const [state] = await tellerTransactions();
@@ -90,17 +101,27 @@ test('consumers receive committed transactions and no aborted ones', async () =>
   assert.deepEqual(values(everything), ['aborted 1', 'aborted 2', 'committed 1', 'committed 2']);
 });
 
-const tellerTransactions = async () => (await shore.describeTransactions()).filter(({ transactionalId }) => transactionalId === 'teller');
+const tellerTransactions = async () =>
+  (await shore.describeTransactions()).filter(({ transactionalId }) => transactionalId === 'teller');
 
 test('offsets in a transaction are committed with it', async () => {
   await shore.createTopic('taken', { partitions: 1 });
   const sender = producer(client, { transactionalId: 'copier', maxInFlightRequests: 1, idempotent: true });
   const committed = () =>
-    connected(client.admin(), async (admin) => (await admin.fetchOffsets({ groupId: 'copier', topics: ['taken'] }))[0].partitions[0].offset);
+    connected(
+      client.admin(),
+      async (admin) => (await admin.fetchOffsets({ groupId: 'copier', topics: ['taken'] }))[0].partitions[0].offset,
+    );
   await connected(sender, async () => {
-    for (const [offset, end, expected] of [['7', 'abort', '-1'], ['9', 'commit', '9']]) {
+    for (const [offset, end, expected] of [
+      ['7', 'abort', '-1'],
+      ['9', 'commit', '9'],
+    ]) {
       const transaction = await sender.transaction();
-      await transaction.sendOffsets({ consumerGroupId: 'copier', topics: [{ topic: 'taken', partitions: [{ partition: 0, offset }] }] });
+      await transaction.sendOffsets({
+        consumerGroupId: 'copier',
+        topics: [{ topic: 'taken', partitions: [{ partition: 0, offset }] }],
+      });
       await transaction[end]();
       assert.equal(await committed(), expected);
     }
@@ -150,7 +171,12 @@ test('compaction keeps the last record of each key', async () => {
 
 test('a transaction is aborted after its timeout', async () => {
   await shore.createTopic('forgotten', { partitions: 1 });
-  const sender = producer(client, { transactionalId: 'forgetful', transactionTimeout: MINUTE, maxInFlightRequests: 1, idempotent: true });
+  const sender = producer(client, {
+    transactionalId: 'forgetful',
+    transactionTimeout: MINUTE,
+    maxInFlightRequests: 1,
+    idempotent: true,
+  });
   await connected(sender, async () => {
     const transaction = await sender.transaction();
     await transaction.send({ topic: 'forgotten', messages: [{ value: 'lost' }] });
@@ -165,7 +191,10 @@ test('invalid arguments are rejected', async () => {
   await assert.rejects(shore.fastForward(-1), InvalidOptionError);
   await assert.rejects(shore.fastForward(Number.NaN), InvalidOptionError);
   await assert.rejects(shore.describeProducers('shaped', 0.5), InvalidOptionError);
-  await assert.rejects(shore.describeProducers('nowhere'), (error) => error instanceof BrokerError && error.errorCode === 3);
+  await assert.rejects(
+    shore.describeProducers('nowhere'),
+    (error) => error instanceof BrokerError && error.errorCode === 3,
+  );
   await assert.rejects(shore.createTopic('x', { partitions: 1.5 }), InvalidOptionError);
 });
 

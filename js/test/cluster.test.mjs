@@ -32,7 +32,10 @@ test('unmodified kafkajs keeps working when brokers die', async (t) => {
     }
   });
   const records = await consume(client, 'readers', TOPIC, 6);
-  assert.deepEqual(records.map(({ value }) => value.toString()), [0, 1, 2].flatMap((round) => [`order ${round}`, `order ${round} again`]));
+  assert.deepEqual(
+    records.map(({ value }) => value.toString()),
+    [0, 1, 2].flatMap((round) => [`order ${round}`, `order ${round} again`]),
+  );
 });
 
 test('link faults affect unmodified kafkajs', async (t) => {
@@ -69,13 +72,22 @@ test('each broker has a port', async (t) => {
   assert.equal(new Set(shore.brokers).size, 2);
   const client = kafka(shore, { socketFactory: undefined });
   const cluster = await connected(client.admin(), (admin) => admin.describeCluster());
-  assert.deepEqual(cluster.brokers.map(({ nodeId, host, port }) => [nodeId, `${host}:${port}`]), shore.brokers.map((address, index) => [index + 1, address]));
+  assert.deepEqual(
+    cluster.brokers.map(({ nodeId, host, port }) => [nodeId, `${host}:${port}`]),
+    shore.brokers.map((address, index) => [index + 1, address]),
+  );
 });
 
 test('impossible actions are rejected', async (t) => {
   const shore = await KafkaShore.create('memory://', { brokers: 2 });
   t.after(() => shore.close());
-  assert.throws(() => shore.broker(3), (error) => error instanceof InvalidOptionError && /the brokers are 1 to 2/.test(error.message));
-  assert.throws(() => shore.act('kill-node node=7'), (error) => error instanceof InvalidOptionError && /there is no node 7/.test(error.message));
+  assert.throws(
+    () => shore.broker(3),
+    (error) => error instanceof InvalidOptionError && /the brokers are 1 to 2/.test(error.message),
+  );
+  assert.throws(
+    () => shore.act('kill-node node=7'),
+    (error) => error instanceof InvalidOptionError && /there is no node 7/.test(error.message),
+  );
   assert.throws(() => shore.broker(1).start(), /node 1 is running already/);
 });

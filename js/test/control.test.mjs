@@ -12,13 +12,25 @@ import { HOSTS } from './serve.mjs';
 test('both programs have the same options, except those for clusters of several processes', () => {
   const [native, npx] = Object.values(HOSTS).map(({ program: [program, ...first], serve }) => {
     const help = execFileSync(program, [...first, ...serve, '--help'], { encoding: 'utf8' });
-    return [...help.matchAll(/^ {2,6}(?:-\w, )?(--[\w-]+)/gm)].map(([, option]) => option).filter((option) => option !== '--version').sort();
+    return [...help.matchAll(/^ {2,6}(?:-\w, )?(--[\w-]+)/gm)]
+      .map(([, option]) => option)
+      .filter((option) => option !== '--version')
+      .sort();
   });
   assert.ok(npx.length > 10);
-  assert.deepEqual(native.filter((option) => !['--join', '--broker', '--controller-port'].includes(option)), npx);
+  assert.deepEqual(
+    native.filter((option) => !['--join', '--broker', '--controller-port'].includes(option)),
+    npx,
+  );
 });
 
-for (const [host, { program: [program, ...first], serve }] of Object.entries(HOSTS)) {
+for (const [
+  host,
+  {
+    program: [program, ...first],
+    serve,
+  },
+] of Object.entries(HOSTS)) {
   test(`${host}: --actions, POST /actions and GET /rules`, async (context) => {
     const options = '--port 0 --brokers 3 --topic t --actions - --http 0 --http-auth a:b'.split(' ');
     const child = spawn(program, [...first, ...serve, ...options], { stdio: ['pipe', 'pipe', 'ignore'] });
@@ -26,7 +38,11 @@ for (const [host, { program: [program, ...first], serve }] of Object.entries(HOS
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
     const [, brokers, url] = /ready: (\S+) .* http=(\S+)/.exec((await lines.next()).value);
     const call = async (path, body, password = 'b') => {
-      const response = await fetch(url + path, { method: body ? 'POST' : 'GET', body, headers: { Authorization: `Basic ${btoa(`a:${password}`)}` } });
+      const response = await fetch(url + path, {
+        method: body ? 'POST' : 'GET',
+        body,
+        headers: { Authorization: `Basic ${btoa(`a:${password}`)}` },
+      });
       return [response.status, await response.json()];
     };
     assert.equal(brokers.split(',').length, 3);
@@ -38,9 +54,20 @@ for (const [host, { program: [program, ...first], serve }] of Object.entries(HOS
     await producer.connect();
     await assert.rejects(producer.send({ topic: 't', messages: [{ value: 'a' }] }), { type: 'INVALID_RECORD' });
     await producer.disconnect();
-    assert.deepEqual(await call('/rules'), [200, ['first', 'second'].map((name) => ({ name, hits: 1, active: false }))]);
+    assert.deepEqual(await call('/rules'), [
+      200,
+      ['first', 'second'].map((name) => ({ name, hits: 1, active: false })),
+    ]);
 
-    const statuses = [['stop-node node=2', 200], ['stop-node node=2', 400], ['fly', 400], ['a\nb', 400], [undefined, 405], ['kill-node node=1', 401, 'wrong']];
-    for (const [action, status, password] of statuses) assert.equal((await call('/actions', action, password))[0], status, action);
+    const statuses = [
+      ['stop-node node=2', 200],
+      ['stop-node node=2', 400],
+      ['fly', 400],
+      ['a\nb', 400],
+      [undefined, 405],
+      ['kill-node node=1', 401, 'wrong'],
+    ];
+    for (const [action, status, password] of statuses)
+      assert.equal((await call('/actions', action, password))[0], status, action);
   });
 }

@@ -42,7 +42,10 @@ for (const [name, story] of Object.entries(STORIES)) {
   test(`${name}: the bug is found, and its run replays`, async () => {
     const buggy = (shore) => example(shore, { isFixed: false });
     const search = explore({ runs: 200, faults: KINDS[name] }, buggy);
-    const error = await search.then(() => assert.fail('no run has failed'), (error) => error);
+    const error = await search.then(
+      () => assert.fail('no run has failed'),
+      (error) => error,
+    );
     assert.equal(error.code, 'RUN_FAILED', error.stack);
     assert.ok(error.faults >= 1 && error.faults <= 3, error.message);
     assert.match(error.message, story);

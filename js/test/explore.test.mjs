@@ -18,7 +18,10 @@ async function send(count) {
 test('a failure without faults is reported at once, with its cause and its file', async () => {
   const cause = new Error('wrong');
   const error = await explore(() => send(1).then(() => Promise.reject(cause))).catch((error) => error);
-  assert.match(error.message, /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/);
+  assert.match(
+    error.message,
+    /^Run 1 of 100 has failed, without any fault:\nThen the test threw: wrong\n.*replay: 'seed=1'/,
+  );
   assert.match(error.message, /cargo xtask serve.*http:\/\/localhost:8080.*Share.*Open a run from a file/s);
   assert.ok(error.message.endsWith(error.file));
   assert.equal(error.cause, cause);
@@ -49,18 +52,29 @@ test('time passes for a test that awaits its own promise, and one that never end
     await send(3);
     const consumer = shore.kafka().consumer({ groupId: 'g' });
     await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-    await new Promise((resolve) => consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }));
+    await new Promise((resolve) =>
+      consumer.run({ eachMessage: ({ message }) => shore.sleep(5).then(() => message.offset === '2' && resolve()) }),
+    );
   };
   const result = await explore({ replay: 'seed=1 crash-after@handler:1' }, awaitsHandler);
   assert.deepEqual(result, { runs: 1, faults: 1, skipped: [] });
-  await assert.rejects(explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})), /has not finished within 50 ms/);
+  await assert.rejects(
+    explore({ replay: 'seed=1', timeout: 50 }, () => new Promise(() => {})),
+    /has not finished within 50 ms/,
+  );
 });
 
 test('what cannot be recorded or explored is refused', async () => {
   for (const method of ['listen', 'socketFactory', 'reset', 'snapshot', 'pause']) {
-    await assert.rejects(explore((shore) => shore[method]()), { code: 'UNSUPPORTED', message: new RegExp(`uses ${method}`) });
+    await assert.rejects(
+      explore((shore) => shore[method]()),
+      { code: 'UNSUPPORTED', message: new RegExp(`uses ${method}`) },
+    );
   }
-  await assert.rejects(explore(async () => {}), /neither sent nor handled a record/);
+  await assert.rejects(
+    explore(async () => {}),
+    /neither sent nor handled a record/,
+  );
   await assert.rejects(explore({ faults: ['crash'] }, send), /Did you mean 'crashes'/);
   await assert.rejects(explore({ replay: 'seed=1 crash@send:1' }, send), /'crash@send:1' is no part of a run/);
 });
@@ -86,7 +100,10 @@ async function connect(producer) {
 
 const invoiceFor = ({ value }) => ({ topic: 'invoices', messages: [{ value }] });
 const storyOf = (replay, test) =>
-  explore({ replay }, test).then(() => assert.fail('it has passed'), ({ message }) => message);
+  explore({ replay }, test).then(
+    () => assert.fail('it has passed'),
+    ({ message }) => message,
+  );
 
 test('a service that copies records in transactions copies each of them once', async () => {
   await explore({ runs: 8, faults: ['crashes', 'sendErrors', 'cutOffs'] }, async (shore) => {
@@ -109,7 +126,10 @@ test('a service that copies records in transactions copies each of them once', a
       await runConsumer(client, { eachMessage, autoCommit: false });
     });
     await shore.waitUntilConsumed('billing');
-    assert.deepEqual((await shore.records('invoices')).map(({ value }) => String(value)), ['0', '1', '2']);
+    assert.deepEqual(
+      (await shore.records('invoices')).map(({ value }) => String(value)),
+      ['0', '1', '2'],
+    );
   });
 });
 
@@ -264,11 +284,17 @@ const transactionAround = (work) => async (shore) => {
 };
 
 test('skipped time does not end a transaction whose service waits for real I/O', async () => {
-  await explore({ replay: 'seed=1' }, transactionAround(() => sleep(1_000)));
+  await explore(
+    { replay: 'seed=1' },
+    transactionAround(() => sleep(1_000)),
+  );
 });
 
 test('a crash loop ends a wait, and the story tells of the transaction that causes it', async () => {
-  const story = await storyOf('seed=1', transactionAround((context) => context.sleep(25_000)));
+  const story = await storyOf(
+    'seed=1',
+    transactionAround((context) => context.sleep(25_000)),
+  );
   assert.match(story, /Timed out waiting for 1 record/);
   assert.match(story, /the transaction of relay had been open for 25\.\d s, longer than its transactionTimeout/);
 });
@@ -357,18 +383,30 @@ const REFUSED_SEND = 'seed=1 refuse-sends@service-send:1';
 
 test('a swallowed send error is found although the backoffs would outlast the session', async () => {
   for (const retries of [8, 20]) {
-    const story = await storyOf(REFUSED_SEND, forwards(retries, () => undefined));
+    const story = await storyOf(
+      REFUSED_SEND,
+      forwards(retries, () => undefined),
+    );
     assert.match(story, /billing\S* gave up on a record for invoices-0.*NOT_ENOUGH_REPLICAS/);
-    await explore({ replay: REFUSED_SEND }, forwards(retries, (error) => Promise.reject(error)));
+    await explore(
+      { replay: REFUSED_SEND },
+      forwards(retries, (error) => Promise.reject(error)),
+    );
   }
-  await explore({ replay: REFUSED_SEND }, forwards(Number.MAX_SAFE_INTEGER, () => undefined));
+  await explore(
+    { replay: REFUSED_SEND },
+    forwards(Number.MAX_SAFE_INTEGER, () => undefined),
+  );
 });
 
 test('a directory that cannot be written does not hide the failure', async () => {
   const directory = join(fileURLToPath(import.meta.url), 'runs');
   const message = /Then the test threw: wrong.*error\.recording\nThe file could not be written.*option directory/s;
   const expected = { code: 'RUN_FAILED', replay: 'seed=1', file: undefined, message };
-  await assert.rejects(explore({ directory }, () => assert.fail('wrong')), expected);
+  await assert.rejects(
+    explore({ directory }, () => assert.fail('wrong')),
+    expected,
+  );
 });
 
 test('the story has a failed send before the crash that it has caused, and no line twice', async () => {

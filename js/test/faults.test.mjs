@@ -23,7 +23,9 @@ async function start(context, options = { clock: 'auto' }, kafkaConfig = {}) {
   async function consume(eachMessage = () => {}, { clientId = 'billing', fromBeginning = true } = {}) {
     const [consumer, values] = [kafkaOf(clientId).consumer({ groupId: 'g' }), []];
     await consumer.subscribe({ topic: 't', fromBeginning });
-    await consumer.run({ eachMessage: async (payload) => eachMessage(payload, values.push(String(payload.message.value))) });
+    await consumer.run({
+      eachMessage: async (payload) => eachMessage(payload, values.push(String(payload.message.value))),
+    });
     return { consumer, values };
   }
   return { shore, kafkaOf, producer, send, consume };
@@ -48,7 +50,10 @@ test('each effect of a rule, as a producer sees it', async (context) => {
   ];
   for (const [index, [method, options, count, expected]] of cases.entries()) {
     const fault = shore[method]({ api: 'Produce', ...options });
-    const error = await send(`${index}`).then(() => undefined, ({ cause, type }) => type ?? cause.type ?? cause.name);
+    const error = await send(`${index}`).then(
+      () => undefined,
+      ({ cause, type }) => type ?? cause.type ?? cause.name,
+    );
     fault.remove();
     const stored = valuesOf(await shore.records('t')).filter((value) => value === `${index}`).length;
     assert.deepEqual([stored, error, fault.hits > 0], [count, expected, true], `${method} ${JSON.stringify(options)}`);
@@ -60,15 +65,25 @@ test('all sends that a timeout has failed have it as their cause', async (contex
   await send();
   shore.dropResponse({ api: 'Produce', times: Infinity });
   const results = await Promise.allSettled([send(), send('b', 1), shore.sleep(10_000).then(() => send())]);
-  assert.deepEqual(results.map(({ reason }) => reason.cause.name), Array(3).fill('KafkaJSRequestTimeoutError'));
+  assert.deepEqual(
+    results.map(({ reason }) => reason.cause.name),
+    Array(3).fill('KafkaJSRequestTimeoutError'),
+  );
 });
 
 test('a rule also hits unmodified kafkajs, and spares the partitions that do not match', async (context) => {
   const { shore } = await start(context, {});
-  const producer = new kafkajs.Kafka({ brokers: shore.brokers, socketFactory: shore.socketFactory(), logLevel: 0 }).producer();
+  const producer = new kafkajs.Kafka({
+    brokers: shore.brokers,
+    socketFactory: shore.socketFactory(),
+    logLevel: 0,
+  }).producer();
   await producer.connect();
   const fault = shore.fail({ api: 'Produce', topic: 't', partition: 1, error: 'INVALID_RECORD' });
-  await assert.rejects(producer.send({ topic: 't', messages: [0, 1].map((partition) => ({ partition, value: `${partition}` })) }), { type: 'INVALID_RECORD' });
+  await assert.rejects(
+    producer.send({ topic: 't', messages: [0, 1].map((partition) => ({ partition, value: `${partition}` })) }),
+    { type: 'INVALID_RECORD' },
+  );
   await producer.disconnect();
   assert.deepEqual(valuesOf(await shore.records('t')), ['0']);
   await shore.reset();
@@ -78,9 +93,15 @@ test('a rule also hits unmodified kafkajs, and spares the partitions that do not
 test('a consumer survives the temporary errors of each of its APIs', async (context) => {
   const { shore, send, consume } = await start(context);
   const errors = {
-    FindCoordinator: 'COORDINATOR_NOT_AVAILABLE', JoinGroup: 'NOT_COORDINATOR', SyncGroup: 'REBALANCE_IN_PROGRESS', Heartbeat: 'UNKNOWN_MEMBER_ID',
-    OffsetFetch: 'COORDINATOR_LOAD_IN_PROGRESS', OffsetCommit: 'NOT_COORDINATOR', ListOffsets: 'NOT_LEADER_OR_FOLLOWER',
-    Fetch: 'NOT_LEADER_OR_FOLLOWER', Metadata: 'LEADER_NOT_AVAILABLE',
+    FindCoordinator: 'COORDINATOR_NOT_AVAILABLE',
+    JoinGroup: 'NOT_COORDINATOR',
+    SyncGroup: 'REBALANCE_IN_PROGRESS',
+    Heartbeat: 'UNKNOWN_MEMBER_ID',
+    OffsetFetch: 'COORDINATOR_LOAD_IN_PROGRESS',
+    OffsetCommit: 'NOT_COORDINATOR',
+    ListOffsets: 'NOT_LEADER_OR_FOLLOWER',
+    Fetch: 'NOT_LEADER_OR_FOLLOWER',
+    Metadata: 'LEADER_NOT_AVAILABLE',
   };
   const faults = Object.entries(errors).map(([api, error]) => shore.fail({ api, error, clientId: 'billing' }));
   await send();
@@ -94,8 +115,11 @@ test('a commit or a transaction that always gets a temporary error fails in the 
   const { shore, kafkaOf, consume } = await start(context);
   const [{ consumer }, producer] = [await consume(), kafkaOf('bank').producer({ transactionalId: 'bank' })];
   await producer.connect();
-  for (const api of ['OffsetCommit', 'InitProducerId']) shore.fail({ api, error: 'COORDINATOR_LOAD_IN_PROGRESS', times: Infinity });
-  await assert.rejects(consumer.commitOffsets([{ topic: 't', partition: 0, offset: '0' }]), { name: 'KafkaJSNumberOfRetriesExceeded' });
+  for (const api of ['OffsetCommit', 'InitProducerId'])
+    shore.fail({ api, error: 'COORDINATOR_LOAD_IN_PROGRESS', times: Infinity });
+  await assert.rejects(consumer.commitOffsets([{ topic: 't', partition: 0, offset: '0' }]), {
+    name: 'KafkaJSNumberOfRetriesExceeded',
+  });
   await assert.rejects(producer.transaction(), { name: 'KafkaJSNumberOfRetriesExceeded' });
 });
 
@@ -110,7 +134,10 @@ test('a crash stops the handler at its next call, and the record is delivered ag
   });
   await shore.waitUntilConsumed('g', PATIENT);
   assert.deepEqual([values, finished], [['a', 'a'], [2]]);
-  assert.throws(() => shore.client('biling').crash(), /no connected client has the clientId 'biling'; there are: shop, billing/);
+  assert.throws(
+    () => shore.client('biling').crash(),
+    /no connected client has the clientId 'biling'; there are: shop, billing/,
+  );
 });
 
 test('a lazy connect() of a crashed handler serves the next handler', async (context) => {
@@ -124,7 +151,10 @@ test('a lazy connect() of a crashed handler serves the next handler', async (con
     await producer.send({ topic: 'invoices', messages: [{ value: `${number}` }] });
   });
   const invoices = await shore.waitForRecords('invoices', PATIENT);
-  assert.deepEqual(invoices.map(({ value }) => String(value)), ['2']);
+  assert.deepEqual(
+    invoices.map(({ value }) => String(value)),
+    ['2'],
+  );
 });
 
 test('a crash ends the transaction of its handler', async (context) => {
@@ -139,7 +169,10 @@ test('a crash ends the transaction of its handler', async (context) => {
     await transaction.commit();
   });
   const invoices = await shore.waitForRecords('invoices', PATIENT);
-  assert.deepEqual(invoices.map(({ value }) => String(value)), ['2']);
+  assert.deepEqual(
+    invoices.map(({ value }) => String(value)),
+    ['2'],
+  );
 });
 
 test('a rebalance on request makes the members join again', async (context) => {
@@ -153,11 +186,15 @@ test('a rebalance on request makes the members join again', async (context) => {
 });
 
 test('a handler that is slower than the session timeout loses its partitions, unless it sends heartbeats', async (context) => {
-  for (const [sendsHeartbeats, deliveries] of [[false, 2], [true, 1]]) {
+  for (const [sendsHeartbeats, deliveries] of [
+    [false, 2],
+    [true, 1],
+  ]) {
     const { shore, send, consume } = await start(context);
     await send();
     const { values } = await consume(async ({ heartbeat }, number) => {
-      for (let second = 0; second < 40 && number === 1; second += 1) await shore.sleep(1_000).then(sendsHeartbeats ? heartbeat : undefined);
+      for (let second = 0; second < 40 && number === 1; second += 1)
+        await shore.sleep(1_000).then(sendsHeartbeats ? heartbeat : undefined);
     });
     await shore.waitUntilConsumed('g', PATIENT);
     assert.equal(values.length, deliveries);
@@ -201,9 +238,15 @@ test('a wait that times out describes the state', async (context) => {
   await consume(() => new Promise(() => {}));
   const timeout = 300;
   const cases = [
-    [() => shore.waitForRecords('t', { count: 3, timeout }), /for 3 records in t, .* It has 1 \(1 in partition 0, 0 in partition 1\)\.\n/],
+    [
+      () => shore.waitForRecords('t', { count: 3, timeout }),
+      /for 3 records in t, .* It has 1 \(1 in partition 0, 0 in partition 1\)\.\n/,
+    ],
     [() => shore.waitForRecords('u', { timeout }), /The topic 'u' does not exist.*\nA handler of the group 'g' is/],
-    [() => shore.waitUntilConsumed('g', { timeout }), /It is Stable with 1 member, and has not committed 1 record of t-0 from offset 0 on/],
+    [
+      () => shore.waitUntilConsumed('g', { timeout }),
+      /It is Stable with 1 member, and has not committed 1 record of t-0 from offset 0 on/,
+    ],
     [() => shore.waitUntilConsumed('h', { timeout }), /It has no members and no committed offsets/],
   ];
   for (const [wait, message] of cases) await assert.rejects(wait, { code: 'WAIT_TIMEOUT', message });
@@ -307,7 +350,11 @@ test('waitUntilConsumed waits for a handler that has committed before its work',
   await send();
   const [consumer, done] = [kafkaOf('billing').consumer({ groupId: 'g' }), []];
   await consumer.subscribe({ topic: 't', fromBeginning: true });
-  const eachMessage = ({ topic, partition }) => consumer.commitOffsets([{ topic, partition, offset: '1' }]).then(() => shore.sleep(2_000)).then(() => done.push(1));
+  const eachMessage = ({ topic, partition }) =>
+    consumer
+      .commitOffsets([{ topic, partition, offset: '1' }])
+      .then(() => shore.sleep(2_000))
+      .then(() => done.push(1));
   await consumer.run({ eachMessage });
   await shore.waitUntilConsumed('g', PATIENT);
   assert.equal(done.length, 1);

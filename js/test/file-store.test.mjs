@@ -40,8 +40,13 @@ test('records, topics and committed offsets survive close and create', async () 
   await withShore(uri, async (shore) => {
     assert.equal(shore.clusterId, clusterId);
     const client = kafka(shore);
-    await connected(producer(client), (sender) => sender.send({ topic: 'kept', messages: [{ partition: 0, value: '4' }] }));
-    assert.deepEqual((await consume(client, 'group', 'kept', 1)).map(({ value }) => String(value)), ['4']);
+    await connected(producer(client), (sender) =>
+      sender.send({ topic: 'kept', messages: [{ partition: 0, value: '4' }] }),
+    );
+    assert.deepEqual(
+      (await consume(client, 'group', 'kept', 1)).map(({ value }) => String(value)),
+      ['4'],
+    );
     const all = await consume(client, 'another group', 'kept', 5);
     assert.deepEqual(all.map(({ value }) => String(value)).sort(), ['0', '1', '2', '3', '4']);
   });
@@ -61,7 +66,9 @@ test('acknowledged records survive a killed process', async () => {
       console.log(i);
     }
   `;
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   let printed = '';
   child.stdout.on('data', (text) => {
     printed += text;
@@ -72,7 +79,10 @@ test('acknowledged records survive a killed process', async () => {
   assert.ok(acknowledged >= 200);
   await withShore(`file://${directory}`, async (shore) => {
     const records = await consume(kafka(shore), 'reader', 'log', acknowledged);
-    assert.deepEqual(records.map(({ value }) => Number(value)), records.map((_, i) => i));
+    assert.deepEqual(
+      records.map(({ value }) => Number(value)),
+      records.map((_, i) => i),
+    );
   });
 });
 
@@ -100,7 +110,12 @@ test('create rejects with the reason if the broker refuses the files', async () 
   const clusterId = await withShore(uri, async (shore) => shore.clusterId);
   const otherId = 'A'.repeat(22);
   const cases = [
-    ['cluster.id', clusterId, otherId, new RegExp(`has cluster.id=${clusterId}, but this node has cluster.id=${otherId}`)],
+    [
+      'cluster.id',
+      clusterId,
+      otherId,
+      new RegExp(`has cluster.id=${clusterId}, but this node has cluster.id=${otherId}`),
+    ],
     ['cluster.id', clusterId, 'shop', /`shop` is not a cluster id/],
     ['n1/d0/meta.properties', 'version=1', 'version=2', /has version=2; this release reads versions 0 and 1/],
   ];
@@ -108,7 +123,11 @@ test('create rejects with the reason if the broker refuses the files', async () 
     const file = join(directory, name);
     const text = readFileSync(file, 'utf8');
     writeFileSync(file, text.replace(from, to));
-    await assert.rejects(KafkaShore.create(uri), (error) => error instanceof StoreFailedError && reason.test(error.message), to);
+    await assert.rejects(
+      KafkaShore.create(uri),
+      (error) => error instanceof StoreFailedError && reason.test(error.message),
+      to,
+    );
     writeFileSync(file, text);
   }
   await withShore(uri, async () => undefined);
@@ -132,7 +151,9 @@ test('opening a directory of another process names that process', async () => {
     console.log('open');
     setInterval(() => undefined, 1000);
   `;
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   await once(child.stdout, 'data');
   await assert.rejects(KafkaShore.create(`file://${directory}`), (error) => {
     assert.ok(error instanceof StoreLockedError);
@@ -146,10 +167,14 @@ test('opening a directory of another process names that process', async () => {
   await withShore(`file://${directory}`, async () => undefined);
 });
 
-test('opening a directory of the native broker names that process', { skip: process.platform !== 'linux' }, async () => {
+test('opening a directory of the native broker names that process', {
+  skip: process.platform !== 'linux',
+}, async () => {
   const directory = join(base, 'native');
   mkdirSync(directory);
-  const holder = spawn('flock', [join(directory, '.lock'), 'sh', '-c', 'echo held; cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const holder = spawn('flock', [join(directory, '.lock'), 'sh', '-c', 'echo held; cat'], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
   await once(holder.stdout, 'data');
   await assert.rejects(KafkaShore.create(`file://${directory}`), (error) => {
     assert.ok(error instanceof StoreLockedError);
@@ -180,7 +205,9 @@ test('if several processes open an abandoned directory at once, one gets it', as
   const children = Array.from({ length: 4 }, () =>
     spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: ['pipe', 'pipe', 'inherit'] }),
   );
-  const outputs = await Promise.all(children.map(async (child) => String((await once(child.stdout, 'data'))[0]).trim()));
+  const outputs = await Promise.all(
+    children.map(async (child) => String((await once(child.stdout, 'data'))[0]).trim()),
+  );
   assert.deepEqual(outputs.sort(), ['mine', 'theirs', 'theirs', 'theirs']);
   for (const child of children) child.stdin.end();
   await Promise.all(children.map((child) => once(child, 'close')));
@@ -190,7 +217,10 @@ test('an unusable directory is reported with the reason', async () => {
   const file = join(base, 'a file');
   writeFileSync(file, '');
   for (const uri of [`file://${file}`, `file://${file}/below`]) {
-    await assert.rejects(KafkaShore.create(uri), (error) => error instanceof StoreFailedError && error.message.includes(file));
+    await assert.rejects(
+      KafkaShore.create(uri),
+      (error) => error instanceof StoreFailedError && error.message.includes(file),
+    );
   }
   assert.ok(existsSync(file));
 });

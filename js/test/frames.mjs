@@ -39,6 +39,7 @@ export function dial(shore) {
   socket.on('data', (bytes) => deliver({ data: bytes }));
   socket.on('end', () => deliver({ end: true }));
   socket.on('error', (error) => deliver({ error }));
-  const next = () => (arrived.length > 0 ? Promise.resolve(arrived.shift()) : new Promise((resolve) => waiting.push(resolve)));
+  const next = () =>
+    arrived.length > 0 ? Promise.resolve(arrived.shift()) : new Promise((resolve) => waiting.push(resolve));
   return { socket, onConnect, next };
 }

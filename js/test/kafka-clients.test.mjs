@@ -52,7 +52,11 @@ const valuesOf = async (shore, options) => (await shore.records('orders', option
 function runInSubprocess(program) {
   const code = `import { Kafka, KafkaShore } from 'kafka-shore';\n${program}`;
   const options = { encoding: 'utf8', timeout: 120_000, cwd: new URL('.', import.meta.url) };
-  const { stdout, stderr, status } = spawnSync(process.execPath, ['--expose-gc', '--input-type=module', '--eval', code], options);
+  const { stdout, stderr, status } = spawnSync(
+    process.execPath,
+    ['--expose-gc', '--input-type=module', '--eval', code],
+    options,
+  );
   assert.deepEqual([stderr, status], ['', 0]);
   return stdout.trim();
 }
@@ -60,7 +64,9 @@ function runInSubprocess(program) {
 test('clients find the cluster of their process, whatever the address', async (t) => {
   const first = await open(t);
   const second = await open(t);
-  const admins = [new Kafka({ brokers: ['broker.example:9092'] }), first.kafka(), second.kafka()].map((kafka) => kafka.admin());
+  const admins = [new Kafka({ brokers: ['broker.example:9092'] }), first.kafka(), second.kafka()].map((kafka) =>
+    kafka.admin(),
+  );
   await Promise.all(admins.map((admin) => admin.connect()));
   const ids = await Promise.all(admins.map(async (admin) => (await admin.describeCluster()).clusterId));
   assert.deepEqual(ids, [second.clusterId, first.clusterId, second.clusterId]);
@@ -112,9 +118,17 @@ test('a second commit does not disturb the first', { timeout: 10_000 }, async (t
 });
 
 test('unsupported options are rejected with an alternative, and unknown ones are logged', () => {
-  assert.throws(() => new Kafka({ socketFactory() {} }), { name: 'KafkaJSNotImplemented', message: /shore.socketFactory/ });
+  assert.throws(() => new Kafka({ socketFactory() {} }), {
+    name: 'KafkaJSNotImplemented',
+    message: /shore.socketFactory/,
+  });
   const messages = [];
-  new Kafka({ logCreator: () => ({ log }) => messages.push(log.message) }).consumer({ groupId: 'readers', fromBeginning: true });
+  new Kafka({
+    logCreator:
+      () =>
+      ({ log }) =>
+        messages.push(log.message),
+  }).consumer({ groupId: 'readers', fromBeginning: true });
   assert.match(messages.join(), /^Consumer has no option 'fromBeginning'/);
 });
 
@@ -123,10 +137,13 @@ test('invalid arguments are refused, and the cluster survives them', async (t) =
   shore.on('error', assert.fail);
   const admin = kafka.admin();
   const long = 'x'.repeat(40_000);
-  const sending = (message, options) => () => producer.send({ topic: 'orders', messages: [{ value: 'a', ...message }], ...options });
+  const sending = (message, options) => () =>
+    producer.send({ topic: 'orders', messages: [{ value: 'a', ...message }], ...options });
   for (const call of [
     ...[-1, 0.5, NaN, 'length', 2 ** 32].map((partition) => sending({ partition })),
-    ...[{ topic: long }, { acks: 2 }, { compression: 9 }, { timeout: -1 }, { messages: [null] }].map((options) => sending({}, options)),
+    ...[{ topic: long }, { acks: 2 }, { compression: 9 }, { timeout: -1 }, { messages: [null] }].map((options) =>
+      sending({}, options),
+    ),
     sending({ timestamp: 'noon' }),
     sending({ headers: { a: 7 } }),
     () => producer.send(),
@@ -139,7 +156,10 @@ test('invalid arguments are refused, and the cluster survives them', async (t) =
     await assert.rejects(async () => call(), { name: /^KafkaJS/ }, String(call));
   }
   const configEntries = [{ name: 'cleanup.policy', value: long }];
-  await assert.rejects(admin.createTopics({ topics: [{ topic: 'long', configEntries }] }), /exceeds a limit of Kafka's protocol/);
+  await assert.rejects(
+    admin.createTopics({ topics: [{ topic: 'long', configEntries }] }),
+    /exceeds a limit of Kafka's protocol/,
+  );
   await send(producer, 'after');
   await until(() => values.length === 2);
   assert.deepEqual(values, ['before', 'after']);
@@ -150,7 +170,8 @@ test('sends keep their order whatever their options, and disconnect waits for th
   const producer = shore.kafka(noLogging).producer();
   await producer.connect();
   const numbers = Array.from({ length: 500 }, (_, index) => index);
-  for (const n of numbers) void producer.send({ topic: 'orders', acks: (n % 3) - 1, compression: n % 5, messages: [{ value: `${n}` }] });
+  for (const n of numbers)
+    void producer.send({ topic: 'orders', acks: (n % 3) - 1, compression: n % 5, messages: [{ value: `${n}` }] });
   await producer.disconnect();
   assert.deepEqual(await valuesOf(shore), numbers.map(String));
 });
@@ -178,7 +199,10 @@ test('clients survive the loss of any one broker', async (t) => {
     shore.broker(id).kill();
     await Promise.all([send(producer, 'after'), admin.describeGroups(['readers']), shore.fastForward(60_000)]);
     const [{ partitions }] = await admin.fetchOffsets({ groupId: 'readers' });
-    assert.deepEqual([values, partitions[0].offset, await valuesOf(shore)], [['before', 'after'], '2', ['before', 'after']]);
+    assert.deepEqual(
+      [values, partitions[0].offset, await valuesOf(shore)],
+      [['before', 'after'], '2', ['before', 'after']],
+    );
   }
 });
 
@@ -186,7 +210,12 @@ test('under random faults, each acknowledged record is stored once and handled',
   for (let seed = 1; seed <= 10; seed += 1) {
     let state = seed;
     const randomBelow = (limit) => (state = (state * 48_271) % 2_147_483_647) % limit;
-    const shore = await open(t, { seed, brokers: 3, durability: 'written', config: { 'num.partitions': 3, 'offsets.topic.num.partitions': 3 } });
+    const shore = await open(t, {
+      seed,
+      brokers: 3,
+      durability: 'written',
+      config: { 'num.partitions': 3, 'offsets.topic.num.partitions': 3 },
+    });
     const kafka = shore.kafka({ ...noLogging, clientId: 'shop' });
     const producer = kafka.producer({ idempotent: true });
     const acknowledged = [];
@@ -201,7 +230,13 @@ test('under random faults, each acknowledged record is stored once and handled',
         [`cut-link from=shop to=${node}`, `heal-link from=shop to=${node}`],
         [`drop-connections from=shop responses=${1 + randomBelow(9)}`],
       ][randomBelow(3)];
-      for (const value of [...'abc'].map((ch) => ch + round)) sends.push(send(producer, value).then(() => acknowledged.push(value), () => undefined));
+      for (const value of [...'abc'].map((ch) => ch + round))
+        sends.push(
+          send(producer, value).then(
+            () => acknowledged.push(value),
+            () => undefined,
+          ),
+        );
       await shore.fastForward(randomBelow(20));
       shore.act(fault);
       await shore.fastForward(randomBelow(40_000));
@@ -210,7 +245,9 @@ test('under random faults, each acknowledged record is stored once and handled',
     await Promise.all([...sends, shore.fastForward(180_000)]);
     const stored = await valuesOf(shore);
     const handled = members.flatMap(({ values }) => values);
-    const wrong = acknowledged.filter((value) => stored.filter((other) => other === value).length !== 1 || !handled.includes(value));
+    const wrong = acknowledged.filter(
+      (value) => stored.filter((other) => other === value).length !== 1 || !handled.includes(value),
+    );
     assert.deepEqual([seed, wrong, acknowledged.length > 0], [seed, [], true]);
     await shore.close();
   }
@@ -224,7 +261,10 @@ test('a link fault affects all clients with that id, also later ones', async (t)
   await send(producer, 'slow');
   assert.deepEqual(durations, [80]);
   shore.act('cut-link from=shop to=1');
-  await Promise.all([assert.rejects(kafka.admin().connect(), { name: 'KafkaJSNumberOfRetriesExceeded' }), shore.fastForward(20_000)]);
+  await Promise.all([
+    assert.rejects(kafka.admin().connect(), { name: 'KafkaJSNumberOfRetriesExceeded' }),
+    shore.fastForward(20_000),
+  ]);
   shore.act('heal-link from=shop to=1');
   await send(producer, 'healed');
 });
@@ -242,12 +282,19 @@ test("the retries of a handler wait on the cluster's clock", async (t) => {
   const { shore, kafka } = await shop(t, { seed: 1 });
   // As in kafkajs, a consumer sends no heartbeats while it waits for a retry.
   const timeouts = { sessionTimeout: 1_800_000, rebalanceTimeout: 1_800_000 };
-  const consumer = kafka.consumer({ groupId: 'failing', ...timeouts, retry: { initialRetryTime: 60_000, maxRetryTime: 1e7, multiplier: 3, factor: 0 } });
+  const consumer = kafka.consumer({
+    groupId: 'failing',
+    ...timeouts,
+    retry: { initialRetryTime: 60_000, maxRetryTime: 1e7, multiplier: 3, factor: 0 },
+  });
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
   const times = [];
   await consumer.run({ eachMessage: () => Promise.reject(times.push(shore.now())) });
   await shore.fastForward(20 * 60_000);
-  assert.deepEqual(times.map((time) => Math.round((time - times[0]) / 60_000)), [0, 1, 4, 13]);
+  assert.deepEqual(
+    times.map((time) => Math.round((time - times[0]) / 60_000)),
+    [0, 1, 4, 13],
+  );
 });
 
 test('a paused cluster pauses its clients, and can be single-stepped', async (t) => {
@@ -275,8 +322,12 @@ test('a seed reproduces every event, however busy the process is', async (t) => 
     shore.act('set-latency latency=1ms jitter=3ms');
     const kafka = shore.kafka(noLogging);
     const events = [];
-    const [producer, ...consumers] = [kafka.producer(), ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 }))];
-    for (const client of [producer, ...consumers]) for (const name of Object.values(client.events)) client.on(name, (event) => stall(events.push(event)));
+    const [producer, ...consumers] = [
+      kafka.producer(),
+      ...[1, 2].map(() => kafka.consumer({ groupId: 'readers', heartbeatInterval: 100 })),
+    ];
+    for (const client of [producer, ...consumers])
+      for (const name of Object.values(client.events)) client.on(name, (event) => stall(events.push(event)));
     let calls = 0;
     await producer.connect();
     for (const consumer of consumers) {
@@ -300,9 +351,18 @@ test('records() reads what a consumer would', async (t) => {
   const shore = await open(t, { brokers: 3 });
   await shore.createTopic('orders', { partitions: 2 });
   assert.deepEqual(await shore.records('orders'), []);
-  const producer = shore.kafka(noLogging).producer({ transactionalId: 'bank', createPartitioner: () => ({ message }) => message.partition ?? 0 });
+  const producer = shore.kafka(noLogging).producer({
+    transactionalId: 'bank',
+    createPartitioner:
+      () =>
+      ({ message }) =>
+        message.partition ?? 0,
+  });
   await producer.connect();
-  await producer.send({ topic: 'orders', messages: [{ partition: 1, key: 'k', value: null, headers: { a: 'b' }, timestamp: '7' }] });
+  await producer.send({
+    topic: 'orders',
+    messages: [{ partition: 1, key: 'k', value: null, headers: { a: 'b' }, timestamp: '7' }],
+  });
   for (const end of ['commit', 'abort', 'isActive']) {
     const transaction = await producer.transaction();
     await send(transaction, end);
@@ -310,10 +370,21 @@ test('records() reads what a consumer would', async (t) => {
   }
   assert.deepEqual(await valuesOf(shore), ['commit', 'null']);
   assert.deepEqual(await valuesOf(shore, { partition: 0, readUncommitted: true }), ['commit', 'abort', 'isActive']);
-  const tombstone = { partition: 1, offset: '0', timestamp: '7', key: Buffer.from('k'), value: null, headers: { a: Buffer.from('b') } };
+  const tombstone = {
+    partition: 1,
+    offset: '0',
+    timestamp: '7',
+    key: Buffer.from('k'),
+    value: null,
+    headers: { a: Buffer.from('b') },
+  };
   assert.deepEqual(await shore.records('orders', { partition: 1 }), [tombstone]);
-  for (let count = 0; count < 12; count += 1) await producer.send({ topic: 'large', messages: [{ value: Buffer.alloc(900_000) }] });
-  await shore.kafka().admin().deleteTopicRecords({ topic: 'large', partitions: [{ partition: 0, offset: '2' }] });
+  for (let count = 0; count < 12; count += 1)
+    await producer.send({ topic: 'large', messages: [{ value: Buffer.alloc(900_000) }] });
+  await shore
+    .kafka()
+    .admin()
+    .deleteTopicRecords({ topic: 'large', partitions: [{ partition: 0, offset: '2' }] });
   assert.equal((await shore.records('large')).length, 10);
   await assert.rejects(shore.records('nothing'), { errorCode: 3, message: /'nothing'/ });
   await assert.rejects(shore.records('orders', { partition: 2 }), /its partitions are 0 to 1/);
@@ -340,7 +411,12 @@ for (const brokers of [1, 3]) {
       assert.deepEqual(values, ['unread', 'new']);
       await consumer.disconnect();
     }
-    for (const wrong of [undefined, { ...snapshot, brokers: 2 }, { ...snapshot, files: 7 }, { ...snapshot, clusterId: '?' }]) {
+    for (const wrong of [
+      undefined,
+      { ...snapshot, brokers: 2 },
+      { ...snapshot, files: 7 },
+      { ...snapshot, clusterId: '?' },
+    ]) {
       await assert.rejects(shore.restore(wrong), /the snapshot cannot be restored/);
     }
     assert.deepEqual(await valuesOf(shore), ['before', 'unread', 'new']);

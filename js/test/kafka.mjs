@@ -67,7 +67,9 @@ export async function registerCodecs() {
     compress: async (encoder) => withIndependentBlocks(Buffer.from(lz4.compress(encoder.buffer))),
     decompress: async (buffer) => Buffer.from(lz4.decompress(buffer)),
   });
-  const zstd = await new Promise((resolve) => require('zstd-codec').ZstdCodec.run((codec) => resolve(new codec.Simple())));
+  const zstd = await new Promise((resolve) =>
+    require('zstd-codec').ZstdCodec.run((codec) => resolve(new codec.Simple())),
+  );
   CompressionCodecs[CompressionTypes.ZSTD] = () => ({
     compress: async (encoder) => Buffer.from(zstd.compress(encoder.buffer)),
     decompress: async (buffer) => Buffer.from(zstd.decompress(buffer)),

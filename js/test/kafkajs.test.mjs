@@ -23,7 +23,10 @@ test('an admin creates a topic, describes the cluster and deletes the topic', as
     assert.equal(topics[0].partitions.length, 3);
     const cluster = await admin.describeCluster();
     assert.equal(cluster.clusterId, shore.clusterId);
-    assert.deepEqual(cluster.brokers.map(({ host, port }) => `${host}:${port}`), shore.brokers);
+    assert.deepEqual(
+      cluster.brokers.map(({ host, port }) => `${host}:${port}`),
+      shore.brokers,
+    );
     await admin.deleteTopics({ topics: ['made'] });
     assert.ok(!(await admin.listTopics()).includes('made'));
   });
@@ -41,7 +44,10 @@ test('records keep their keys, values and headers with every codec', async () =>
         headers: { codec, number: Buffer.from([i]) },
       }));
       const results = await sender.send({ topic: 'codecs', messages, compression });
-      assert.ok(results.every(({ errorCode }) => errorCode === 0), codec);
+      assert.ok(
+        results.every(({ errorCode }) => errorCode === 0),
+        codec,
+      );
       sent.push(...messages);
     }
   });
@@ -120,7 +126,10 @@ test('two members share the partitions, and the last one gets all of them', asyn
   await send('one');
   await until(() => seen.size === 8);
   assert.deepEqual([...partitions[0]].sort(), [0, 1, 2, 3]);
-  assert.ok([...seen.values()].every((times) => times === 1), 'nothing was read twice');
+  assert.ok(
+    [...seen.values()].every((times) => times === 1),
+    'nothing was read twice',
+  );
   await members[0].disconnect();
 });
 
@@ -149,8 +158,14 @@ test('an idempotent producer writes each record once', async () => {
     for (let i = 0; i < 50; i++) await sender.send({ topic: 'once', messages: [{ value: String(i) }] });
   });
   const records = await consume(client, 'once', 'once', 50);
-  assert.deepEqual(records.map(({ value }) => Number(value)), Array.from({ length: 50 }, (_, i) => i));
-  assert.deepEqual(records.map(({ offset }) => offset), Array.from({ length: 50 }, (_, i) => String(i)));
+  assert.deepEqual(
+    records.map(({ value }) => Number(value)),
+    Array.from({ length: 50 }, (_, i) => i),
+  );
+  assert.deepEqual(
+    records.map(({ offset }) => offset),
+    Array.from({ length: 50 }, (_, i) => String(i)),
+  );
 });
 
 test('a waiting fetch returns as soon as a record arrives', async () => {
@@ -162,7 +177,9 @@ test('a waiting fetch returns as soon as a record arrives', async () => {
     let joined;
     const started = new Promise((resolve) => (joined = resolve));
     consumer.on('consumer.fetch_start', () => joined());
-    const received = new Promise((resolve) => void consumer.run({ eachMessage: async ({ message }) => resolve(message.value.toString()) }));
+    const received = new Promise(
+      (resolve) => void consumer.run({ eachMessage: async ({ message }) => resolve(message.value.toString()) }),
+    );
     await started;
     await connected(producer(client), (sender) => sender.send({ topic: 'awaited', messages: [{ value: 'now' }] }));
     assert.equal(await received, 'now');

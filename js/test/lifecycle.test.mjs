@@ -7,7 +7,15 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 import { failNextClockReading } from './failing-clock.mjs';
-import { ClosedError, CoreFailedError, InvalidOptionError, InvalidUriError, KafkaShore, ListenError, UnsupportedError } from '../dist/node.js';
+import {
+  ClosedError,
+  CoreFailedError,
+  InvalidOptionError,
+  InvalidUriError,
+  KafkaShore,
+  ListenError,
+  UnsupportedError,
+} from '../dist/node.js';
 import { apiVersionsRequest, dial, readApiVersions } from './frames.mjs';
 import { connected, consume, kafka, producer } from './kafka.mjs';
 
@@ -117,7 +125,10 @@ test('two clusters of one process are independent', () =>
     withShore(async (other) => {
       assert.notEqual(one.clusterId, other.clusterId);
       await Promise.all([one.createTopic('one'), other.createTopic('other')]);
-      for (const [shore, topic] of [[one, 'one'], [other, 'other']]) {
+      for (const [shore, topic] of [
+        [one, 'one'],
+        [other, 'other'],
+      ]) {
         await connected(kafka(shore).admin(), async (admin) => assert.deepEqual(await admin.listTopics(), [topic]));
       }
       await one.close();
@@ -155,7 +166,11 @@ test('errors about invalid arguments name valid ones', async () => {
     ['idb://x', UnsupportedError, /file:\/\//],
   ];
   for (const [uri, type, message] of cases) {
-    await assert.rejects(KafkaShore.create(uri), (error) => error instanceof type && message.test(error.message), String(uri));
+    await assert.rejects(
+      KafkaShore.create(uri),
+      (error) => error instanceof type && message.test(error.message),
+      String(uri),
+    );
   }
   const options = [
     [{ retention: 1 }, /no option 'retention'.*config/],
@@ -165,7 +180,10 @@ test('errors about invalid arguments name valid ones', async () => {
     [{ config: { 'log.dirs': '/data' } }, /log\.dirs/],
   ];
   for (const [invalid, message] of options) {
-    await assert.rejects(KafkaShore.create('memory://', invalid), (error) => error instanceof InvalidOptionError && message.test(error.message));
+    await assert.rejects(
+      KafkaShore.create('memory://', invalid),
+      (error) => error instanceof InvalidOptionError && message.test(error.message),
+    );
   }
 });
 
@@ -187,7 +205,10 @@ test('listening on a port in use fails and names the port', () =>
   withShore((one) =>
     withShore(async (other) => {
       const { port } = await one.listen();
-      await assert.rejects(other.listen({ port }), (error) => error instanceof ListenError && error.message.includes(`port ${port}`));
+      await assert.rejects(
+        other.listen({ port }),
+        (error) => error instanceof ListenError && error.message.includes(`port ${port}`),
+      );
       await other.listen();
     }),
   ));

@@ -17,7 +17,8 @@ export class Project {
     const modules = join(this.#directory, 'node_modules');
     mkdirSync(modules);
     symlinkSync(js, join(modules, 'kafka-shore'), 'dir');
-    for (const name of ['kafkajs', 'typescript', '@types', 'jest', 'jest-environment-jsdom', 'jsdom', 'vitest']) symlinkSync(join(js, 'node_modules', name), join(modules, name), 'dir');
+    for (const name of ['kafkajs', 'typescript', '@types', 'jest', 'jest-environment-jsdom', 'jsdom', 'vitest'])
+      symlinkSync(join(js, 'node_modules', name), join(modules, name), 'dir');
     this.write('package.json', '{ "private": true }');
   }
 
@@ -31,7 +32,12 @@ export class Project {
     const env = { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', KAFKAJS_LOG_LEVEL: 'ERROR' };
     // With this variable, another test runner would report to this one.
     delete env.NODE_TEST_CONTEXT;
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: this.#directory, env, encoding: 'utf8', timeout: 120_000 });
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+      cwd: this.#directory,
+      env,
+      encoding: 'utf8',
+      timeout: 120_000,
+    });
     assert.equal(status, 0, stdout + stderr);
     return stdout + stderr;
   }

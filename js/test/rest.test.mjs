@@ -14,7 +14,9 @@ import { until } from './until.mjs';
 
 const clusters = [];
 for (const [host, { program, serve }] of Object.entries(HOSTS)) {
-  const child = spawn(program[0], [...program.slice(1), ...serve, '--port', '0', '--http', '0'], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(program[0], [...program.slice(1), ...serve, '--port', '0', '--http', '0'], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   clusters.push({ host, program, child, readyLine: String(await once(child.stdout, 'data')) });
 }
 after(() => clusters.forEach(({ child }) => child.kill('SIGKILL')));
@@ -26,28 +28,68 @@ for (const { host, program, readyLine } of clusters) {
 
   test(`${host}: each function of @upstash/kafka works`, async () => {
     const [producer, consumer, admin] = [kafka.producer(), kafka.consumer(), kafka.admin()];
-    execFileSync(program[0], [...program.slice(1), 'topics', '--bootstrap-server', broker, '--create', '--topic', 'books']);
+    execFileSync(program[0], [
+      ...program.slice(1),
+      'topics',
+      '--bootstrap-server',
+      broker,
+      '--create',
+      '--topic',
+      'books',
+    ]);
     const at = { topic: 'books', partition: 0 };
     const timestamp = Date.now() - 60_000;
     const headers = [{ key: 'by', value: 'Joyce' }];
-    assert.deepEqual(await producer.produce('books', 'Stately', { key: 'k', timestamp, headers }), { ...at, offset: 0, timestamp });
-    const sent = await producer.produceMany([{ topic: 'books', value: { plump: true } }, { ...at, value: 'Buck ü' }]);
-    assert.deepEqual(sent.map(({ offset }) => offset), [1, 2]);
+    assert.deepEqual(await producer.produce('books', 'Stately', { key: 'k', timestamp, headers }), {
+      ...at,
+      offset: 0,
+      timestamp,
+    });
+    const sent = await producer.produceMany([
+      { topic: 'books', value: { plump: true } },
+      { ...at, value: 'Buck ü' },
+    ]);
+    assert.deepEqual(
+      sent.map(({ offset }) => offset),
+      [1, 2],
+    );
     assert.deepEqual(await admin.topics(), { books: 1 });
 
     const fetched = await consumer.fetch({ ...at, offset: 0 });
     assert.deepEqual(fetched[0], { ...at, offset: 0, timestamp, key: 'k', value: 'Stately', headers });
-    assert.deepEqual(fetched.slice(1).map(({ value }) => value), ['{"plump":true}', 'Buck ü']);
-    assert.deepEqual(await consumer.fetch({ topicPartitionOffsets: [{ ...at, offset: 3 }], timeout: 50 }, { parallel: false }), []);
-    for (const [time, offset] of [['earliest', 0], ['latest', 3], [timestamp + 1, 1]]) {
+    assert.deepEqual(
+      fetched.slice(1).map(({ value }) => value),
+      ['{"plump":true}', 'Buck ü'],
+    );
+    assert.deepEqual(
+      await consumer.fetch({ topicPartitionOffsets: [{ ...at, offset: 3 }], timeout: 50 }, { parallel: false }),
+      [],
+    );
+    for (const [time, offset] of [
+      ['earliest', 0],
+      ['latest', 3],
+      [timestamp + 1, 1],
+    ]) {
       assert.deepEqual(await admin.topicPartitionOffsets({ timestamp: time, topicPartition: at }), [{ ...at, offset }]);
     }
 
     const instance = { consumerGroupId: 'readers', instanceId: 'one' };
     const consumed = [];
-    await until(async () => consumed.push(...(await consumer.consume({ ...instance, topics: ['books'], autoOffsetReset: 'earliest', autoCommit: false }))) === 3);
+    await until(
+      async () =>
+        consumed.push(
+          ...(await consumer.consume({
+            ...instance,
+            topics: ['books'],
+            autoOffsetReset: 'earliest',
+            autoCommit: false,
+          })),
+        ) === 3,
+    );
     assert.deepEqual(consumed, fetched);
-    assert.deepEqual(await admin.consumers(), [{ name: 'readers', instances: [{ name: 'one', topics: [{ topic: 'books', partitions: [0] }] }] }]);
+    assert.deepEqual(await admin.consumers(), [
+      { name: 'readers', instances: [{ name: 'one', topics: [{ topic: 'books', partitions: [0] }] }] },
+    ]);
     await consumer.commit({ ...instance, offset: { ...at, offset: 1 } });
     assert.deepEqual(await consumer.committed({ ...instance, topicPartitions: [at] }), [{ ...at, offset: 1 }]);
     await consumer.commit(instance);
@@ -61,7 +103,14 @@ for (const { host, program, readyLine } of clusters) {
     const request = { consumerGroupId: 'impatient', instanceId: 'one', topics: ['books'], autoOffsetReset: 'earliest' };
     await until(async () => (await consumer.consume(request)).length > 0);
     const body = JSON.stringify({ topic: 'books', timeout: 20_000 });
-    await assert.rejects(fetch(`${url}/consume/impatient/one`, { method: 'POST', body, headers: { authorization }, signal: AbortSignal.timeout(300) }));
+    await assert.rejects(
+      fetch(`${url}/consume/impatient/one`, {
+        method: 'POST',
+        body,
+        headers: { authorization },
+        signal: AbortSignal.timeout(300),
+      }),
+    );
     const waiting = consumer.fetch({ topic: 'books', partition: 0, offset: 3, timeout: 20_000 });
     await kafka.producer().produce('books', 'precious');
     assert.equal((await waiting)[0]?.value, 'precious');
@@ -124,9 +173,17 @@ for (const { host, program, readyLine } of clusters) {
     for (const [status, path, body, headers = { authorization }] of cases) {
       const response = await fetch(url + path, { method: body === undefined ? 'GET' : 'POST', body, headers });
       const json = await response.json();
-      assert.deepEqual([response.status, json.status, typeof json.error], [status, status, 'string'], `${path} ${body}: ${json.error}`);
+      assert.deepEqual(
+        [response.status, json.status, typeof json.error],
+        [status, status, 'string'],
+        `${path} ${body}: ${json.error}`,
+      );
     }
-    assert.equal((await kafka.producer().produce('books', 'next')).offset, 4, 'the failed requests have stored nothing');
+    assert.equal(
+      (await kafka.producer().produce('books', 'next')).offset,
+      4,
+      'the failed requests have stored nothing',
+    );
     const socket = net.connect(new URL(url).port, '127.0.0.1');
     socket.write('POST /produce HTTP/1.1\r\nHost: localhost\r\n');
     socket.write(`Authorization: ${authorization}\r\nContent-Length: 999999999\r\n\r\n`);

@@ -13,7 +13,10 @@ import { parseArgs } from 'node:util';
 import { packaging } from '../packaging/run.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
-const { values, positionals: names } = parseArgs({ allowPositionals: true, options: { 'all-projects': { type: 'boolean' } } });
+const { values, positionals: names } = parseArgs({
+  allowPositionals: true,
+  options: { 'all-projects': { type: 'boolean' } },
+});
 const isWanted = (name) => names.length === 0 || names.some((part) => name.includes(part));
 
 const files = readdirSync(here).filter((file) => file.endsWith('.test.mjs') && isWanted(file));

@@ -37,14 +37,25 @@ for (const environment of ['node', 'jsdom']) {
       const { Kafka } = require('kafkajs');
       const { KafkaShore } = require('kafka-shore');
       ${testsWith('jest.useFakeTimers()', 'jest.advanceTimersByTime').replace('(context)', '()')}`;
-    project.run('node_modules/jest/bin/jest.js', `--env=${environment}`, '--testTimeout=60000', project.write('jest.test.js', code));
+    project.run(
+      'node_modules/jest/bin/jest.js',
+      `--env=${environment}`,
+      '--testTimeout=60000',
+      project.write('jest.test.js', code),
+    );
   });
 
   test(`Vitest with fake timers, in ${environment}`, () => {
     const code = `import { test, vi } from 'vitest';
       import { Kafka, KafkaShore } from 'kafka-shore';
       ${testsWith("vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'Date', 'performance', 'queueMicrotask'] })", 'vi.advanceTimersByTime')}`;
-    project.run('node_modules/vitest/vitest.mjs', 'run', `--environment=${environment}`, '--testTimeout=60000', project.write('vitest.test.mjs', code));
+    project.run(
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      `--environment=${environment}`,
+      '--testTimeout=60000',
+      project.write('vitest.test.mjs', code),
+    );
   });
 }
 

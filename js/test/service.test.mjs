@@ -84,7 +84,10 @@ test('a start that throws is repeated, but not for ever', async (context) => {
   const flaky = await shore.service('flaky', () => assert.ok(++starts === 3, 'too early'));
   assert.equal(flaky.starts, 3);
   assert.match(warn.mock.calls[0].arguments[0], /the service 'flaky' restarts, because it threw: too early/);
-  await assert.rejects(shore.service('broken', () => assert.fail('no database')), /no database/);
+  await assert.rejects(
+    shore.service('broken', () => assert.fail('no database')),
+    /no database/,
+  );
 });
 
 test('a client that would survive a crash is refused', async (context) => {
@@ -92,12 +95,18 @@ test('a client that would survive a crash is refused', async (context) => {
   context.mock.method(console, 'warn', () => undefined);
   const message = /the producer 'kafkajs' was not created by this start of the service '\w+'.*inside start/;
   const outside = shore.kafka(QUIET).producer();
-  await assert.rejects(shore.service('early', () => outside.connect()), { code: 'INVALID_OPTION', message });
+  await assert.rejects(
+    shore.service('early', () => outside.connect()),
+    { code: 'INVALID_OPTION', message },
+  );
 
   let cached;
   const lazy = await shore.service('lazy', async () => (cached ??= await connect(new Kafka(QUIET).producer())));
   lazy.crash();
-  await assert.rejects(lazy.call((producer) => producer.send(ORDER)), { code: 'INVALID_OPTION', message });
+  await assert.rejects(
+    lazy.call((producer) => producer.send(ORDER)),
+    { code: 'INVALID_OPTION', message },
+  );
 });
 
 test('stop, reset and close end a service for good, and free its name', async (context) => {
@@ -105,10 +114,19 @@ test('stop, reset and close end a service for good, and free its name', async (c
   for (const end of [(service) => service.stop(), () => shore.reset(), () => shore.close()]) {
     const signals = [];
     const service = await shore.service('shop', ({ signal }) => signals.push(signal));
-    await assert.rejects(shore.service('shop', () => undefined), /there is a service 'shop' already/);
+    await assert.rejects(
+      shore.service('shop', () => undefined),
+      /there is a service 'shop' already/,
+    );
     await end(service);
     service.crash();
-    await assert.rejects(service.call(() => undefined), { code: 'CLOSED' });
-    assert.deepEqual(signals.map(({ aborted }) => aborted), [true]);
+    await assert.rejects(
+      service.call(() => undefined),
+      { code: 'CLOSED' },
+    );
+    assert.deepEqual(
+      signals.map(({ aborted }) => aborted),
+      [true],
+    );
   }
 });

@@ -17,7 +17,13 @@ const base = mkdtempSync(join(tmpdir(), 'kafka-shore-stores-'));
 after(() => rmSync(base, { recursive: true, force: true }));
 
 const bundle = join(base, 'file-store.mjs');
-await build({ entryPoints: [join(js, 'src', 'store', 'file.ts')], bundle: true, platform: 'node', format: 'esm', outfile: bundle });
+await build({
+  entryPoints: [join(js, 'src', 'store', 'file.ts')],
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  outfile: bundle,
+});
 const { FileStore } = await import(bundle);
 const open = (name) => FileStore.open(`file://${name}`, join(base, name));
 
@@ -42,7 +48,10 @@ test('a store can use more files than may be open at once', async () => {
     for (const file of names) store.append(file, round, Uint8Array.of(round));
     await store.commit();
   }
-  assert.deepEqual(await store.list('t'), names.map((file) => [file, 2]));
+  assert.deepEqual(
+    await store.list('t'),
+    names.map((file) => [file, 2]),
+  );
   for (const file of names) assert.deepEqual(await store.read(file, 0, 9), Uint8Array.of(0, 1));
   store.sync('t');
   await store.commit();

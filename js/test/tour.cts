@@ -2,12 +2,31 @@
 
 import assert from 'node:assert/strict';
 
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, AssignerProtocol, CompressionTypes, ConfigResourceTypes } from 'kafkajs';
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  AssignerProtocol,
+  CompressionTypes,
+  ConfigResourceTypes,
+} from 'kafkajs';
 import { Kafka, KafkaJSProtocolError, PartitionAssigners, Partitioners, ResourcePatternTypes, logLevel } from 'kafkajs';
-import type { Consumer, EachBatchPayload, EachMessagePayload, ICustomPartitioner, KafkaConfig, PartitionAssigner, ProducerBatch, logCreator } from 'kafkajs';
+import type {
+  Consumer,
+  EachBatchPayload,
+  EachMessagePayload,
+  ICustomPartitioner,
+  KafkaConfig,
+  PartitionAssigner,
+  ProducerBatch,
+  logCreator,
+} from 'kafkajs';
 
 const logged: string[] = [];
-const toList: logCreator = () => ({ label, log }) => logged.push(`${label} ${log.message}`);
+const toList: logCreator =
+  () =>
+  ({ label, log }) =>
+    logged.push(`${label} ${log.message}`);
 const config: KafkaConfig = {
   clientId: 'harbour',
   brokers: async () => ['one.example:9092', 'two.example:9092'],
@@ -21,7 +40,10 @@ const config: KafkaConfig = {
 const kafka = new Kafka(config);
 const topic = 'ships';
 
-async function withConsumer<T>(consumer: Consumer, use: (consumer: Consumer, finish: (result: T) => void) => Promise<void>): Promise<T> {
+async function withConsumer<T>(
+  consumer: Consumer,
+  use: (consumer: Consumer, finish: (result: T) => void) => Promise<void>,
+): Promise<T> {
   await consumer.connect();
   await consumer.subscribe({ topics: [/^ship/], fromBeginning: true });
   return new Promise<T>((resolve, reject) => use(consumer, resolve).catch(reject)).finally(consumer.disconnect);
@@ -33,12 +55,22 @@ function customLogger(): void {
 }
 
 async function producing(): Promise<void> {
-  const first: ICustomPartitioner = () => ({ partitionMetadata }) => partitionMetadata[0].partitionId;
+  const first: ICustomPartitioner =
+    () =>
+    ({ partitionMetadata }) =>
+      partitionMetadata[0].partitionId;
   for (const createPartitioner of [first, Partitioners.DefaultPartitioner, Partitioners.LegacyPartitioner]) {
     const producer = kafka.producer({ createPartitioner, allowAutoTopicCreation: true });
     await producer.connect();
-    await producer.send({ topic, compression: CompressionTypes.GZIP, messages: [{ key: 'pier-1', value: 'ferry', headers: { flag: 'NO' } }] });
-    const batch: ProducerBatch = { acks: 1, topicMessages: [{ topic, messages: [{ value: Buffer.from('tanker'), partition: 0 }] }] };
+    await producer.send({
+      topic,
+      compression: CompressionTypes.GZIP,
+      messages: [{ key: 'pier-1', value: 'ferry', headers: { flag: 'NO' } }],
+    });
+    const batch: ProducerBatch = {
+      acks: 1,
+      topicMessages: [{ topic, messages: [{ value: Buffer.from('tanker'), partition: 0 }] }],
+    };
     await producer.sendBatch(batch);
     await producer.disconnect();
   }
@@ -50,7 +82,9 @@ async function consuming(): Promise<void> {
       await heartbeat();
       await consumer.commitOffsets([{ topic, partition, offset: message.offset }]);
       pause();
-      finish(`${message.offset} ${message.value?.toString('utf8')} ${message.headers?.flag} ${consumer.paused()[0].topic}`);
+      finish(
+        `${message.offset} ${message.value?.toString('utf8')} ${message.headers?.flag} ${consumer.paused()[0].topic}`,
+      );
     };
     await consumer.run({ autoCommit: false, partitionsConsumedConcurrently: 2, eachMessage });
     consumer.seek({ topic, partition: 0, offset: '2' });
@@ -83,11 +117,19 @@ async function assignersAndEvents(): Promise<void> {
     name: 'AllToOne',
     version: 0,
     protocol({ topics }) {
-      return { name: this.name, metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData }) };
+      return {
+        name: this.name,
+        metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData }),
+      };
     },
     async assign({ members: [{ memberId }] }) {
       const assignment = { [topic]: cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => partitionId) };
-      return [{ memberId, memberAssignment: AssignerProtocol.MemberAssignment.encode({ version: this.version, assignment, userData }) }];
+      return [
+        {
+          memberId,
+          memberAssignment: AssignerProtocol.MemberAssignment.encode({ version: this.version, assignment, userData }),
+        },
+      ];
     },
   });
   const tugs = kafka.consumer({ groupId: 'tugs', partitionAssigners: [allToOne, PartitionAssigners.roundRobin] });
@@ -109,8 +151,14 @@ async function administration(): Promise<void> {
   await admin.deleteGroups((await admin.listGroups()).groups.map(({ groupId }) => groupId));
   await admin.createTopics({ waitForLeaders: true, topics: [{ topic: 'berths', numPartitions: 2 }] });
   const berths = { type: ConfigResourceTypes.TOPIC, name: 'berths' };
-  await admin.alterConfigs({ validateOnly: false, resources: [{ ...berths, configEntries: [{ name: 'cleanup.policy', value: 'compact' }] }] });
-  const { resources } = await admin.describeConfigs({ includeSynonyms: false, resources: [{ ...berths, configNames: ['cleanup.policy'] }] });
+  await admin.alterConfigs({
+    validateOnly: false,
+    resources: [{ ...berths, configEntries: [{ name: 'cleanup.policy', value: 'compact' }] }],
+  });
+  const { resources } = await admin.describeConfigs({
+    includeSynonyms: false,
+    resources: [{ ...berths, configNames: ['cleanup.policy'] }],
+  });
   assert.equal(resources[0].configEntries[0].configValue, 'compact');
   const acls = admin.describeAcls({
     resourceType: AclResourceTypes.ANY,
@@ -124,6 +172,7 @@ async function administration(): Promise<void> {
 }
 
 (async () => {
-  for (const page of [customLogger, producing, consuming, transactions, assignersAndEvents, administration]) await page();
+  for (const page of [customLogger, producing, consuming, transactions, assignersAndEvents, administration])
+    await page();
   console.log('the tour is over');
 })();

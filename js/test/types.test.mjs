@@ -16,7 +16,11 @@ function compile(name, code) {
 }
 
 test('each type of kafkajs has one here that can replace it, and the other way round', () => {
-  const declared = [...read('../node_modules/kafkajs/types/index.d.ts').matchAll(/^export (type|interface|class|enum|const|var) (\w+)(<)?/gm)];
+  const declared = [
+    ...read('../node_modules/kafkajs/types/index.d.ts').matchAll(
+      /^export (type|interface|class|enum|const|var) (\w+)(<)?/gm,
+    ),
+  ];
   assert.ok(declared.length > 150);
   const checks = declared.flatMap(([, kind, name, isGeneric]) => {
     const type = isGeneric ? `${name}<string>` : name;
@@ -24,7 +28,10 @@ test('each type of kafkajs has one here that can replace it, and the other way r
     const asValue = `export const value${name}: typeof theirs.${name} = ours.${name};`;
     return { class: [asType, asValue], const: asValue, var: asValue }[kind] ?? asType;
   });
-  compile('types.mts', ["import * as theirs from 'kafkajs';", "import * as ours from 'kafka-shore';", ...checks].join('\n'));
+  compile(
+    'types.mts',
+    ["import * as theirs from 'kafkajs';", "import * as ours from 'kafka-shore';", ...checks].join('\n'),
+  );
 });
 
 test('a tour through the documentation of kafkajs compiles with both packages, and runs', () => {
@@ -37,5 +44,8 @@ test('the sample in the README of kafkajs runs', () => {
   const [, sample] = /```javascript\n(.*?)```/s.exec(read('../node_modules/kafkajs/README.md'));
   // Its consumer never disconnects.
   const exitAfterFirstMessage = 'console.log = ({ value }) => process.stdout.write(value, () => process.exit());';
-  assert.equal(project.run(project.write('sample.cjs', `${exitAfterFirstMessage}\n${withOurImport(sample)}`)), 'Hello KafkaJS user!');
+  assert.equal(
+    project.run(project.write('sample.cjs', `${exitAfterFirstMessage}\n${withOurImport(sample)}`)),
+    'Hello KafkaJS user!',
+  );
 });

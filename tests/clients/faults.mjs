@@ -1,5 +1,5 @@
 // Injects errors into a broker through its HTTP port, for the clients called `…-faults`.
-import { freePort, startShore } from '../oracle/brokers.mjs'
+import { freePort, startShore } from '../oracle/brokers.mjs';
 
 /** Each of these must be hit. */
 const RULES = [
@@ -19,22 +19,22 @@ const RULES = [
   'fail-request api=Fetch topic=faults partition=0 error=NOT_LEADER_OR_FOLLOWER times=2',
   'delay-request api=Fetch delay=200ms',
   'fail-request api=OffsetCommit error=COORDINATOR_LOAD_IN_PROGRESS',
-]
+];
 
 /** Returns a broker with the rules, and a function that fails if a client has not met them all. */
 export async function startWithFaults() {
-  const port = await freePort()
-  const broker = await startShore({}, ['--http', port, '--http-auth', 'test:test'])
+  const port = await freePort();
+  const broker = await startShore({}, ['--http', port, '--http-auth', 'test:test']);
   const call = async (path, body) => {
-    const headers = { Authorization: `Basic ${btoa('test:test')}` }
-    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: body ? 'POST' : 'GET', body, headers })
-    if (!response.ok) throw new Error(`${body}: ${await response.text()}`)
-    return response.json()
-  }
-  for (const rule of RULES) await call('/actions', rule)
+    const headers = { Authorization: `Basic ${btoa('test:test')}` };
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: body ? 'POST' : 'GET', body, headers });
+    if (!response.ok) throw new Error(`${body}: ${await response.text()}`);
+    return response.json();
+  };
+  for (const rule of RULES) await call('/actions', rule);
   async function checkHits() {
-    const missed = (await call('/rules')).flatMap(({ active }, index) => (active ? RULES[index] : []))
-    if (missed.length > 0) throw new Error(`these rules have hits left:\n${missed.join('\n')}`)
+    const missed = (await call('/rules')).flatMap(({ active }, index) => (active ? RULES[index] : []));
+    if (missed.length > 0) throw new Error(`these rules have hits left:\n${missed.join('\n')}`);
   }
-  return { ...broker, checkHits }
+  return { ...broker, checkHits };
 }

@@ -5,8 +5,8 @@
 //     node tests/configs/configs.mjs
 //
 // Needs Java 17 and Maven.
-import { fileURLToPath } from 'node:url'
-import { runWithKafka } from '../oracle/brokers.mjs'
+import { fileURLToPath } from 'node:url';
+import { runWithKafka } from '../oracle/brokers.mjs';
 
-const file = name => fileURLToPath(new URL(name, import.meta.url))
-runWithKafka('4.3.1', file('Configs.java'), [file('configs.txt'), file('together.txt')])
+const file = (name) => fileURLToPath(new URL(name, import.meta.url));
+runWithKafka('4.3.1', file('Configs.java'), [file('configs.txt'), file('together.txt')]);

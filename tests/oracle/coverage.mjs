@@ -7,16 +7,16 @@
  * @returns {string[]} the APIs and versions without a response in any transcript
  */
 export function uncovered(versions, apis, played) {
-  const covered = new Set()
+  const covered = new Set();
   for (const responses of played) {
-    if (responses instanceof Error) continue
+    if (responses instanceof Error) continue;
     for (const { label, response } of responses)
-      if (typeof response === 'object') covered.add(label.split(' ', 2).join(' '))
+      if (typeof response === 'object') covered.add(label.split(' ', 2).join(' '));
   }
-  const nameOf = key => Object.values(apis).find(api => api.key === key)?.name ?? `API ${key}`
+  const nameOf = (key) => Object.values(apis).find((api) => api.key === key)?.name ?? `API ${key}`;
   return Object.entries(versions).flatMap(([key, [min, max]]) =>
     Array.from({ length: max - min + 1 }, (_, index) => `${nameOf(Number(key))} ${min + index}`).filter(
-      one => !covered.has(one),
+      (one) => !covered.has(one),
     ),
-  )
+  );
 }

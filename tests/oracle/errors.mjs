@@ -30,12 +30,14 @@ TELEMETRY_TOO_LARGE INVALID_REGISTRATION TRANSACTION_ABORTABLE INVALID_RECORD_ST
 INVALID_SHARE_SESSION_EPOCH FENCED_STATE_EPOCH INVALID_VOTER_KEY DUPLICATE_VOTER VOTER_NOT_FOUND
 INVALID_REGULAR_EXPRESSION REBOOTSTRAP_REQUIRED STREAMS_INVALID_TOPOLOGY STREAMS_INVALID_TOPOLOGY_EPOCH
 STREAMS_TOPOLOGY_FENCED SHARE_SESSION_LIMIT_REACHED
-`.trim().split(/\s+/)
+`
+  .trim()
+  .split(/\s+/);
 
-export const errorName = code => ERRORS[code + 1] ?? code
+export const errorName = (code) => ERRORS[code + 1] ?? code;
 
 export function errorCode(name) {
-  const at = ERRORS.indexOf(name)
-  if (at < 0) throw new Error(`there is no error ${name}`)
-  return at - 1
+  const at = ERRORS.indexOf(name);
+  if (at < 0) throw new Error(`there is no error ${name}`);
+  return at - 1;
 }

@@ -1,6 +1,6 @@
 // Intended differences from Apache Kafka. `fidelity` quotes the sentence in docs/FIDELITY.md that explains it.
 
-import { line } from './notation.mjs'
+import { line } from './notation.mjs';
 
 /** @type {{name: string, fidelity: string, request: RegExp, path: RegExp, when?: (kafka: unknown, ours: unknown) => boolean}[]} */
 export const EXPLAINED = [
@@ -23,7 +23,8 @@ export const EXPLAINED = [
     fidelity: 'Error messages and defaults of configs are those of Apache Kafka 4.3.1',
     request: /^CreateTopics 1/,
     path: /^topics\.\d+\.errorMessage$/,
-    when: (kafka, ours) => ours === kafka.replace(/registered\.$/, 'registered or some brokers have all their log directories cordoned.'),
+    when: (kafka, ours) =>
+      ours === kafka.replace(/registered\.$/, 'registered or some brokers have all their log directories cordoned.'),
   },
   {
     name: 'a removed replica is not eligible',
@@ -51,7 +52,7 @@ export const EXPLAINED = [
     fidelity: 'ListOffsets 0 uses the newest timestamp of a segment',
     request: /^ListOffsets 0/,
     path: /\.oldStyleOffsets$/,
-    when: kafka => kafka === undefined,
+    when: (kafka) => kafka === undefined,
   },
   {
     name: 'text that is not UTF-8',
@@ -72,7 +73,7 @@ export const EXPLAINED = [
     fidelity: 'its list of aborted transactions is empty instead of null',
     request: /^Fetch \d+ as (gone|deleted)$/,
     path: /\.abortedTransactions$/,
-    when: kafka => kafka === null,
+    when: (kafka) => kafka === null,
   },
   {
     name: 'an unknown codec before version 7',
@@ -99,9 +100,17 @@ export const EXPLAINED = [
     name: 'configs that hosts set',
     fidelity: '`listeners`, `log.dirs` and `controller.quorum.voters` are described with the defaults of Apache Kafka',
     request: /^DescribeConfigs/,
-    path: new RegExp(`\\.configs\\.(${[
-      'connections.max.idle.ms', 'controller.quorum.voters', 'listener.security.protocol.map', 'listeners', 'log.dirs',
-    ].map(name => name.replaceAll('.', '\\.')).join('|')})\\.`),
+    path: new RegExp(
+      `\\.configs\\.(${[
+        'connections.max.idle.ms',
+        'controller.quorum.voters',
+        'listener.security.protocol.map',
+        'listeners',
+        'log.dirs',
+      ]
+        .map((name) => name.replaceAll('.', '\\.'))
+        .join('|')})\\.`,
+    ),
   },
   {
     name: 'documentation of configs',
@@ -114,6 +123,6 @@ export const EXPLAINED = [
     fidelity: 'A JoinGroup that names a protocol twice',
     request: /^JoinGroup/,
     path: /^$/,
-    when: kafka => kafka === 'nothing',
+    when: (kafka) => kafka === 'nothing',
   },
-]
+];

@@ -7,32 +7,32 @@
 //   locations  ports, cluster id, directories and disk space become placeholders
 //   lists      of all topics or groups contain only those of the transcript, and are sorted if Apache Kafka has no order
 //   errors     become their names, and records are decoded
-import { readRecords } from './batch.mjs'
-import { errorName } from './errors.mjs'
-import { defaultOf, ZERO_UUID } from './schema.mjs'
+import { readRecords } from './batch.mjs';
+import { errorName } from './errors.mjs';
+import { defaultOf, ZERO_UUID } from './schema.mjs';
 
-const UUID_IN_TEXT = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g
+const UUID_IN_TEXT = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 /** Timestamps in this range count as taken during the run. */
-const NOW_RANGE = [Date.now() - 3_600_000, Date.now() + 86_400_000]
+const NOW_RANGE = [Date.now() - 3_600_000, Date.now() + 86_400_000];
 
 /** Fields that depend on the run, and their replacements. */
 const PLACEHOLDERS = {
-  clusterId: value => value && 'cluster',
-  logDir: value => value && 'dir',
+  clusterId: (value) => value && 'cluster',
+  logDir: (value) => value && 'dir',
   totalBytes: () => 'bytes',
   usableBytes: () => 'bytes',
   finalizedFeaturesEpoch: () => 'epoch',
-  brokerEpoch: value => (value >= 0 ? 'epoch' : value),
-}
+  brokerEpoch: (value) => (value >= 0 ? 'epoch' : value),
+};
 
 /** Fields with a random node of a cluster, or with an elected one. */
-const ANY_NODE = ['Metadata.controllerId', 'DescribeCluster.controllerId', 'DescribeQuorum.topics.partitions.leaderId']
+const ANY_NODE = ['Metadata.controllerId', 'DescribeCluster.controllerId', 'DescribeQuorum.topics.partitions.leaderId'];
 
 /** Numbers that the broker generates. */
-const NUMBERED = { producerId: 'producer', sessionId: 'session' }
+const NUMBERED = { producerId: 'producer', sessionId: 'session' };
 
 /** Fields that depend on the length of the metadata log and on earlier elections. */
-const METADATA_LOG = /^DescribeQuorum\..*\.(leaderEpoch|highWatermark|logEndOffset)$/
+const METADATA_LOG = /^DescribeQuorum\..*\.(leaderEpoch|highWatermark|logEndOffset)$/;
 
 /**
  * Lists in the order of a hash map in Apache Kafka, by API and path. They are sorted by these fields, or by the items.
@@ -79,7 +79,7 @@ const UNORDERED = {
   'DeleteRecords.topics': 'name',
   'DescribeQuorum.topics.partitions.observers': 'replicaId',
   'DeleteRecords.topics.partitions': 'partitionIndex',
-}
+};
 
 /** Lists without an order before Apache Kafka 4. */
 const UNORDERED_BEFORE_4 = {
@@ -88,7 +88,7 @@ const UNORDERED_BEFORE_4 = {
   'OffsetCommit.topics': 'name',
   'OffsetCommit.topics.partitions': 'partitionIndex',
   'OffsetFetch.topics.partitions': 'partitionIndex',
-}
+};
 
 /** Lists that become objects with these fields as keys. */
 const KEYED = {
@@ -96,166 +96,189 @@ const KEYED = {
   'ApiVersions.supportedFeatures': 'name',
   'ApiVersions.finalizedFeatures': 'name',
   'DescribeConfigs.results.configs': 'name',
-}
+};
 
 /** Lists of everything on a broker. Only items of the transcript are kept, by the prefix of these fields. */
 const LISTINGS = {
-  'Metadata.topics': 'name', 'ElectLeaders.replicaElectionResults': 'topic', 'ListGroups.groups': 'groupId', 'DescribeLogDirs.results.topics': 'name',
-  'ListTransactions.transactionStates': 'transactionalId', 'DescribeTopicPartitions.topics': 'name', 'ListPartitionReassignments.topics': 'name',
-}
+  'Metadata.topics': 'name',
+  'ElectLeaders.replicaElectionResults': 'topic',
+  'ListGroups.groups': 'groupId',
+  'DescribeLogDirs.results.topics': 'name',
+  'ListTransactions.transactionStates': 'transactionalId',
+  'DescribeTopicPartitions.topics': 'name',
+  'ListPartitionReassignments.topics': 'name',
+};
 
 export class Normalizer {
   constructor(prefix, broker, kafkaVersion) {
-    this.unordered = kafkaVersion.startsWith('3.') ? UNORDERED_BEFORE_4 : UNORDERED
-    this.prefix = prefix
-    this.broker = broker
-    this.labels = new Map()
-    const nodes = broker.nodes?.map(node => ({ ...node, port: Number(node.address.split(':')[1]) })) ?? [{ ...broker, id: '' }]
+    this.unordered = kafkaVersion.startsWith('3.') ? UNORDERED_BEFORE_4 : UNORDERED;
+    this.prefix = prefix;
+    this.broker = broker;
+    this.labels = new Map();
+    const nodes = broker.nodes?.map((node) => ({ ...node, port: Number(node.address.split(':')[1]) })) ?? [
+      { ...broker, id: '' },
+    ];
     /** The names of ports. */
-    this.ports = new Map(nodes.map(({ id, port }) => [port, `port${id}`]))
-    const controllers = broker.nodes ? broker.controllers : [broker.controller]
-    controllers.forEach((port, at) => this.ports.set(port, `controller${broker.nodes ? at + 1 : ''}`))
-    this.counts = {}
-    this.literal = new Set()
+    this.ports = new Map(nodes.map(({ id, port }) => [port, `port${id}`]));
+    const controllers = broker.nodes ? broker.controllers : [broker.controller];
+    controllers.forEach((port, at) => this.ports.set(port, `controller${broker.nodes ? at + 1 : ''}`));
+    this.counts = {};
+    this.literal = new Set();
   }
 
   /** Remembers ids from the transcript, which are not generated by the broker. */
   noteRequest(api, body) {
     walk(body, (key, value) => {
-      if (value === null || value === undefined) return
-      const text = String(value)
-      if (this.labels.has(text) || this.labels.has(`${key} ${text}`)) return
-      if (typeof value === 'string') this.literalIn(text)
-      this.literal.add(typeof value === 'string' ? text : `${key} ${text}`)
-    })
+      if (value === null || value === undefined) return;
+      const text = String(value);
+      if (this.labels.has(text) || this.labels.has(`${key} ${text}`)) return;
+      if (typeof value === 'string') this.literalIn(text);
+      this.literal.add(typeof value === 'string' ? text : `${key} ${text}`);
+    });
   }
 
   literalIn(text) {
-    for (const uuid of text.match(UUID_IN_TEXT) ?? []) if (!this.labels.has(uuid)) this.literal.add(uuid)
+    for (const uuid of text.match(UUID_IN_TEXT) ?? []) if (!this.labels.has(uuid)) this.literal.add(uuid);
   }
 
   normalize(api, version, request, response) {
-    this.request = request
-    return this.struct(api.response.fields, response, version, api.name)
+    this.request = request;
+    return this.struct(api.response.fields, response, version, api.name);
   }
 
   struct(fields, value, version, path) {
-    const out = {}
+    const out = {};
     for (const field of fields) {
-      const given = value[field.name]
-      if (given === undefined) continue
-      const normal = this.field(field, given, version, `${path}.${field.name}`)
-      if (!same(normal, defaultOf(field, version)) || field.name === 'errorCode') out[field.name] = normal
+      const given = value[field.name];
+      if (given === undefined) continue;
+      const normal = this.field(field, given, version, `${path}.${field.name}`);
+      if (!same(normal, defaultOf(field, version)) || field.name === 'errorCode') out[field.name] = normal;
     }
-    return out
+    return out;
   }
 
   field(field, value, version, path) {
-    if (!field.array || value === null) return this.item(field, value, version, path)
-    const kept = LISTINGS[path] ? value.filter(item => this.belongsToTranscript(item[LISTINGS[path]], path)) : value
-    const by = this.unordered[path]
-    const rank = item => [by].flat().map(name => this.order(name ? item[name] : item)).join('\0')
-    const sorted = by !== undefined ? [...kept].sort((a, b) => compare(rank(a), rank(b))) : kept
-    if (KEYED[path]) return this.keyed(field, value, version, path)
-    return sorted.map(item => this.item(field, item, version, path))
+    if (!field.array || value === null) return this.item(field, value, version, path);
+    const kept = LISTINGS[path] ? value.filter((item) => this.belongsToTranscript(item[LISTINGS[path]], path)) : value;
+    const by = this.unordered[path];
+    const rank = (item) =>
+      [by]
+        .flat()
+        .map((name) => this.order(name ? item[name] : item))
+        .join('\0');
+    const sorted = by !== undefined ? [...kept].sort((a, b) => compare(rank(a), rank(b))) : kept;
+    if (KEYED[path]) return this.keyed(field, value, version, path);
+    return sorted.map((item) => this.item(field, item, version, path));
   }
 
   keyed(field, value, version, path) {
-    const rows = value.map(item => [item[KEYED[path]], this.item(field, item, version, path)])
-    for (const [, row] of rows) delete row[KEYED[path]]
-    return Object.fromEntries(rows.sort((a, b) => compare(a[0], b[0])))
+    const rows = value.map((item) => [item[KEYED[path]], this.item(field, item, version, path)]);
+    for (const [, row] of rows) delete row[KEYED[path]];
+    return Object.fromEntries(rows.sort((a, b) => compare(a[0], b[0])));
   }
 
   /** Returns whether the transcript requested or created an item. */
   belongsToTranscript(name, path) {
-    if (name === null || name === undefined) return true
-    if (path === 'Metadata.topics' && this.request.topics?.length > 0) return true
-    if (path.startsWith('ElectLeaders') && this.request.topicPartitions) return true
-    return name.startsWith(this.prefix)
+    if (name === null || name === undefined) return true;
+    if (path === 'Metadata.topics' && this.request.topics?.length > 0) return true;
+    if (path.startsWith('ElectLeaders') && this.request.topicPartitions) return true;
+    return name.startsWith(this.prefix);
   }
 
   item(field, value, version, path) {
-    if (value === null) return null
-    if (field.fields) return this.struct(field.fields, value, version, path)
-    if (field.name === 'port') return this.ports.get(value) ?? value
-    if (this.broker.nodes && ANY_NODE.includes(path) && value > 0) return 'any'
-    if (PLACEHOLDERS[field.name]) return PLACEHOLDERS[field.name](value, this.broker)
-    if (field.name === 'errorCode' || field.name === 'partitionErrorCode') return errorName(value)
-    if (METADATA_LOG.test(path)) return 'offset'
-    if (NUMBERED[field.name]) return this.numbered(field.name, value)
+    if (value === null) return null;
+    if (field.fields) return this.struct(field.fields, value, version, path);
+    if (field.name === 'port') return this.ports.get(value) ?? value;
+    if (this.broker.nodes && ANY_NODE.includes(path) && value > 0) return 'any';
+    if (PLACEHOLDERS[field.name]) return PLACEHOLDERS[field.name](value, this.broker);
+    if (field.name === 'errorCode' || field.name === 'partitionErrorCode') return errorName(value);
+    if (METADATA_LOG.test(path)) return 'offset';
+    if (NUMBERED[field.name]) return this.numbered(field.name, value);
     switch (field.item) {
-      case 'uuid': return value === ZERO_UUID ? 0 : this.label('id', value)
-      case 'string': return this.text(value)
-      case 'int64': return value >= NOW_RANGE[0] && value <= NOW_RANGE[1] ? 'now' : value
-      case 'records': return readRecords(value).map(batch => this.batch(batch))
-      default: return value
+      case 'uuid':
+        return value === ZERO_UUID ? 0 : this.label('id', value);
+      case 'string':
+        return this.text(value);
+      case 'int64':
+        return value >= NOW_RANGE[0] && value <= NOW_RANGE[1] ? 'now' : value;
+      case 'records':
+        return readRecords(value).map((batch) => this.batch(batch));
+      default:
+        return value;
     }
   }
 
   /** Returns the sort key of a value. */
   order(value) {
-    if (typeof value === 'number') return String(value).padStart(12, '0')
-    if (Buffer.isBuffer(value)) return value.toString('hex')
-    if (Array.isArray(value)) return value.map(item => JSON.stringify(item)).sort().join('\0')
-    return this.labels.get(value) ?? String(value ?? '').replace(UUID_IN_TEXT, uuid => this.labels.get(uuid) ?? '')
+    if (typeof value === 'number') return String(value).padStart(12, '0');
+    if (Buffer.isBuffer(value)) return value.toString('hex');
+    if (Array.isArray(value))
+      return value
+        .map((item) => JSON.stringify(item))
+        .sort()
+        .join('\0');
+    return this.labels.get(value) ?? String(value ?? '').replace(UUID_IN_TEXT, (uuid) => this.labels.get(uuid) ?? '');
   }
 
   numbered(name, value) {
     // `warmUp` takes producer id 0, so in a transcript 0 always means "none".
-    if (value <= 0 || this.literal.has(`${name} ${value}`)) return value
-    return this.label(NUMBERED[name], value, `${name} ${value}`)
+    if (value <= 0 || this.literal.has(`${name} ${value}`)) return value;
+    return this.label(NUMBERED[name], value, `${name} ${value}`);
   }
 
   batch(batch) {
-    const time = value => (value >= NOW_RANGE[0] && value <= NOW_RANGE[1] ? 'now' : value)
-    const { maxTimestamp, timestamp, records, messages } = batch
+    const time = (value) => (value >= NOW_RANGE[0] && value <= NOW_RANGE[1] ? 'now' : value);
+    const { maxTimestamp, timestamp, records, messages } = batch;
     return {
       ...batch,
-      ...(maxTimestamp !== undefined && { maxTimestamp: time(maxTimestamp), producerId: this.numbered('producerId', batch.producerId) }),
+      ...(maxTimestamp !== undefined && {
+        maxTimestamp: time(maxTimestamp),
+        producerId: this.numbered('producerId', batch.producerId),
+      }),
       ...(timestamp !== undefined && { timestamp: time(timestamp) }),
-      ...(records && { records: records.map(record => ({ ...record, timestamp: time(record.timestamp) })) }),
-      ...(messages && { messages: messages.map(message => this.batch(message)) }),
-    }
+      ...(records && { records: records.map((record) => ({ ...record, timestamp: time(record.timestamp) })) }),
+      ...(messages && { messages: messages.map((message) => this.batch(message)) }),
+    };
   }
 
   /** Replaces generated ids, times, ports and directories within a string. */
   text(value) {
-    let out = value.replace(UUID_IN_TEXT, uuid => (this.literal.has(uuid) ? uuid : this.label('id', uuid)))
+    let out = value.replace(UUID_IN_TEXT, (uuid) => (this.literal.has(uuid) ? uuid : this.label('id', uuid)));
     for (const [generated, label] of this.labels) {
-      const short = /^[0-9a-f]{32}$/.test(generated) && Buffer.from(generated, 'hex').toString('base64url')
-      if (short) out = out.replaceAll(short, label)
+      const short = /^[0-9a-f]{32}$/.test(generated) && Buffer.from(generated, 'hex').toString('base64url');
+      if (short) out = out.replaceAll(short, label);
     }
-    out = out.replace(/-?\d{13,}/g, number => timePlaceholder(BigInt(number)) ?? number)
-    for (const [port, name] of this.ports) out = out.replaceAll(`127.0.0.1:${port}`, `127.0.0.1:${name}`)
-    return out.replaceAll(this.broker.data, 'dir')
+    out = out.replace(/-?\d{13,}/g, (number) => timePlaceholder(BigInt(number)) ?? number);
+    for (const [port, name] of this.ports) out = out.replaceAll(`127.0.0.1:${port}`, `127.0.0.1:${name}`);
+    return out.replaceAll(this.broker.data, 'dir');
   }
 
   label(word, value, key = value) {
-    if (this.literal.has(key)) return value
+    if (this.literal.has(key)) return value;
     if (!this.labels.has(key)) {
-      this.counts[word] = (this.counts[word] ?? 0) + 1
-      this.labels.set(key, `${word}#${this.counts[word]}`)
+      this.counts[word] = (this.counts[word] ?? 0) + 1;
+      this.labels.set(key, `${word}#${this.counts[word]}`);
     }
-    return this.labels.get(key)
+    return this.labels.get(key);
   }
 }
 
 /** Recognizes times during the run, and the earliest allowed timestamp, which is 2^63 - 1 ms before the run. */
 function timePlaceholder(number) {
-  const during = time => time >= BigInt(NOW_RANGE[0]) && time <= BigInt(NOW_RANGE[1])
-  return during(number) ? 'now' : during(number + 0x7fff_ffff_ffff_ffffn) ? 'earliest' : undefined
+  const during = (time) => time >= BigInt(NOW_RANGE[0]) && time <= BigInt(NOW_RANGE[1]);
+  return during(number) ? 'now' : during(number + 0x7fff_ffff_ffff_ffffn) ? 'earliest' : undefined;
 }
 
 function walk(value, visit, key = '') {
   if (value !== null && typeof value === 'object' && !Buffer.isBuffer(value)) {
-    for (const [name, item] of Object.entries(value)) walk(item, visit, Array.isArray(value) ? key : name)
-  } else visit(key, value)
+    for (const [name, item] of Object.entries(value)) walk(item, visit, Array.isArray(value) ? key : name);
+  } else visit(key, value);
 }
 
-const compare = (a, b) => (a < b ? -1 : a > b ? 1 : 0)
+const compare = (a, b) => (a < b ? -1 : a > b ? 1 : 0);
 
 function same(a, b) {
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === 0 && b.length === 0
-  if (Buffer.isBuffer(a) && Buffer.isBuffer(b)) return a.equals(b)
-  return a === b || (a === 0 && b === ZERO_UUID)
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === 0 && b.length === 0;
+  if (Buffer.isBuffer(a) && Buffer.isBuffer(b)) return a.equals(b);
+  return a === b || (a === 0 && b === ZERO_UUID);
 }

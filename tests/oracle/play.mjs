@@ -1,82 +1,82 @@
 // Sends the requests of a transcript to a broker and returns the normalized responses.
-import { batch, messages } from './batch.mjs'
-import { CLOSED, Connection, NOTHING } from './connection.mjs'
-import { errorName } from './errors.mjs'
-import { Normalizer } from './normalize.mjs'
-import { resolve } from './notation.mjs'
-import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs'
-import { maxRetries, settle, shouldRetry } from './settle.mjs'
+import { batch, messages } from './batch.mjs';
+import { CLOSED, Connection, NOTHING } from './connection.mjs';
+import { errorName } from './errors.mjs';
+import { Normalizer } from './normalize.mjs';
+import { resolve } from './notation.mjs';
+import { decodeResponse, encodeRequest, framed, Writer } from './schema.mjs';
+import { maxRetries, settle, shouldRetry } from './settle.mjs';
 
 /** The principal of a client without authentication, as brokers encode it. */
-const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0')
+const ANONYMOUS = Buffer.from('\0\0\x05User\x0aANONYMOUS\0\0');
 
 /** @returns {Promise<{label: string, response: unknown}[]>} one for each step with a response */
 export async function play(transcript, broker, apis) {
-  const player = new Player(transcript, broker, apis)
+  const player = new Player(transcript, broker, apis);
   try {
-    for (const step of transcript.steps) await player[step.kind](step)
-    return player.responses
+    for (const step of transcript.steps) await player[step.kind](step);
+    return player.responses;
   } catch (error) {
-    error.message = `${transcript.name}.txt against ${broker.name}, after ${player.responses.length} responses: ${error.message}`
-    throw error
+    error.message = `${transcript.name}.txt against ${broker.name}, after ${player.responses.length} responses: ${error.message}`;
+    throw error;
   } finally {
-    for (const connection of Object.values(player.connections)) connection.end()
+    for (const connection of Object.values(player.connections)) connection.end();
   }
 }
 
 class Player {
   constructor(transcript, broker, apis) {
-    this.broker = broker
-    this.apis = apis
-    this.connections = {}
-    this.pending = {}
-    this.responses = []
-    this.prefix = `${transcript.name}.`
-    this.normalizer = new Normalizer(this.prefix, broker, transcript.kafkaVersion)
+    this.broker = broker;
+    this.apis = apis;
+    this.connections = {};
+    this.pending = {};
+    this.responses = [];
+    this.prefix = `${transcript.name}.`;
+    this.normalizer = new Normalizer(this.prefix, broker, transcript.kafkaVersion);
     this.scope = {
       responses: {},
       calls: CALLS,
-      name: text => (text.startsWith('~') ? this.prefix + text.slice(1) : text),
-    }
+      name: (text) => (text.startsWith('~') ? this.prefix + text.slice(1) : text),
+    };
   }
 
   /** Returns the connection with this name to a node, by default the first one. */
   connection({ conn, node = 1 }) {
-    const name = `${conn} ${node}`
-    const existing = this.connections[name]
-    if (existing && !existing.closed) return existing
+    const name = `${conn} ${node}`;
+    const existing = this.connections[name];
+    if (existing && !existing.closed) return existing;
     const address =
       node === 'controller'
         ? `127.0.0.1:${this.broker.controller}`
-        : (this.broker.nodes?.[node - 1] ?? this.broker).address
-    return (this.connections[name] = new Connection(address))
+        : (this.broker.nodes?.[node - 1] ?? this.broker).address;
+    return (this.connections[name] = new Connection(address));
   }
 
   async request(step) {
-    const api = this.apis[step.api]
-    if (!api) throw new Error(`unknown API ${step.api}`)
-    const body = resolve(step.body, this.scope)
-    this.normalizer.noteRequest(api, body)
+    const api = this.apis[step.api];
+    if (!api) throw new Error(`unknown API ${step.api}`);
+    const body = resolve(step.body, this.scope);
+    this.normalizer.noteRequest(api, body);
     const send = async () => {
-      const connection = this.connection(step)
-      const correlation = (connection.correlation += 1)
-      const client = step.client === undefined ? 'oracle' : step.client
-      const request = encodeRequest(api, step.version, correlation, client, body, step.skipsMissingFields)
-      connection.send(step.isForwarded ? this.wrap(request, correlation) : request)
-      if (step.api === 'Produce' && body.acks === 0) return undefined
-      const frame = await connection.next()
+      const connection = this.connection(step);
+      const correlation = (connection.correlation += 1);
+      const client = step.client === undefined ? 'oracle' : step.client;
+      const request = encodeRequest(api, step.version, correlation, client, body, step.skipsMissingFields);
+      connection.send(step.isForwarded ? this.wrap(request, correlation) : request);
+      if (step.api === 'Produce' && body.acks === 0) return undefined;
+      const frame = await connection.next();
       // Later requests on this connection would get no response either.
-      if (frame === NOTHING) connection.end()
-      if (typeof frame === 'symbol') return frame
-      return decodeResponse(api, step.version, correlation, step.isForwarded ? this.unwrap(frame, correlation) : frame)
-    }
-    if (step.later) return void (this.pending[step.as] = { step, body, response: send() })
-    let response = await send()
+      if (frame === NOTHING) connection.end();
+      if (typeof frame === 'symbol') return frame;
+      return decodeResponse(api, step.version, correlation, step.isForwarded ? this.unwrap(frame, correlation) : frame);
+    };
+    if (step.later) return void (this.pending[step.as] = { step, body, response: send() });
+    let response = await send();
     for (let tries = 0; tries < maxRetries(this.broker, step) && shouldRetry(step, response); tries += 1) {
-      await new Promise(resolve => setTimeout(resolve, 20))
-      response = await send()
+      await new Promise((resolve) => setTimeout(resolve, 20));
+      response = await send();
     }
-    if (response !== undefined) await this.record(step, body, response)
+    if (response !== undefined) await this.record(step, body, response);
   }
 
   /** Puts a request into an envelope, like a broker that forwards it. */
@@ -85,60 +85,60 @@ class Player {
       requestData: request.subarray(4),
       requestPrincipal: ANONYMOUS,
       clientHostAddress: Buffer.from([127, 0, 0, 1]),
-    }
-    return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope)
+    };
+    return encodeRequest(this.apis.Envelope, 0, correlation, 'oracle', envelope);
   }
 
   unwrap(frame, correlation) {
-    const { errorCode, responseData } = decodeResponse(this.apis.Envelope, 0, correlation, frame)
-    if (errorCode !== 0) throw new Error(`the envelope has failed with ${errorName(errorCode)}`)
-    return responseData
+    const { errorCode, responseData } = decodeResponse(this.apis.Envelope, 0, correlation, frame);
+    if (errorCode !== 0) throw new Error(`the envelope has failed with ${errorName(errorCode)}`);
+    return responseData;
   }
 
   async awaitResponse({ name }) {
-    const { step, body, response } = this.pending[name] ?? {}
-    if (!step) throw new Error(`no request ${name} is waiting for its response`)
-    delete this.pending[name]
-    await this.record(step, body, await response)
+    const { step, body, response } = this.pending[name] ?? {};
+    if (!step) throw new Error(`no request ${name} is waiting for its response`);
+    delete this.pending[name];
+    await this.record(step, body, await response);
   }
 
   async record(step, body, response) {
-    const label = step.as ? `${step.label} as ${step.as}` : step.label
+    const label = step.as ? `${step.label} as ${step.as}` : step.label;
     if (response === CLOSED || response === NOTHING)
-      return void this.responses.push({ label, response: response.description })
-    if (step.as) this.scope.responses[step.as] = response
-    if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, response)
+      return void this.responses.push({ label, response: response.description });
+    if (step.as) this.scope.responses[step.as] = response;
+    if (step.node !== 'controller') await settle(this.broker, this.apis, step, body, response);
     this.responses.push({
       label,
       response: this.normalizer.normalize(this.apis[step.api], step.version, body, response),
-    })
+    });
   }
 
   async raw(step) {
-    const { frame, bytes } = resolve(step.body, this.scope)
-    const connection = this.connection(step)
-    connection.send(bytes ?? framed(frame))
-    const response = await connection.next()
+    const { frame, bytes } = resolve(step.body, this.scope);
+    const connection = this.connection(step);
+    connection.send(bytes ?? framed(frame));
+    const response = await connection.next();
     this.responses.push({
       label: 'raw',
       response: typeof response === 'symbol' ? response.description : { bytes: Buffer.from(response) },
-    })
+    });
   }
 
   async close({ conn }) {
-    this.connections[`${conn} 1`]?.end()
+    this.connections[`${conn} 1`]?.end();
   }
 
   async kill({ node }) {
-    await this.broker.killNode(node)
+    await this.broker.killNode(node);
   }
 
   async start({ node }) {
-    await this.broker.startNode(node)
+    await this.broker.startNode(node);
   }
 
   async wait({ ms }) {
-    await new Promise(resolve => setTimeout(resolve, ms))
+    await new Promise((resolve) => setTimeout(resolve, ms));
   }
 }
 
@@ -153,14 +153,14 @@ const FEATURES = {
   'share.version': [0, 1],
   'streams.version': [0, 1],
   'transaction.version': [0, 2],
-}
+};
 
 const CALLS = {
   batch,
   messages,
   repeat: (text, count) => String(text).repeat(count),
   join: (...parts) => parts.join(''),
-  bytes: text => Buffer.from(String(text)),
+  bytes: (text) => Buffer.from(String(text)),
   concat: (...parts) => Buffer.concat(parts),
   /** The features with which a broker registers. `changes` gives a feature another range, or null to leave it out. */
   features: (changes = {}) =>
@@ -173,43 +173,43 @@ const CALLS = {
       })),
   /** Encodes the metadata of a consumer in a group. */
   subscription: ({ version = 1, topics, userData = null, owned = [] }) => {
-    const out = new Writer()
-    out.integer(version, 2)
-    strings(out, topics)
-    bytes(out, userData)
-    if (version >= 1) partitions(out, owned)
-    return out.done()
+    const out = new Writer();
+    out.integer(version, 2);
+    strings(out, topics);
+    bytes(out, userData);
+    if (version >= 1) partitions(out, owned);
+    return out.done();
   },
   /** Encodes the assignment of a consumer in a group. */
   assignment: ({ version = 1, partitions: given, userData = null }) => {
-    const out = new Writer()
-    out.integer(version, 2)
-    partitions(out, given)
-    bytes(out, userData)
-    return out.done()
+    const out = new Writer();
+    out.integer(version, 2);
+    partitions(out, given);
+    bytes(out, userData);
+    return out.done();
   },
-}
+};
 
 function text(out, value) {
-  out.integer(Buffer.byteLength(value), 2)
-  out.raw(value)
+  out.integer(Buffer.byteLength(value), 2);
+  out.raw(value);
 }
 
 function strings(out, values) {
-  out.integer(values.length, 4)
-  for (const value of values) text(out, value)
+  out.integer(values.length, 4);
+  for (const value of values) text(out, value);
 }
 
 function bytes(out, value) {
-  out.integer(value === null ? -1 : Buffer.byteLength(value), 4)
-  out.raw(value ?? '')
+  out.integer(value === null ? -1 : Buffer.byteLength(value), 4);
+  out.raw(value ?? '');
 }
 
 function partitions(out, all) {
-  out.integer(all.length, 4)
+  out.integer(all.length, 4);
   for (const { topic, partitions } of all) {
-    text(out, topic)
-    out.integer(partitions.length, 4)
-    for (const partition of partitions) out.integer(partition, 4)
+    text(out, topic);
+    out.integer(partitions.length, 4);
+    for (const partition of partitions) out.integer(partition, 4);
   }
 }

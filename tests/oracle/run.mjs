@@ -8,81 +8,81 @@
 //   node run.mjs --text TRANSCRIPT            print the transcript
 //
 // A TRANSCRIPT is a file in transcripts/ (path or name) or a generated one (generate.mjs): g-001 and so on.
-import { readdirSync, readFileSync } from 'node:fs'
-import { basename } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import * as responses from './responses.mjs'
-import { COMMON, kafkaMissing, startCluster, startKafka, startKafkaCluster, startShore } from './brokers.mjs'
-import { checkExplanations, compare, format } from './compare.mjs'
-import { uncovered } from './coverage.mjs'
-import { atOnce } from '../programs.mjs'
-import { EXPLAINED } from './explained.mjs'
-import { generate, generated } from './generate.mjs'
-import { block } from './notation.mjs'
-import { play } from './play.mjs'
-import { loadApis } from './schema.mjs'
-import { warmUp } from './settle.mjs'
-import { parseTranscript, REFERENCE } from './transcript.mjs'
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import * as responses from './responses.mjs';
+import { COMMON, kafkaMissing, startCluster, startKafka, startKafkaCluster, startShore } from './brokers.mjs';
+import { checkExplanations, compare, format } from './compare.mjs';
+import { uncovered } from './coverage.mjs';
+import { atOnce } from '../programs.mjs';
+import { EXPLAINED } from './explained.mjs';
+import { generate, generated } from './generate.mjs';
+import { block } from './notation.mjs';
+import { play } from './play.mjs';
+import { loadApis } from './schema.mjs';
+import { warmUp } from './settle.mjs';
+import { parseTranscript, REFERENCE } from './transcript.mjs';
 
-const HERE = fileURLToPath(new URL('.', import.meta.url))
-const CONCURRENCY = 12
-const CHEAP_GROUPS_AT_ONCE = 6
+const HERE = fileURLToPath(new URL('.', import.meta.url));
+const CONCURRENCY = 12;
+const CHEAP_GROUPS_AT_ONCE = 6;
 /** In a cluster, leaders change only as the transcripts demand. */
-const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false }
+const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false };
 
 function load(names) {
   const files = readdirSync(`${HERE}transcripts`)
-    .filter(file => file.endsWith('.txt'))
-    .map(file => basename(file, '.txt'))
-    .sort()
-  const all = [...files, ...generated]
-  const wanted = names.map(name => basename(name, '.txt'))
-  const unknown = wanted.find(name => !all.includes(name))
+    .filter((file) => file.endsWith('.txt'))
+    .map((file) => basename(file, '.txt'))
+    .sort();
+  const all = [...files, ...generated];
+  const wanted = names.map((name) => basename(name, '.txt'));
+  const unknown = wanted.find((name) => !all.includes(name));
   if (unknown)
     throw new Error(
       `unknown transcript ${unknown}; the transcripts are ${files.join(', ')}, and ${generated[0]} to ${generated.at(-1)}`,
-    )
-  return (wanted.length > 0 ? wanted : all).map(name => {
-    const text = generated.includes(name) ? generate(name) : readFileSync(`${HERE}transcripts/${name}.txt`, 'utf8')
-    return parseTranscript(name, text)
-  })
+    );
+  return (wanted.length > 0 ? wanted : all).map((name) => {
+    const text = generated.includes(name) ? generate(name) : readFileSync(`${HERE}transcripts/${name}.txt`, 'utf8');
+    return parseTranscript(name, text);
+  });
 }
 
 /** Plays all transcripts, several at a time. Those marked `alone` run last, one by one. */
 async function playAll(transcripts, broker) {
-  await warmUp(broker, loadApis(transcripts[0].kafkaVersion))
-  const results = new Map()
-  const one = async transcript => {
+  await warmUp(broker, loadApis(transcripts[0].kafkaVersion));
+  const results = new Map();
+  const one = async (transcript) => {
     try {
       results.set(
         transcript.name,
         responses.roundTrip(await play(transcript, broker, loadApis(transcript.kafkaVersion))),
-      )
+      );
     } catch (error) {
-      results.set(transcript.name, error)
+      results.set(transcript.name, error);
     }
-  }
-  const queue = transcripts.filter(transcript => !transcript.alone)
+  };
+  const queue = transcripts.filter((transcript) => !transcript.alone);
   await Promise.all(
     Array.from({ length: CONCURRENCY }, async () => {
-      while (queue.length > 0) await one(queue.shift())
+      while (queue.length > 0) await one(queue.shift());
     }),
-  )
-  for (const transcript of transcripts.filter(transcript => transcript.alone)) await one(transcript)
-  for (const { side } of broker.nodes ?? [broker]) side?.end()
-  return results
+  );
+  for (const transcript of transcripts.filter((transcript) => transcript.alone)) await one(transcript);
+  for (const { side } of broker.nodes ?? [broker]) side?.end();
+  return results;
 }
 
 /** @returns {Promise<{results: Map<string, object[] | Error>, versions: Record<number, [number, number]>}>} */
 async function withBroker(start, transcripts) {
-  const broker = await start()
+  const broker = await start();
   try {
-    const results = await playAll(transcripts, broker)
-    const panic = broker.log().match(/^.*panicked[^]{0,2000}/m)
-    if (panic) results.set('the broker itself', new Error(`${broker.name} panicked: ${panic[0]}`))
-    return { results, versions: broker.versions }
+    const results = await playAll(transcripts, broker);
+    const panic = broker.log().match(/^.*panicked[^]{0,2000}/m);
+    if (panic) results.set('the broker itself', new Error(`${broker.name} panicked: ${panic[0]}`));
+    return { results, versions: broker.versions };
   } finally {
-    await broker.stop()
+    await broker.stop();
   }
 }
 
@@ -93,149 +93,149 @@ async function withBroker(start, transcripts) {
  * @returns {Promise<{results: Map<string, object[] | Error>, versions: Record<number, [number, number]>}>}
  */
 async function playByKafkaVersion(transcripts, start, startThreeBrokers, { areBrokersCheap = false } = {}) {
-  const groups = new Map()
+  const groups = new Map();
   for (const transcript of transcripts) {
-    const { kafkaVersion, isCluster, alone, name } = transcript
-    const key = [kafkaVersion, Boolean(isCluster), areBrokersCheap && alone ? name : ''].join()
-    groups.set(key, [...(groups.get(key) ?? []), transcript])
+    const { kafkaVersion, isCluster, alone, name } = transcript;
+    const key = [kafkaVersion, Boolean(isCluster), areBrokersCheap && alone ? name : ''].join();
+    groups.set(key, [...(groups.get(key) ?? []), transcript]);
   }
-  const all = { results: new Map(), versions: {} }
-  await atOnce(areBrokersCheap ? CHEAP_GROUPS_AT_ONCE : 1, [...groups.values()], async group => {
-    const [{ kafkaVersion, isCluster }] = group
-    const { results, versions } = await withBroker(() => (isCluster ? startThreeBrokers : start)(kafkaVersion), group)
-    for (const [name, result] of results) all.results.set(name, result)
-    all.versions = versions
-  })
-  return all
+  const all = { results: new Map(), versions: {} };
+  await atOnce(areBrokersCheap ? CHEAP_GROUPS_AT_ONCE : 1, [...groups.values()], async (group) => {
+    const [{ kafkaVersion, isCluster }] = group;
+    const { results, versions } = await withBroker(() => (isCluster ? startThreeBrokers : start)(kafkaVersion), group);
+    for (const [name, result] of results) all.results.set(name, result);
+    all.versions = versions;
+  });
+  return all;
 }
 
 class Report {
   constructor() {
-    this.requests = 0
-    this.unexplained = 0
-    this.failures = 0
-    this.explained = new Map()
+    this.requests = 0;
+    this.unexplained = 0;
+    this.failures = 0;
+    this.explained = new Map();
   }
 
   transcript(name, kafka, ours) {
     for (const side of [kafka, ours]) {
-      if (side instanceof Error) return this.fail(name, side.message)
+      if (side instanceof Error) return this.fail(name, side.message);
     }
-    this.requests += ours.length
-    const found = compare(kafka, ours)
-    const unexplained = found.filter(difference => !difference.explained)
+    this.requests += ours.length;
+    const found = compare(kafka, ours);
+    const unexplained = found.filter((difference) => !difference.explained);
     for (const { explained } of found)
-      if (explained) this.explained.set(explained, (this.explained.get(explained) ?? 0) + 1)
-    this.unexplained += unexplained.length
+      if (explained) this.explained.set(explained, (this.explained.get(explained) ?? 0) + 1);
+    this.unexplained += unexplained.length;
     if (unexplained.length > 0)
       console.log(
         `\n${name}: ${ours.length} responses, ${unexplained.length} unexplained differences\n${unexplained.map(format).join('\n')}`,
-      )
+      );
   }
 
   /** Checks the recorded responses of Apache Kafka against its live responses. */
   checkRecorded(name, recorded, live) {
-    if (live instanceof Error) return
-    if (recorded instanceof Error) return this.fail(name, recorded.message)
-    const changed = compare(recorded, live)
+    if (live instanceof Error) return;
+    if (recorded instanceof Error) return this.fail(name, recorded.message);
+    const changed = compare(recorded, live);
     if (changed.length > 0)
-      this.fail(name, `Apache Kafka responds differently than recorded:\n${changed.map(format).join('\n')}`)
+      this.fail(name, `Apache Kafka responds differently than recorded:\n${changed.map(format).join('\n')}`);
   }
 
   fail(name, why) {
-    this.failures += 1
-    console.log(`\n${name}: ${why}`)
+    this.failures += 1;
+    console.log(`\n${name}: ${why}`);
   }
 
   end() {
-    console.log()
+    console.log();
     for (const [name, count] of [...this.explained].sort())
-      console.log(`explained: ${String(count).padStart(5)} x ${name}`)
+      console.log(`explained: ${String(count).padStart(5)} x ${name}`);
     console.log(
       `${this.requests} responses compared, ${this.unexplained} unexplained differences${this.failures ? `, ${this.failures} other failures` : ''}`,
-    )
-    return this.unexplained + this.failures === 0
+    );
+    return this.unexplained + this.failures === 0;
   }
 }
 
-const recordedResponses = transcript => {
+const recordedResponses = (transcript) => {
   try {
-    return responses.read(transcript)
+    return responses.read(transcript);
   } catch (error) {
-    return error
+    return error;
   }
-}
+};
 
 async function main(args) {
-  const flags = args.filter(arg => arg.startsWith('--'))
-  const unknown = flags.find(flag => !['--record', '--committed', '--show', '--text'].includes(flag))
-  if (unknown) throw new Error(`unknown option ${unknown}`)
-  checkExplanations()
-  const names = args.filter(arg => !arg.startsWith('--'))
-  const transcripts = load(names)
+  const flags = args.filter((arg) => arg.startsWith('--'));
+  const unknown = flags.find((flag) => !['--record', '--committed', '--show', '--text'].includes(flag));
+  if (unknown) throw new Error(`unknown option ${unknown}`);
+  checkExplanations();
+  const names = args.filter((arg) => !arg.startsWith('--'));
+  const transcripts = load(names);
   if (flags.includes('--text')) {
-    for (const { name, text } of transcripts) console.log(`# ${name}\n${text}`)
-    return true
+    for (const { name, text } of transcripts) console.log(`# ${name}\n${text}`);
+    return true;
   }
   const { results: ours, versions } = await playByKafkaVersion(
     transcripts,
     () => startShore(COMMON, ['--controller-port', 0]),
     () => startCluster(CLUSTER),
     { areBrokersCheap: true },
-  )
-  if (flags.includes('--show')) return show(ours)
-  const report = new Report()
-  if (ours.has('the broker itself')) report.fail('shore', ours.get('the broker itself').message)
-  const live = !flags.includes('--committed')
-  if (live && kafkaMissing()) throw new Error(`${kafkaMissing()}; \`--committed\` compares with recorded responses`)
+  );
+  if (flags.includes('--show')) return show(ours);
+  const report = new Report();
+  if (ours.has('the broker itself')) report.fail('shore', ours.get('the broker itself').message);
+  const live = !flags.includes('--committed');
+  if (live && kafkaMissing()) throw new Error(`${kafkaMissing()}; \`--committed\` compares with recorded responses`);
   const kafka = live
     ? (
         await playByKafkaVersion(
           transcripts,
-          version => startKafka(version),
-          version => startKafkaCluster(version, CLUSTER),
+          (version) => startKafka(version),
+          (version) => startKafkaCluster(version, CLUSTER),
         )
       ).results
-    : new Map(transcripts.map(transcript => [transcript.name, recordedResponses(transcript)]))
+    : new Map(transcripts.map((transcript) => [transcript.name, recordedResponses(transcript)]));
   for (const transcript of transcripts)
-    report.transcript(transcript.name, kafka.get(transcript.name), ours.get(transcript.name))
+    report.transcript(transcript.name, kafka.get(transcript.name), ours.get(transcript.name));
   if (flags.includes('--record')) {
     responses.write(
       transcripts
-        .map(transcript => [transcript, kafka.get(transcript.name)])
+        .map((transcript) => [transcript, kafka.get(transcript.name)])
         .filter(([, recorded]) => !(recorded instanceof Error)),
-    )
+    );
   } else if (live) {
     for (const transcript of transcripts)
-      report.checkRecorded(transcript.name, recordedResponses(transcript), kafka.get(transcript.name))
+      report.checkRecorded(transcript.name, recordedResponses(transcript), kafka.get(transcript.name));
   }
   if (names.length === 0) {
-    const missing = uncovered(versions, loadApis(REFERENCE), ours.values())
-    const unused = EXPLAINED.filter(({ name }) => !report.explained.has(name)).map(({ name }) => name)
-    if (unused.length > 0) report.fail('explained.mjs', `no difference needs these explanations: ${unused.join('; ')}`)
+    const missing = uncovered(versions, loadApis(REFERENCE), ours.values());
+    const unused = EXPLAINED.filter(({ name }) => !report.explained.has(name)).map(({ name }) => name);
+    if (unused.length > 0) report.fail('explained.mjs', `no difference needs these explanations: ${unused.join('; ')}`);
     if (missing.length > 0)
-      report.fail('coverage', `advertised, but not covered by a transcript: ${missing.join(', ')}`)
+      report.fail('coverage', `advertised, but not covered by a transcript: ${missing.join(', ')}`);
   }
-  return report.end()
+  return report.end();
 }
 
 function show(results) {
   for (const [name, result] of results) {
-    console.log(`# ${name}`)
-    if (result instanceof Error) console.log(result.message)
+    console.log(`# ${name}`);
+    if (result instanceof Error) console.log(result.message);
     else
       result.forEach(({ label, response }, index) =>
         console.log(
           `\n${index + 1} ${label}${typeof response === 'string' ? `: ${response}` : `\n${block(response)}`}`,
         ),
-      )
+      );
   }
-  return true
+  return true;
 }
 
 try {
-  process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1
+  process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;
 } catch (error) {
-  console.error(`oracle: ${error.message}`)
-  process.exitCode = 2
+  console.error(`oracle: ${error.message}`);
+  process.exitCode = 2;
 }

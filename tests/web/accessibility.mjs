@@ -2,9 +2,33 @@
 import assert from 'node:assert/strict';
 import axe from 'axe-core';
 import {
-  addConsumer, addProducer, addTopic, assertFocusVisible, assigned, batches, clock, dialog, fill, focusedName, open,
-  panel, partitions, recordedTexts, recordTexts, rows, showGroup, showPartition, showTab, showTopic, tabTo, topic,
-  until, waitForDialogClose, waitForFocus, waitForNewRecords, waitUntilCaughtUp,
+  addConsumer,
+  addProducer,
+  addTopic,
+  assertFocusVisible,
+  assigned,
+  batches,
+  clock,
+  dialog,
+  fill,
+  focusedName,
+  open,
+  panel,
+  partitions,
+  recordedTexts,
+  recordTexts,
+  rows,
+  showGroup,
+  showPartition,
+  showTab,
+  showTopic,
+  tabTo,
+  topic,
+  until,
+  waitForDialogClose,
+  waitForFocus,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const accessibility = {
@@ -20,7 +44,12 @@ export const accessibility = {
     await dialog(page).waitFor();
     for (let stop = 0; stop < 12; stop += 1) {
       await keyboard.press('Tab');
-      assert.ok(await page.evaluate(() => document.activeElement === document.body || document.activeElement.closest('dialog') !== null), 'Tab stays in the dialog');
+      assert.ok(
+        await page.evaluate(
+          () => document.activeElement === document.body || document.activeElement.closest('dialog') !== null,
+        ),
+        'Tab stays in the dialog',
+      );
     }
     await keyboard.press('Escape');
     await waitForDialogClose(page);
@@ -70,7 +99,9 @@ export const accessibility = {
     await assertFocusVisible(page);
     await keyboard.press('Enter');
     await page.getByRole('heading', { name: /^Batch at/ }).waitFor();
-    await page.waitForFunction(() => document.activeElement.closest('aside') !== null && document.activeElement.tagName === 'H2');
+    await page.waitForFunction(
+      () => document.activeElement.closest('aside') !== null && document.activeElement.tagName === 'H2',
+    );
     await panel(page).getByText('partitionLeaderEpoch').waitFor();
     await tabTo(page, 'Close', panel(page));
     await keyboard.press('Escape');
@@ -115,20 +146,30 @@ export const accessibility = {
     await keyboard.press('Enter');
     await tabTo(page, 'Pause fetching', panel(page));
     await keyboard.press('Enter');
-    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor();
+    await assigned(page, 'billing')
+      .getByText(/^lag [1-9]/)
+      .first()
+      .waitFor();
   },
 
   'every control has a name, and all text has enough contrast': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     await addTopic(page, 'transfers', 1);
-    await addProducer(page, 'transfers', { 'Records per second': '5', 'Transactional id': 'bank', 'Aborted transactions': '50' });
+    await addProducer(page, 'transfers', {
+      'Records per second': '5',
+      'Transactional id': 'bank',
+      'Aborted transactions': '50',
+    });
     await page.getByRole('button', { name: 'Add processor' }).click();
     await dialog(page).getByLabel('Read from').selectOption('orders');
     await dialog(page).getByLabel('Write to').selectOption('transfers');
     await fill(page, {}, 'Add');
     await waitForDialogClose(page);
-    await batches(page, 'transfers-0').and(page.getByRole('button', { name: /, aborted$/ })).first().waitFor({ timeout: 60_000 });
+    await batches(page, 'transfers-0')
+      .and(page.getByRole('button', { name: /, aborted$/ }))
+      .first()
+      .waitFor({ timeout: 60_000 });
     const views = [
       () => showTopic(page, 'orders'),
       () => showGroup(page, 'billing'),
@@ -148,7 +189,10 @@ export const accessibility = {
       },
       async () => {
         await page.goto(`${url}#/topics/transfers`);
-        await page.getByRole('cell', { name: /^aborted/ }).first().waitFor();
+        await page
+          .getByRole('cell', { name: /^aborted/ })
+          .first()
+          .waitFor();
       },
       async () => {
         await page.getByRole('row').filter({ hasText: 'customer-' }).first().getByRole('button').click();
@@ -181,7 +225,10 @@ export const accessibility = {
     for (let sample = 0; sample < 20; sample += 1) {
       const motion = await page.evaluate(() => {
         const canvas = document.querySelector('canvas.motion');
-        const pixels = canvas.width && canvas.height ? canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data : [];
+        const pixels =
+          canvas.width && canvas.height
+            ? canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data
+            : [];
         return { animations: document.getAnimations().length, drawn: pixels.some((value) => value > 0) };
       });
       assert.deepEqual(motion, { animations: 0, drawn: false });
@@ -219,16 +266,26 @@ export function lowContrastText() {
     return [...canvas.getImageData(0, 0, 1, 1).data].slice(0, 3);
   };
   const luminance = (rgb) => {
-    const [r, g, b] = rgb.map((value) => (value / 255 <= 0.04045 ? value / 255 / 12.92 : ((value / 255 + 0.055) / 1.055) ** 2.4));
+    const [r, g, b] = rgb.map((value) =>
+      value / 255 <= 0.04045 ? value / 255 / 12.92 : ((value / 255 + 0.055) / 1.055) ** 2.4,
+    );
     return 0.2126 * r + 0.7152 * g + 0.0722 * b;
   };
-  const textNodes = document.createTreeWalker(document.querySelector('dialog[open]') ?? document.body, NodeFilter.SHOW_TEXT);
+  const textNodes = document.createTreeWalker(
+    document.querySelector('dialog[open]') ?? document.body,
+    NodeFilter.SHOW_TEXT,
+  );
   const seen = new Set();
   while (textNodes.nextNode()) {
     const element = textNodes.currentNode.parentElement;
     const style = getComputedStyle(element);
     const isSvg = element instanceof SVGElement;
-    if (!textNodes.currentNode.textContent.trim() || element.closest('.sr-only, :disabled, script, noscript, option') || !element.checkVisibility()) continue;
+    if (
+      !textNodes.currentNode.textContent.trim() ||
+      element.closest('.sr-only, :disabled, script, noscript, option') ||
+      !element.checkVisibility()
+    )
+      continue;
     if (element.getAnimations().length > 0) continue;
     const colors = [];
     let box = isSvg ? element.parentElement : element;

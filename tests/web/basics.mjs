@@ -3,9 +3,37 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addProducer, addTopic, assigned, batches, card, clock, deleteTopic, dialog, fill, group, highWatermarks,
-  maxCommittedOffset, open, panel, partitions, pause, reset, resume, rows, sendRecord, sendTo, setSpeed, showTab,
-  showTopic, speedUpShop, topic, until, untilEqual, waitForClock, waitForNewRecords, waitUntilCaughtUp,
+  addProducer,
+  addTopic,
+  assigned,
+  batches,
+  card,
+  clock,
+  deleteTopic,
+  dialog,
+  fill,
+  group,
+  highWatermarks,
+  maxCommittedOffset,
+  open,
+  panel,
+  partitions,
+  pause,
+  reset,
+  resume,
+  rows,
+  sendRecord,
+  sendTo,
+  setSpeed,
+  showTab,
+  showTopic,
+  speedUpShop,
+  topic,
+  until,
+  untilEqual,
+  waitForClock,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const basics = {
@@ -13,12 +41,19 @@ export const basics = {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     assert.equal(await partitions(page, 'orders').count(), 3);
-    assert.equal(await group(page, 'billing').getByRole('button', { name: /^Consumer / }).count(), 2);
+    assert.equal(
+      await group(page, 'billing')
+        .getByRole('button', { name: /^Consumer / })
+        .count(),
+      2,
+    );
     await waitUntilCaughtUp(page);
     // A click on a batch shows its bytes and records.
     await batches(page, 'orders-0').last().click();
     await panel(page).getByText('partitionLeaderEpoch').waitFor();
-    await panel(page).getByText(/CRC-32C.*matches/).waitFor();
+    await panel(page)
+      .getByText(/CRC-32C.*matches/)
+      .waitFor();
     await panel(page).getByRole('listitem').first().getByText('Value').waitFor();
     // A click on a request shows its fields.
     await showTab(page, 'Requests');
@@ -49,14 +84,18 @@ export const basics = {
 
     // A consumer in a new group reads the record.
     await page.getByRole('button', { name: 'Add consumer' }).click();
-    await dialog(page).getByLabel(/^Topic/).selectOption('payments');
+    await dialog(page)
+      .getByLabel(/^Topic/)
+      .selectOption('payments');
     await fill(page, { Group: 'audit' }, 'Add');
     const read = assigned(page, 'audit').filter({ hasText: 'payments-1' });
     await read.getByText(/lag 0$/).waitFor();
     assert.match(await read.innerText(), /\b1\b/);
 
     // Remove the consumer first: as with Apache Kafka, its requests would create the topic again.
-    await group(page, 'audit').getByRole('button', { name: /^Consumer / }).click();
+    await group(page, 'audit')
+      .getByRole('button', { name: /^Consumer / })
+      .click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
     await group(page, 'audit').getByText('No consumers').waitFor();
     await deleteTopic(page, 'payments');
@@ -104,11 +143,17 @@ export const basics = {
     await member().click();
     await page.getByRole('button', { name: 'Pause fetching' }).click();
     await page.getByRole('button', { name: 'Resume fetching' }).waitFor();
-    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor();
+    await assigned(page, 'billing')
+      .getByText(/^lag [1-9]/)
+      .first()
+      .waitFor();
 
     await page.reload();
     await waitForNewRecords(page);
-    await assigned(page, 'billing').getByText(/^lag [1-9]/).first().waitFor({ timeout: 60_000 });
+    await assigned(page, 'billing')
+      .getByText(/^lag [1-9]/)
+      .first()
+      .waitFor({ timeout: 60_000 });
     await member().click();
     await page.getByRole('button', { name: 'Resume fetching' }).click();
     await waitUntilCaughtUp(page);
@@ -130,14 +175,23 @@ export const basics = {
     await waitForNewRecords(page);
     await waitUntilCaughtUp(page);
     for (const colorScheme of ['light', 'dark']) {
-      for (const [width, height] of [[360, 800], [1280, 800], [1920, 1080]]) {
+      for (const [width, height] of [
+        [360, 800],
+        [1280, 800],
+        [1920, 1080],
+      ]) {
         await page.setViewportSize({ width, height });
         await page.emulateMedia({ colorScheme });
         const overflow = () => page.evaluate(() => Math.max(document.documentElement.scrollWidth - innerWidth, 0));
         await untilEqual(overflow, 0, `at ${width} px the page is too wide`);
-        const truncated = () => page.locator('.log td:first-child, .log .number, .log .name').evaluateAll((cells) =>
-          cells.filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText),
-        );
+        const truncated = () =>
+          page
+            .locator('.log td:first-child, .log .number, .log .name')
+            .evaluateAll((cells) =>
+              cells
+                .filter((cell) => cell.clientWidth > 0 && cell.scrollWidth > cell.clientWidth)
+                .map((cell) => cell.innerText),
+            );
         await untilEqual(truncated, [], `truncated cells in the list at ${width} px`);
         await page.screenshot({ path: join(shots, `${width}-${colorScheme}.png`), fullPage: width === 360 });
       }
@@ -182,7 +236,8 @@ export const basics = {
     // At high speeds there are none.
     await setSpeed(page, 20);
     await waitForClock(page, 20);
-    for (let sample = 0; sample < 20; sample += 1) assert.ok(!(await drawn()), 'no requests are animated above 5\u00d7');
+    for (let sample = 0; sample < 20; sample += 1)
+      assert.ok(!(await drawn()), 'no requests are animated above 5\u00d7');
     await setSpeed(page, 1);
     await until(drawn);
   },
@@ -207,7 +262,9 @@ export const basics = {
     const drawn = await rows(page).count();
     assert.ok(drawn < 60, `${drawn} rows are drawn`);
     await page.getByRole('tabpanel').evaluate((list) => list.scrollTo(0, list.scrollHeight));
-    await rows(page).nth(drawn + 8).waitFor();
+    await rows(page)
+      .nth(drawn + 8)
+      .waitFor();
   },
 };
 

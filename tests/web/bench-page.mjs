@@ -6,7 +6,16 @@ import { join, resolve } from 'node:path';
 import { chromium } from 'playwright-core';
 import { EXECUTABLE, FLAGS } from './chromium.mjs';
 import {
-  addProducer, addTopic, clock, open, pause, setSpeed, showTab, until, waitForNewRecords, waitUntilCaughtUp,
+  addProducer,
+  addTopic,
+  clock,
+  open,
+  pause,
+  setSpeed,
+  showTab,
+  until,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 import { serve } from './server.mjs';
 
@@ -41,7 +50,9 @@ try {
   await until(async () => seconds(await clock(page)) > HOUR, 120_000);
   await pause(page);
   const grown = (await memory(browser)) - before;
-  console.log(`| an hour of the demo: growth of the tab, whose history may take 134 MB | ${grown.toFixed(0)} MB | | | <= 154 MB |`);
+  console.log(
+    `| an hour of the demo: growth of the tab, whose history may take 134 MB | ${grown.toFixed(0)} MB | | | <= 154 MB |`,
+  );
   const visits = [];
   for (let visit = 0; visit < rounds * VISITS; visit += 1) visits.push(await page.evaluate(goTo, (visit * 0.618) % 1));
   row('an hour of the demo: time until a point in its history is shown', median(visits), 150);
@@ -57,7 +68,11 @@ try {
   await page.waitForTimeout(5000);
   const frames = [];
   for (let round = 0; round < rounds; round += 1) frames.push(await page.evaluate(frameTimes, FRAMES));
-  row('frames of the page with 3 topics of 3 partitions, 50 records per second and the Metrics tab: 95th percentile', percentile(frames.flat(), 0.95), 18);
+  row(
+    'frames of the page with 3 topics of 3 partitions, 50 records per second and the Metrics tab: 95th percentile',
+    percentile(frames.flat(), 0.95),
+    18,
+  );
 } finally {
   await browser.close();
   await server.close();
@@ -76,7 +91,9 @@ async function visitInNewProfile() {
   // A new browser process is busy for a while, which a visitor's browser is not.
   await page.waitForTimeout(2000);
   await page.goto(server.url, { waitUntil: 'commit' });
-  const shownAt = await page.waitForFunction(() => document.body?.textContent.includes('3 of 3 running') && performance.now());
+  const shownAt = await page.waitForFunction(
+    () => document.body?.textContent.includes('3 of 3 running') && performance.now(),
+  );
   const millis = await shownAt.jsonValue();
   await browser.close();
   rmSync(profile, { recursive: true, force: true, maxRetries: 5 });
@@ -104,7 +121,9 @@ async function memory(browser) {
   const session = await browser.browser().newBrowserCDPSession();
   const { processInfo } = await session.send('SystemInfo.getProcessInfo');
   const renderers = processInfo.filter(({ type }) => type === 'renderer');
-  const sizes = renderers.map(({ id }) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${id}/status`, 'utf8'))[1]) / 1000);
+  const sizes = renderers.map(
+    ({ id }) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${id}/status`, 'utf8'))[1]) / 1000,
+  );
   return Math.max(...sizes);
 }
 
@@ -113,7 +132,13 @@ function goTo(part) {
   const time = document.querySelector('.clock time');
   const bar = document.querySelector('.scrubber');
   const { left, width, top, height } = bar.getBoundingClientRect();
-  const pointer = { clientX: left + part * width, clientY: top + height / 2, bubbles: true, pointerId: 1, isPrimary: true };
+  const pointer = {
+    clientX: left + part * width,
+    clientY: top + height / 2,
+    bubbles: true,
+    pointerId: 1,
+    isPrimary: true,
+  };
   return new Promise((done) => {
     const start = performance.now();
     const observer = new MutationObserver(() => {

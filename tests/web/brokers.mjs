@@ -2,8 +2,27 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addTopic, assigned, broker, dialog, highWatermarks, open, panel, pause, resume, rows, sendTo, setSpeed, showPartition,
-  showTab, showTopic, speedUpShop, topic, until, waitForDialogClose, waitForNewRecords, waitUntilCaughtUp,
+  addTopic,
+  assigned,
+  broker,
+  dialog,
+  highWatermarks,
+  open,
+  panel,
+  pause,
+  resume,
+  rows,
+  sendTo,
+  setSpeed,
+  showPartition,
+  showTab,
+  showTopic,
+  speedUpShop,
+  topic,
+  until,
+  waitForDialogClose,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 const kill = (page, id) => page.getByRole('button', { name: `Kill broker ${id}` }).click();
@@ -20,14 +39,23 @@ export const brokers = {
       await pause(page);
       const leads = await broker(page, id).getByRole('toolbar').count();
       await kill(page, id);
-      await broker(page, id).getByText(/^down for/).waitFor();
+      await broker(page, id)
+        .getByText(/^down for/)
+        .waitFor();
       // Its partitions have no leader until the controller notices.
-      if (leads > 0) await broker(page, id).getByText(/^Leader, silent/).first().waitFor();
+      if (leads > 0)
+        await broker(page, id)
+          .getByText(/^Leader, silent/)
+          .first()
+          .waitFor();
       await resume(page);
       await topic(page, 'orders').getByText('2 of 3 in sync').nth(2).waitFor();
       assert.equal(await broker(page, id).getByRole('toolbar').count(), 0, 'others lead');
       await waitForNewRecords(page, await highWatermarks(page));
-      await assigned(page, 'billing').getByText(/lag 0$/).first().waitFor({ timeout: 60_000 });
+      await assigned(page, 'billing')
+        .getByText(/lag 0$/)
+        .first()
+        .waitFor({ timeout: 60_000 });
       await page.screenshot({ path: join(shots, `broker-${id}-down.png`) });
       await start(page, id);
       await topic(page, 'orders').getByText('2 of 3 in sync').first().waitFor({ state: 'detached' });
@@ -35,9 +63,13 @@ export const brokers = {
     }
     // The panels list the events.
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();
-    for (const event of ['Killed', 'Fenced by the controller', 'Started']) await panel(page).getByText(event).first().waitFor();
+    for (const event of ['Killed', 'Fenced by the controller', 'Started'])
+      await panel(page).getByText(event).first().waitFor();
     await showPartition(page, 'orders', 0);
-    await panel(page).getByText(/^Leader moved from broker \d to broker \d/).first().waitFor();
+    await panel(page)
+      .getByText(/^Leader moved from broker \d to broker \d/)
+      .first()
+      .waitFor();
   },
 
   'records are rejected while too few replicas are in sync': async ({ browser, url, watch }) => {
@@ -58,17 +90,24 @@ export const brokers = {
     await waitForNewRecords(page);
     await setSpeed(page, 5);
     await page.getByRole('button', { name: /^Controllers/ }).click();
-    const controller = (id, state) => panel(page).getByRole('row', { name: new RegExp(`Controller ${id} ${state}`) }).waitFor();
+    const controller = (id, state) =>
+      panel(page)
+        .getByRole('row', { name: new RegExp(`Controller ${id} ${state}`) })
+        .waitFor();
     await controller(101, 'leads');
     await page.getByRole('button', { name: 'Kill controller 101' }).click();
     await controller(101, 'down');
-    await panel(page).getByRole('row', { name: / leads / }).waitFor();
+    await panel(page)
+      .getByRole('row', { name: / leads / })
+      .waitFor();
     await page.screenshot({ path: join(shots, 'controllers.png') });
     await page.getByRole('button', { name: 'Kill controller 102' }).click();
     await panel(page).getByText('none: topics and leaders cannot change').waitFor();
     await waitForNewRecords(page, await highWatermarks(page));
     await page.getByRole('button', { name: 'Start controller 101' }).click();
-    await panel(page).getByRole('row', { name: / leads / }).waitFor();
+    await panel(page)
+      .getByRole('row', { name: / leads / })
+      .waitFor();
   },
 
   'an unclean election loses records, and the old leader truncates them': async ({ browser, url, watch, shots }) => {
@@ -110,8 +149,12 @@ export const brokers = {
     await page.screenshot({ path: join(shots, 'unclean-election.png') });
     await start(page, oldLeader);
     // The old leader may soon lead again.
-    await cell(oldLeader).getByText(/^(in sync|Leader)$/).waitFor();
-    await cell(next).getByText(/^(in sync|Leader)$/).waitFor();
+    await cell(oldLeader)
+      .getByText(/^(in sync|Leader)$/)
+      .waitFor();
+    await cell(next)
+      .getByText(/^(in sync|Leader)$/)
+      .waitFor();
   },
 
   'all nodes and all records come back after a reload': async ({ browser, url, watch }) => {
@@ -131,16 +174,25 @@ export const brokers = {
     }
     // The high watermark returns once the followers have fetched.
     await waitForNewRecords(page, before);
-    await topic(page, 'orders').getByText(/in sync/).first().waitFor({ state: 'detached' });
+    await topic(page, 'orders')
+      .getByText(/in sync/)
+      .first()
+      .waitFor({ state: 'detached' });
   },
 
-  'the arrow keys move the focus across the stage, Enter opens, and K kills and starts': async ({ browser, url, watch }) => {
+  'the arrow keys move the focus across the stage, Enter opens, and K kills and starts': async ({
+    browser,
+    url,
+    watch,
+  }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     const { keyboard } = page;
     const press = async (...keys) => {
       for (const key of keys) await keyboard.press(key);
-      return page.evaluate(() => document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent);
+      return page.evaluate(
+        () => document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent,
+      );
     };
     await broker(page, 1).getByRole('button', { name: 'Broker 1', exact: true }).focus();
     assert.match(await press('ArrowRight'), /^orders-0 on broker 1: /);
@@ -154,9 +206,13 @@ export const brokers = {
     await until(async () => (await press()).startsWith('orders-0 on broker 3: '));
     assert.equal(await press('ArrowUp', 'ArrowLeft'), 'Broker 2');
     await press('k');
-    await broker(page, 2).getByText(/^down for/).waitFor();
+    await broker(page, 2)
+      .getByText(/^down for/)
+      .waitFor();
     await press('Shift+K');
-    await broker(page, 2).getByText(/^down for/).waitFor({ state: 'detached' });
+    await broker(page, 2)
+      .getByText(/^down for/)
+      .waitFor({ state: 'detached' });
   },
 
   'disks and links fail and are repaired': async ({ browser, url, watch, shots }) => {
@@ -182,7 +238,8 @@ export const brokers = {
     await broker(page, 3).getByText('2 links cut').waitFor();
     await broker(page, 3).getByRole('button', { name: 'Broker 3', exact: true }).click();
     await page.screenshot({ path: join(shots, 'links-cut.png') });
-    for (const other of ['to broker 1', 'to broker 2']) await panel(page).getByRole('checkbox', { name: other }).click();
+    for (const other of ['to broker 1', 'to broker 2'])
+      await panel(page).getByRole('checkbox', { name: other }).click();
     await broker(page, 3).getByText('2 links cut').waitFor({ state: 'detached' });
     await waitForNewRecords(page, await highWatermarks(page));
   },
@@ -200,8 +257,14 @@ export const brokers = {
     // The new broker is empty until the partitions are spread.
     await page.getByRole('button', { name: 'Spread partitions over all brokers' }).click();
     await page.getByText('Spreading the partitions over all brokers').waitFor();
-    await broker(page, 4).getByText(/^(in sync|Leader)$/).first().waitFor();
-    await topic(page, 'orders').getByText(/of 4 in sync/).first().waitFor({ state: 'detached' });
+    await broker(page, 4)
+      .getByText(/^(in sync|Leader)$/)
+      .first()
+      .waitFor();
+    await topic(page, 'orders')
+      .getByText(/of 4 in sync/)
+      .first()
+      .waitFor({ state: 'detached' });
     await page.screenshot({ path: join(shots, 'four-brokers.png') });
     await waitForNewRecords(page, await highWatermarks(page));
   },

@@ -6,8 +6,26 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addTopic, broker, card, clock, EMPTY_CLUSTER, fill, group, highWatermarks, lesson, open, panel, pause, resume, rows,
-  showTab, topic, until, untilEqual, waitForFocus, waitForNewRecords,
+  addTopic,
+  broker,
+  card,
+  clock,
+  EMPTY_CLUSTER,
+  fill,
+  group,
+  highWatermarks,
+  lesson,
+  open,
+  panel,
+  pause,
+  resume,
+  rows,
+  showTab,
+  topic,
+  until,
+  untilEqual,
+  waitForFocus,
+  waitForNewRecords,
 } from './page.mjs';
 
 const tab = (page) => page.getByRole('tabpanel', { name: 'Code' });
@@ -16,13 +34,16 @@ const output = (page) => tab(page).getByRole('log');
 const press = (page, name) => tab(page).getByRole('button', { name, exact: true }).click();
 export const add = (page, sample) => tab(page).getByLabel('New program').selectOption({ label: sample });
 export const waitForOutput = (page, text) => output(page).getByText(text).first().waitFor({ timeout: 60_000 });
-const pressInLesson = (page, name) => lesson(page).getByRole('button', { name, exact: true }).click({ timeout: 60_000 });
+const pressInLesson = (page, name) =>
+  lesson(page).getByRole('button', { name, exact: true }).click({ timeout: 60_000 });
 const predict = (page) => lesson(page).getByRole('radio').first().check();
 export const entries = (page) => output(page).locator('p').allInnerTexts();
 const members = (page, name) => group(page, name).getByRole('button', { name: /^Consumer / });
-const acknowledged = async (page, name) => Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
+const acknowledged = async (page, name) =>
+  Number((await card(page, `Producer ${name}`).innerText()).match(/(\d+) acknowledged/)[1]);
 
-const KAFKA = "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'mine', brokers: ['anywhere:1'] });";
+const KAFKA =
+  "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'mine', brokers: ['anywhere:1'] });";
 const COUNTER = `${KAFKA}
   const producer = kafka.producer();
   await producer.connect();
@@ -81,9 +102,12 @@ export const code = {
     await add(page, 'Empty program');
     await run(page, `new (require('@upstash/kafka').Kafka)({ url: '<UPSTASH_KAFKA_REST_URL>' });`);
     await waitForOutput(page, '@upstash/kafka needs a URL');
-    await run(page, `
+    await run(
+      page,
+      `
       const { KafkaClient, Consumer } = require('kafka-node');
-      new Consumer(new KafkaClient(), [{ topic: 'orders', partition: 70 }]).on('error', console.log);`);
+      new Consumer(new KafkaClient(), [{ topic: 'orders', partition: 70 }]).on('error', console.log);`,
+    );
     await waitForOutput(page, 'Hint: The topic orders has no partition 70.');
   },
 
@@ -101,32 +125,44 @@ export const code = {
     await add(page, 'Empty program');
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
-    await write(page, `
+    await write(
+      page,
+      `
       import { Kafka, type Admin } from 'kafka-shore';
       const admin: Admin = new Kafka({ brokers: [] }).admin();
       const unchecked: number = Buffer.from('tea').toString('hex');
       process.once('SIGTERM', () => admin.disconnect());
       await admin.connect();
       console.log({ unchecked, isSame: require('kafkajs').Kafka === Kafka }, (await admin.listTopics()).includes('orders'));
-      await admin.disconnect();`);
+      await admin.disconnect();`,
+    );
     // In the editor, the page's shortcut keys type ordinary characters.
     await page.keyboard.type(' // u?,');
     await page.keyboard.press('Control+Enter');
     await waitForOutput(page, 'Finished');
     assert.deepEqual(await entries(page), ["{ unchecked: '746561', isSame: true } true", 'Finished']);
 
-    await run(page, `
+    await run(
+      page,
+      `
       console.time('wait'); await new Promise(setImmediate); console.timeEnd('wait');
-      console.count(); console.count(); console.assert(true, 'right'); console.assert(false, 'wrong');`);
+      console.count(); console.count(); console.assert(true, 'right'); console.assert(false, 'wrong');`,
+    );
     await waitForOutput(page, 'Finished');
-    assert.match((await entries(page)).join('|'), /^wait: [\d.]+ms\|default: 1\|default: 2\|Assertion failed: wrong\|Finished$/);
+    assert.match(
+      (await entries(page)).join('|'),
+      /^wait: [\d.]+ms\|default: 1\|default: 2\|Assertion failed: wrong\|Finished$/,
+    );
 
     // Acknowledged records survive a reload, and so does the program's source.
     await run(page, COUNTER.replace('orders', 'counts'));
     await waitForOutput(page, 'sent 2 ');
     const offset = Number((await entries(page)).at(-1).split(' ').at(-1));
     await page.reload();
-    const end = () => topic(page, 'counts').getByTitle(/high watermark/).getAttribute('title');
+    const end = () =>
+      topic(page, 'counts')
+        .getByTitle(/high watermark/)
+        .getAttribute('title');
     await until(async () => Number((await end()).match(/high watermark (\d+)/)[1]) > offset);
     await page.getByRole('tab', { name: 'Code' }).click();
     await press(page, 'program.ts');
@@ -147,7 +183,10 @@ export const code = {
       ['let twice; let twice', /^SyntaxError/],
       ["setTimeout(() => { throw new Error('later') }, 10)", /^Error: later/],
       ["import fs from 'fs'; fs.open()", /no module 'fs'/],
-      ["const p = kafka.producer(); await p.connect(); await p.send({ topic: 'no name', messages: [{ value: '' }] })", /^KafkaJS/],
+      [
+        "const p = kafka.producer(); await p.connect(); await p.send({ topic: 'no name', messages: [{ value: '' }] })",
+        /^KafkaJS/,
+      ],
     ]) {
       await run(page, `${types}${fifthLine}\n// The end`);
       await waitForOutput(page, error);
@@ -160,11 +199,14 @@ export const code = {
     await waitForOutput(page, 'Finished');
 
     // The consumer catches the error of a handler, and the program keeps running while the consumer restarts.
-    await run(page, `${KAFKA}
+    await run(
+      page,
+      `${KAFKA}
       const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: 'picky', retry: { retries: 0 } })];
       await producer.connect(); await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] }); await producer.disconnect();
       await consumer.connect(); await consumer.subscribe({ topic: 'orders', fromBeginning: true }); let tries = 0;
-      await consumer.run({ eachBatch: async () => { if (tries++ === 0) throw new Error('no tea'); console.log('second try') } });`);
+      await consumer.run({ eachBatch: async () => { if (tries++ === 0) throw new Error('no tea'); console.log('second try') } });`,
+    );
     await waitForOutput(page, 'Error: no tea line 5');
     await waitForOutput(page, 'second try');
   },
@@ -184,7 +226,11 @@ export const code = {
     await add(page, 'Consumer');
     await runWithEdit(page, 'quickstart-events', 'payment-done');
     await waitForOutput(page, "value: 'paid'");
-    for (const name of ['my-app-2', 'my-app-3']) await card(page, `Consumer ${name}`).getByText(/lag 0$/).first().waitFor();
+    for (const name of ['my-app-2', 'my-app-3'])
+      await card(page, `Consumer ${name}`)
+        .getByText(/lag 0$/)
+        .first()
+        .waitFor();
 
     // The programs keep running while another tab is shown. Requests carry the card names, which anchor the animations.
     await page.getByRole('tab', { name: 'Requests' }).click();
@@ -196,12 +242,18 @@ export const code = {
     // The ledger has the records of programs.
     await showTab(page, 'Records');
     await page.getByLabel('Find a key or value').fill('paid');
-    await rows(page).filter({ hasText: /my-app.*payment-done-0.*paid.*Acknowledged/ }).first().waitFor();
+    await rows(page)
+      .filter({ hasText: /my-app.*payment-done-0.*paid.*Acknowledged/ })
+      .first()
+      .waitFor();
     await showTab(page, 'Code');
 
     await pause(page);
     await page.evaluate(axe.source);
-    for (const [width, height] of [[390, 844], [1440, 900]]) {
+    for (const [width, height] of [
+      [390, 844],
+      [1440, 900],
+    ]) {
       await page.setViewportSize({ width, height });
       await output(page).scrollIntoViewIfNeeded();
       for (const colorScheme of ['light', 'dark']) {
@@ -229,7 +281,10 @@ export const code = {
     await add(page, 'Custom partitioner');
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
-    assert.match((await entries(page)).join('\n'), /^reseller goes to partition 2\n(user\d goes to partition [01]\n){3}Finished$/m);
+    assert.match(
+      (await entries(page)).join('\n'),
+      /^reseller goes to partition 2\n(user\d goes to partition [01]\n){3}Finished$/m,
+    );
   },
 
   'rewinding replays a program, and a fork stops it': async (context) => {
@@ -264,7 +319,9 @@ export const code = {
     const shared = await open(context.browser, await page.getByLabel('Link to this run').inputValue());
     await page.keyboard.press('Escape');
     await shared.getByText(/^Replayed the shared run/).waitFor();
-    await rows(shared).filter({ hasText: `count ${count + 2}` }).waitFor();
+    await rows(shared)
+      .filter({ hasText: `count ${count + 2}` })
+      .waitFor();
     await shared.close();
 
     await rewindBelow(count);
@@ -284,15 +341,20 @@ export const code = {
 
   'a program keeps up with a fast cluster that loses a broker': async (context) => {
     const page = await openCode(context);
-    await run(page, `${KAFKA}
+    await run(
+      page,
+      `${KAFKA}
       const consumer = kafka.consumer({ groupId: 'quick' });
       await consumer.connect();
       await consumer.subscribe({ topic: 'orders', fromBeginning: true });
-      await consumer.run({ eachMessage: async ({ partition, message }) => console.log(partition + '@' + message.offset) });`);
+      await consumer.run({ eachMessage: async ({ partition, message }) => console.log(partition + '@' + message.offset) });`,
+    );
     await waitForOutput(page, /^\d@0$/);
     await broker(page, 1).getByRole('button', { name: 'Kill' }).click();
     const ends = await highWatermarks(page);
-    await page.getByLabel('Speed').selectOption({ index: (await page.getByLabel('Speed').locator('option').count()) - 1 });
+    await page
+      .getByLabel('Speed')
+      .selectOption({ index: (await page.getByLabel('Speed').locator('option').count()) - 1 });
     await until(async () => {
       const read = (await entries(page)).map((entry) => entry.split('@').map(Number));
       return ends.every((end, index) => read.some(([partition, offset]) => partition === index && offset > end + 20));
@@ -303,7 +365,10 @@ export const code = {
     let connections = 0;
     const headers = { 'access-control-allow-origin': '*', 'content-type': 'text/javascript', connection: 'close' };
     const trap = createServer((_, response) => response.writeHead(200, headers).end());
-    trap.on('connection', () => (connections += 1)).listen(0, '127.0.0.1').unref();
+    trap
+      .on('connection', () => (connections += 1))
+      .listen(0, '127.0.0.1')
+      .unref();
     await once(trap, 'listening');
     const address = `http://127.0.0.1:${trap.address().port}/`;
     // The browser logs each blocked request as a console error.
@@ -319,7 +384,8 @@ export const code = {
       import: "eval('import(address)')",
       font: "new FontFace('font', `url(${address})`).load()",
       worker: "event(new Worker(address), 'message')",
-      'fetch in a worker': "event(new Worker(URL.createObjectURL(new Blob([`fetch('${address}').then(() => postMessage(1), reportError)`]))), 'message')",
+      'fetch in a worker':
+        "event(new Worker(URL.createObjectURL(new Blob([`fetch('${address}').then(() => postMessage(1), reportError)`]))), 'message')",
       IndexedDB: "event(indexedDB.open('kafka-shore'), 'success')",
       caches: "caches.open('cache')",
       files: 'navigator.storage.getDirectory()',
@@ -328,7 +394,9 @@ export const code = {
       page: 'parent.document',
       WebRTC: 'new RTCPeerConnection()',
     };
-    await run(page, `
+    await run(
+      page,
+      `
       const address = '${address}';
       const event = (target, name) => new Promise((resolve, reject) => {
         target.addEventListener(name, resolve);
@@ -337,11 +405,17 @@ export const code = {
       const attempt = (name, call) => call().then(() => console.log(name, 'works'), () => console.log(name, 'fails'));
       await attempt('origin ' + origin, async () => WorkerGlobalScope.prototype.fetch.name);
       await fetch(address + 'topics');
-      ${Object.entries(attempts).map(([name, call]) => `await attempt('${name}', async () => ${call});`).join('\n')}
+      ${Object.entries(attempts)
+        .map(([name, call]) => `await attempt('${name}', async () => ${call});`)
+        .join('\n')}
       console.log('<img src="${address}">');
-      setInterval(() => {}, 1000);`);
+      setInterval(() => {}, 1000);`,
+    );
     await waitForOutput(page, '<img');
-    assert.deepEqual((await entries(page)).slice(0, -1), ['origin null works', ...Object.keys(attempts).map((name) => `${name} fails`)]);
+    assert.deepEqual((await entries(page)).slice(0, -1), [
+      'origin null works',
+      ...Object.keys(attempts).map((name) => `${name} fails`),
+    ]);
     assert.equal(await page.locator('iframe').getAttribute('sandbox'), 'allow-scripts');
     assert.equal(connections, 0);
 
@@ -349,7 +423,9 @@ export const code = {
     const direct = await open(browser, `${assets}code/sandbox.html`);
     const workers = await direct.evaluate(async () => {
       let workers = 0;
-      globalThis.Worker = function () { workers += 1; };
+      globalThis.Worker = function () {
+        workers += 1;
+      };
       const { port1, port2 } = new MessageChannel();
       postMessage({ runtime: new ArrayBuffer(0), wasm: new ArrayBuffer(0), source: '' }, '*', [port1, port2]);
       await new Promise((resolve) => addEventListener('message', ({ ports }) => ports.length > 0 && resolve()));
@@ -454,7 +530,13 @@ export const code = {
     await pressInLesson(page, 'Next');
     await lesson(page).getByText('last went to partition 0, and must go to 1').waitFor();
     await pressInLesson(page, 'Hint');
-    await runWithEdit(page, 'kafka.producer()', await lesson(page).getByText(/^kafka\.producer\(\{/).innerText());
+    await runWithEdit(
+      page,
+      'kafka.producer()',
+      await lesson(page)
+        .getByText(/^kafka\.producer\(\{/)
+        .innerText(),
+    );
     await pressInLesson(page, 'Next');
   },
 
@@ -469,17 +551,23 @@ export const code = {
     await press(page, 'reader.ts');
     await press(page, 'Run');
     await waitForOutput(page, 'Finished');
-    assert.match(await output(page).innerText(), /^POST https:\/\/shore\/consume\/group_1\/instance_1\s+\[\].*Stately.*morning air/s);
+    assert.match(
+      await output(page).innerText(),
+      /^POST https:\/\/shore\/consume\/group_1\/instance_1\s+\[\].*Stately.*morning air/s,
+    );
     await pressInLesson(page, 'Next');
 
     // The consumer has outlived its program, so it gets only a new record.
-    await run(page, `
+    await run(
+      page,
+      `
       const kafka = new (require('@upstash/kafka').Kafka)({ url: 'https://anywhere' });
       await kafka.producer().produceMany([{ topic: 'ulysses', value: { yes: 1 }, partition: 0, headers: [{ key: 'by', value: 'Molly' }] }]);
       const request = { consumerGroupId: 'group_1', instanceId: 'instance_1', topics: ['ulysses'], autoOffsetReset: 'earliest' };
       let records = [];
       while (records.length === 0) records = await kafka.consumer().consume(request);
-      for (const { offset, value, headers } of records) console.log(offset, value, headers);`);
+      for (const { offset, value, headers } of records) console.log(offset, value, headers);`,
+    );
     await waitForOutput(page, 'Finished');
     assert.deepEqual(await entries(page), [`5 {"yes":1} [ { key: 'by', value: 'Molly' } ]`, 'Finished']);
   },

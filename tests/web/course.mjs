@@ -30,7 +30,10 @@ export const course = {
     const page = watch(await open(browser, url + '#/'));
     await waitForNewRecords(page);
     assert.deepEqual(loaded, [], 'the texts load when they are needed');
-    await page.locator('.stage-region').getByRole('button', { name: /^Producers$/i }).click();
+    await page
+      .locator('.stage-region')
+      .getByRole('button', { name: /^Producers$/i })
+      .click();
     await page.getByRole('note').getByRole('link', { name: 'Lesson: Records and offsets' }).click();
     await lesson(page).getByRole('button', { name: 'topic', exact: true }).click();
     await page.getByRole('note').getByText('Topic', { exact: true }).waitFor();
@@ -47,7 +50,10 @@ export const course = {
     const page = watch(await open(browser, `${url}#/learn`));
     // In a low window, the links to the reviews are far down.
     await page.setViewportSize({ width: 1280, height: 400 });
-    await page.getByRole('link', { name: /^Review/ }).first().click();
+    await page
+      .getByRole('link', { name: /^Review/ })
+      .first()
+      .click();
     await page.getByRole('heading', { name: 'Review' }).waitFor();
     await untilEqual(() => page.evaluate(() => scrollY), 0);
     await page.setViewportSize({ width: 1280, height: 800 });
@@ -68,7 +74,8 @@ export const course = {
     await tape(page, 'orders-0').getByRole('button').waitFor();
     await page.getByRole('button', { name: 'Share' }).click();
     const frames = [];
-    for (const what of ['lesson', 'run']) frames.push(await dialog(page).getByLabel(`HTML that embeds this ${what}`).inputValue());
+    for (const what of ['lesson', 'run'])
+      frames.push(await dialog(page).getByLabel(`HTML that embeds this ${what}`).inputValue());
 
     // The article has the same origin, so its frames could reach the visitor's storage.
     await page.route(`${url}article`, (route) => route.fulfill({ contentType: 'text/html', body: frames.join('') }));
@@ -78,7 +85,9 @@ export const course = {
     const wasm = [];
     page.on('request', (request) => request.url().endsWith('.wasm') && wasm.push(request.url()));
     await page.reload();
-    await page.locator('iframe').evaluateAll((all) => all.forEach((frame) => Object.assign(frame.style, { width: '720px', height: '480px' })));
+    await page
+      .locator('iframe')
+      .evaluateAll((all) => all.forEach((frame) => Object.assign(frame.style, { width: '720px', height: '480px' })));
     const [embeddedLesson, embeddedRun] = [0, 1].map((index) => page.frameLocator('iframe').nth(index));
     await embeddedRun.getByRole('button').waitFor();
     assert.deepEqual(wasm, []);
@@ -101,11 +110,15 @@ export const course = {
     const example = await file.inputValue();
     await file.fill(example.replace('partitions=2', 'partitions=two'));
     await page.getByRole('button', { name: 'Check' }).click();
-    await page.getByRole('alert').getByText(/line 7, column/).waitFor();
+    await page
+      .getByRole('alert')
+      .getByText(/line 7, column/)
+      .waitFor();
     await assertAccessible(page, 'the editor');
     await page.screenshot({ path: join(shots, 'editor.png') });
 
-    const hostile = '<img src=x onerror="document.title=1"> ![image](https://example.com/x.png) [link](javascript:alert(1))';
+    const hostile =
+      '<img src=x onerror="document.title=1"> ![image](https://example.com/x.png) [link](javascript:alert(1))';
     const program = '\n## Program main.ts\n```\nconsole.log("it has", "run")\n```\n';
     await file.fill(example.replace('This text is CommonMark.', `${hostile}\ntab: code\n`) + program);
     await page.getByRole('button', { name: 'Check' }).click();

@@ -5,13 +5,45 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { axeViolations, lowContrastText } from './accessibility.mjs';
 import {
-  addProducer, addTopic, broker, card, changeRate, clock, clockSeconds, dialog, download, EMPTY_CLUSTER, fact, fill,
-  lesson, open, panel, pause, rows, setSpeed, sharedRoute, showPartition, showTab, tape, topic, until, untilEqual,
-  waitForClock, waitForDialogClose, waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
+  addProducer,
+  addTopic,
+  broker,
+  card,
+  changeRate,
+  clock,
+  clockSeconds,
+  dialog,
+  download,
+  EMPTY_CLUSTER,
+  fact,
+  fill,
+  lesson,
+  open,
+  panel,
+  pause,
+  rows,
+  setSpeed,
+  sharedRoute,
+  showPartition,
+  showTab,
+  tape,
+  topic,
+  until,
+  untilEqual,
+  waitForClock,
+  waitForDialogClose,
+  waitForDialogError,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const evidence = {
-  'an isolated leader loses the records that it has acknowledged with acks=1': async ({ browser, url, watch, shots }) => {
+  'an isolated leader loses the records that it has acknowledged with acks=1': async ({
+    browser,
+    url,
+    watch,
+    shots,
+  }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     await addTopic(page, 'risky', 1);
@@ -31,7 +63,10 @@ export const evidence = {
     await truncation.waitFor();
     await stopProducer(page, producer);
 
-    const [acknowledged, lost] = [await figure(producer, 'acknowledged\n'), await figure(producer, 'acknowledged, then lost')];
+    const [acknowledged, lost] = [
+      await figure(producer, 'acknowledged\n'),
+      await figure(producer, 'acknowledged, then lost'),
+    ];
     assert.equal(acknowledged - lost, await highWatermark(page, 'risky'));
     assert.ok((await figure(truncation, 'records')) >= lost);
     const loss = rows(page).filter({ hasText: `${lost} acknowledged records of risky-producer-1 were lost` });
@@ -42,7 +77,12 @@ export const evidence = {
     await loss.getByRole('button', { name: 'Show the records' }).click();
     await page.getByRole('button', { name: `Lost ${lost}`, pressed: true }).waitFor();
     await rows(page).filter({ hasText: 'Acknowledged, then lost' }).first().click();
-    for (const step of [`Broker ${leader} appended it`, 'received the acknowledgement', 'does not have it', `Broker ${leader} truncated it`]) {
+    for (const step of [
+      `Broker ${leader} appended it`,
+      'received the acknowledgement',
+      'does not have it',
+      `Broker ${leader} truncated it`,
+    ]) {
       await panel(page).getByText(step).waitFor();
     }
     await fact(page, 'Stored on').getByText('No broker').waitFor();
@@ -62,10 +102,21 @@ export const evidence = {
     assert.equal(await highWatermark(page, 'orders'), (await figure(producer, 'sent')) + 1);
     await showTab(page, 'Requests');
     await page.getByLabel('Find in requests').fill('response lost');
-    await rows(page).filter({ hasText: /Produce.*response lost/ }).waitFor();
-    await tape(page, 'orders-0').getByRole('button', { name: /duplicate of \d+$/ }).click();
-    await panel(page).getByText(/retried, with a request/).waitFor();
-    assert.equal(await panel(page).getByText(/appended it at offset/).count(), 2);
+    await rows(page)
+      .filter({ hasText: /Produce.*response lost/ })
+      .waitFor();
+    await tape(page, 'orders-0')
+      .getByRole('button', { name: /duplicate of \d+$/ })
+      .click();
+    await panel(page)
+      .getByText(/retried, with a request/)
+      .waitFor();
+    assert.equal(
+      await panel(page)
+        .getByText(/appended it at offset/)
+        .count(),
+      2,
+    );
     await checkAppearance(page, join(shots, 'duplicate'));
   },
 
@@ -92,7 +143,9 @@ export const evidence = {
     await page.getByRole('link', { name: 'Topics', exact: true }).click();
     await page.getByRole('link', { name: 'latest', exact: true }).click();
     await page.getByText(`${count} records`, { exact: true }).first().waitFor();
-    await until(async () => (await page.getByRole('button', { name: /^Record \d+ of partition 0$/ }).count()) === count);
+    await until(
+      async () => (await page.getByRole('button', { name: /^Record \d+ of partition 0$/ }).count()) === count,
+    );
   },
 
   'a record is sent from the stage, and a malformed header is refused': async ({ browser, url, watch }) => {
@@ -102,7 +155,9 @@ export const evidence = {
     for (const value of ['created', 'paid']) {
       await form.getByLabel('Value').fill(value);
       await page.keyboard.press('Enter');
-      await tape(page, 'orders-0').getByRole('button', { name: `key alice, value ${value}` }).waitFor();
+      await tape(page, 'orders-0')
+        .getByRole('button', { name: `key alice, value ${value}` })
+        .waitFor();
     }
     await form.getByText('hash % 1 = 0').waitFor();
     await page.getByRole('button', { name: 'Send a record' }).click();
@@ -118,15 +173,30 @@ export const evidence = {
     await setSpeed(page, 5);
     const underReplicated = page.getByRole('region', { name: 'Under-replicated partitions' }).getByRole('listitem');
     await underReplicated.getByText('3', { exact: true }).waitFor();
-    await page.getByRole('region', { name: 'End-to-end latency' }).getByText(/\d m?s$/).nth(3).waitFor();
+    await page
+      .getByRole('region', { name: 'End-to-end latency' })
+      .getByText(/\d m?s$/)
+      .nth(3)
+      .waitFor();
     await pause(page);
     await checkAppearance(page, join(shots, 'metrics'));
-    const [header, ...lines] = readFileSync(await download(page, page.getByRole('button', { name: 'Save as CSV' })), 'utf8').trim().split('\n');
+    const [header, ...lines] = readFileSync(
+      await download(page, page.getByRole('button', { name: 'Save as CSV' })),
+      'utf8',
+    )
+      .trim()
+      .split('\n');
     assert.match(header, /^second,records_in_per_second,.*,lag_billing,under_replicated_partitions$/);
     assert.deepEqual([lines[1].at(-1), lines.at(-1).at(-1)], ['0', '3']);
 
-    const [scrubber, plot] = [await page.locator('.scrubber').boundingBox(), await page.locator('.plot').first().boundingBox()];
-    assert.ok(Math.abs(scrubber.x - plot.x) < 2 && Math.abs(scrubber.width - plot.width) < 2, 'the charts have the axis of the time bar');
+    const [scrubber, plot] = [
+      await page.locator('.scrubber').boundingBox(),
+      await page.locator('.plot').first().boundingBox(),
+    ];
+    assert.ok(
+      Math.abs(scrubber.x - plot.x) < 2 && Math.abs(scrubber.width - plot.width) < 2,
+      'the charts have the axis of the time bar',
+    );
     const end = await clock(page);
     await page.mouse.click(plot.x + 2, plot.y + 10);
     await until(async () => (await clock(page)) < end);
@@ -142,7 +212,11 @@ export const evidence = {
     await until(async () => (await clockSeconds(page)) > 90);
     await pause(page);
     await page.getByRole('region', { name: 'End-to-end latency of audit' }).getByText(/\d s$/).first().waitFor();
-    await page.getByRole('region', { name: 'End-to-end latency of billing' }).getByText(/\d ms$/).first().waitFor();
+    await page
+      .getByRole('region', { name: 'End-to-end latency of billing' })
+      .getByText(/\d ms$/)
+      .first()
+      .waitFor();
     await page.getByLabel('Shown period').selectOption('1 minute');
     await untilEqual(() => page.locator('.plot svg').first().getAttribute('viewBox'), '0 0 60 100');
     await page.screenshot({ path: join(shots, 'metrics-range.png') });
@@ -158,7 +232,9 @@ export const evidence = {
     await showPartition(page, 'orders', 0);
     await tape(page, 'orders-0').waitFor();
     await panel(page).getByRole('button', { name: 'Reassign' }).click();
-    await dialog(page).getByRole('checkbox', { name: `Broker ${removed}` }).uncheck();
+    await dialog(page)
+      .getByRole('checkbox', { name: `Broker ${removed}` })
+      .uncheck();
     await dialog(page).getByLabel('Preferred leader').selectOption(`${preferred}`);
     await fill(page, {}, 'Reassign');
     await page.getByRole('group', { name: `orders-0 on broker ${removed}` }).waitFor({ state: 'detached' });
@@ -169,7 +245,10 @@ export const evidence = {
   'brokers keep their racks after a reload, and a rack can be killed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
-    const show = (id) => broker(page, id).getByRole('button', { name: `Broker ${id}`, exact: true }).click();
+    const show = (id) =>
+      broker(page, id)
+        .getByRole('button', { name: `Broker ${id}`, exact: true })
+        .click();
     for (const id of [1, 2]) {
       await show(id);
       await panel(page).getByRole('combobox').selectOption('a');
@@ -191,7 +270,10 @@ export const evidence = {
       ...topics.flatMap(([name]) => Array(3).fill(`add-consumer group=${name}-readers topics=${name}`)),
     ];
     const page = watch(await open(browser, url));
-    const overflow = () => page.locator('.stage-region').evaluate((stage) => [stage.scrollWidth - stage.clientWidth, stage.scrollHeight - stage.clientHeight]);
+    const overflow = () =>
+      page
+        .locator('.stage-region')
+        .evaluate((stage) => [stage.scrollWidth - stage.clientWidth, stage.scrollHeight - stage.clientHeight]);
     await page.setViewportSize({ width: 1280, height: 720 });
     await waitUntilCaughtUp(page);
     await untilEqual(overflow, [0, 0]);
@@ -230,12 +312,16 @@ async function figure(element, label) {
 }
 
 async function highWatermark(page, name) {
-  const title = await topic(page, name).getByTitle(/high watermark/).getAttribute('title');
+  const title = await topic(page, name)
+    .getByTitle(/high watermark/)
+    .getAttribute('title');
   return Number(title.match(/high watermark (\d+)/)[1]);
 }
 
 async function leaderOf(page, partition) {
-  const label = await page.getByRole('group', { name: new RegExp(`^${partition} on broker \\d: Leader`) }).getAttribute('aria-label');
+  const label = await page
+    .getByRole('group', { name: new RegExp(`^${partition} on broker \\d: Leader`) })
+    .getAttribute('aria-label');
   return Number(label.match(/broker (\d)/)[1]);
 }
 
@@ -251,7 +337,10 @@ async function checkAppearance(page, path) {
   const viewport = page.viewportSize();
   await page.evaluate(axe.source);
   assert.deepEqual(await page.evaluate(axeViolations), []);
-  for (const [width, height, colorScheme] of [[390, 844, 'dark'], [1440, 900, 'light']]) {
+  for (const [width, height, colorScheme] of [
+    [390, 844, 'dark'],
+    [1440, 900, 'light'],
+  ]) {
     await page.setViewportSize({ width, height });
     await page.emulateMedia({ colorScheme });
     await until(() => page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

@@ -6,7 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { serveExport } from './serve-export.mjs';
 import {
-  download, highWatermarks, open, reset, rows, sendRecord, showTab, until, waitForFreeStore, waitForNewRecords,
+  download,
+  highWatermarks,
+  open,
+  reset,
+  rows,
+  sendRecord,
+  showTab,
+  until,
+  waitForFreeStore,
+  waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
 
@@ -36,7 +45,8 @@ export const browserFailures = {
     const page = await open(browser, url);
     await waitForNewRecords(page);
     const session = await browser.newCDPSession(page);
-    const setQuota = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin: new URL(url).origin, quotaSize });
+    const setQuota = (quotaSize) =>
+      session.send('Storage.overrideQuotaForOrigin', { origin: new URL(url).origin, quotaSize });
     const banner = page.getByRole('alert').getByText('Storage is full');
     await setQuota(1);
     // Chromium caches the free space for up to half a minute.
@@ -92,7 +102,10 @@ export const browserFailures = {
     await waitForNewRecords(page);
     // A cache can mix builds only if they share a URL.
     assert.match(assets, /\/assets-[0-9a-f]{16}\/$/);
-    assert.deepEqual(requested.filter((file) => !file.startsWith(assets)), [url]);
+    assert.deepEqual(
+      requested.filter((file) => !file.startsWith(assets)),
+      [url],
+    );
 
     // A deployment removes the files of the old build.
     await browser.route(`${assets}**`, (route) => route.fulfill({ status: 404 }));
@@ -160,7 +173,9 @@ export const browserFailures = {
       assert.ok(readFileSync(join(copy, 'n1/d0/orders-0', log)).includes('take me along'));
       const found = await serveExport(copy, 'orders', seen.length);
       assert.equal(found.clusterId, readFileSync(join(copy, 'cluster.id'), 'utf8').trim());
-      seen.forEach((end, index) => assert.ok(found.ends[index] >= end, `partition ${index} ends at ${found.ends[index]}, not at ${end}`));
+      seen.forEach((end, index) =>
+        assert.ok(found.ends[index] >= end, `partition ${index} ends at ${found.ends[index]}, not at ${end}`),
+      );
     } finally {
       rmSync(copy, { recursive: true });
     }
@@ -202,7 +217,9 @@ async function crashWorker(page) {
 /** Changes the stored cluster while it is stopped: entries of the object store `meta`, or the version of the schema. */
 async function changeDatabase(page, url, change) {
   // Any page of the origin can use its IndexedDB. This one does not start a cluster.
-  await page.route('**/blank.html', (route) => route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }));
+  await page.route('**/blank.html', (route) =>
+    route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }),
+  );
   await page.goto(new URL('blank.html', url).href);
   await page.evaluate(writeDatabase, change);
   await page.goto(url);

@@ -2,9 +2,33 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import {
-  addConsumer, addProducer, addTopic, assigned, batches, clock, dialog, fact, fill, group, highWatermarks, open, panel,
-  partitions, removeClient, resume, setSpeed, sharedRoute, showGroup, showPartition, showTopic, topic, until,
-  waitForDialogClose, waitForDialogError, waitForNewRecords, waitUntilCaughtUp,
+  addConsumer,
+  addProducer,
+  addTopic,
+  assigned,
+  batches,
+  clock,
+  dialog,
+  fact,
+  fill,
+  group,
+  highWatermarks,
+  open,
+  panel,
+  partitions,
+  removeClient,
+  resume,
+  setSpeed,
+  sharedRoute,
+  showGroup,
+  showPartition,
+  showTopic,
+  topic,
+  until,
+  waitForDialogClose,
+  waitForDialogError,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 /** The transaction states in the labels of batches. */
@@ -19,14 +43,21 @@ export const features = {
     await page.getByRole('button', { name: 'New topic' }).click();
     await dialog(page).getByRole('button', { name: 'Add a config' }).click();
     await dialog(page).getByLabel('Config', { exact: true }).selectOption('retention.ms');
-    assert.equal(await dialog(page).getByLabel('retention.ms', { exact: true }).inputValue(), '604800000', 'Kafka\u2019s default');
+    assert.equal(
+      await dialog(page).getByLabel('retention.ms', { exact: true }).inputValue(),
+      '604800000',
+      'Kafka\u2019s default',
+    );
     await fill(page, { Name: 'my topic' }, 'Create');
     await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION.*ASCII alphanumerics/);
     await dialog(page).locator('.failing').getByText('A name has up to 249 ASCII letters').waitFor();
     await fill(page, { Name: '..', Partitions: '2', 'retention.ms': 'soon' }, 'Create');
     await waitForDialogError(page, /INVALID_TOPIC_EXCEPTION(?!.*my topic)/);
     await fill(page, { Name: 'payments' }, 'Create');
-    await waitForDialogError(page, 'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG');
+    await waitForDialogError(
+      page,
+      'INVALID_CONFIG: Invalid value soon for configuration retention.ms: Not a number of type LONG',
+    );
     assert.equal(await dialog(page).getByLabel('Partitions').inputValue(), '2');
     await fill(page, { 'retention.ms': '60000' }, 'Create');
     await waitForDialogClose(page);
@@ -66,8 +97,13 @@ export const features = {
     await fact(page, 'Log start offset').getByText('2', { exact: true }).waitFor();
     await panel(page).getByText('Deleted offsets 0 to 1').waitFor();
     // The batches move, so click without waiting for them to stand still.
-    await batches(page, 'orders-1').last().evaluate((batch) => batch.click());
-    const offset = (await page.getByRole('heading', { name: /^Batch at offset/ }).innerText()).replace('Batch at offset ', '');
+    await batches(page, 'orders-1')
+      .last()
+      .evaluate((batch) => batch.click());
+    const offset = (await page.getByRole('heading', { name: /^Batch at offset/ }).innerText()).replace(
+      'Batch at offset ',
+      '',
+    );
     await panel(page).getByRole('button', { name: 'Delete all records before it' }).click();
     await dialog(page).getByRole('button', { name: 'Delete', exact: true }).click();
     await waitForDialogClose(page);
@@ -85,24 +121,42 @@ export const features = {
     await waitForNewRecords(page);
     await waitUntilCaughtUp(page);
     await showGroup(page, 'billing');
-    await panel(page).getByRole('img', { name: 'State Stable, last change from CompletingRebalance to Stable' }).waitFor();
+    await panel(page)
+      .getByRole('img', { name: 'State Stable, last change from CompletingRebalance to Stable' })
+      .waitFor();
     const generation = Number(await fact(page, 'Generation').innerText());
 
     await addConsumer(page, { Group: 'billing', 'Instance id': 'desk-3' });
-    for (const step of ['Stable \u2192 PreparingRebalance', 'PreparingRebalance \u2192 CompletingRebalance', 'CompletingRebalance \u2192 Stable']) {
+    for (const step of [
+      'Stable \u2192 PreparingRebalance',
+      'PreparingRebalance \u2192 CompletingRebalance',
+      'CompletingRebalance \u2192 Stable',
+    ]) {
       await panel(page).getByText(step, { exact: true }).first().waitFor();
     }
-    await panel(page).getByText(/billing-3 joined.*desk-3/).waitFor();
-    await panel(page).getByText(new RegExp(`Generation ${generation + 1}.*3 members`)).waitFor();
-    await panel(page).getByRole('row', { name: /billing-3.*static: desk-3.*orders-\d/ }).waitFor();
+    await panel(page)
+      .getByText(/billing-3 joined.*desk-3/)
+      .waitFor();
+    await panel(page)
+      .getByText(new RegExp(`Generation ${generation + 1}.*3 members`))
+      .waitFor();
+    await panel(page)
+      .getByRole('row', { name: /billing-3.*static: desk-3.*orders-\d/ })
+      .waitFor();
 
     // A dynamic member leaves the group at once when it is removed.
     await page.getByRole('button', { name: 'Consumer billing-2' }).click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
     await showGroup(page, 'billing');
-    await panel(page).getByText(new RegExp(`Generation ${generation + 2}.*2 members`)).waitFor();
-    await panel(page).getByText(/billing-2.* left/).waitFor();
-    await panel(page).getByRole('img', { name: /^State Stable/ }).waitFor();
+    await panel(page)
+      .getByText(new RegExp(`Generation ${generation + 2}.*2 members`))
+      .waitFor();
+    await panel(page)
+      .getByText(/billing-2.* left/)
+      .waitFor();
+    await panel(page)
+      .getByRole('img', { name: /^State Stable/ })
+      .waitFor();
     await page.getByRole('tab', { name: 'Events' }).click();
     await page.getByRole('tabpanel').getByRole('button', { name: 'billing', exact: true }).first().waitFor();
   },
@@ -126,7 +180,9 @@ export const features = {
     // Eager: all members revoke their partitions.
     await showGroup(page, 'billing');
     await panel(page).getByRole('heading', { name: 'Rebalance in progress' }).waitFor();
-    await group(page, 'billing').getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3/ }).waitFor();
+    await group(page, 'billing')
+      .getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3/ })
+      .waitFor();
     assert.equal(await revoked('billing').count(), 3);
     await page.screenshot({ path: join(shots, 'rebalance-eager.png') });
 
@@ -134,13 +190,21 @@ export const features = {
     await showGroup(page, 'audit');
     await panel(page).getByRole('heading', { name: 'For comparison: billing' }).waitFor();
     assert.equal(await revoked('audit').count(), 1);
-    assert.equal(await assigned(page, 'audit').filter({ hasText: /lag \d/ }).count(), 2, 'the others are still read');
+    assert.equal(
+      await assigned(page, 'audit')
+        .filter({ hasText: /lag \d/ })
+        .count(),
+      2,
+      'the others are still read',
+    );
     await page.screenshot({ path: join(shots, 'rebalance-cooperative.png') });
 
     await resume(page);
     await panel(page).getByRole('heading', { name: 'Last rebalance' }).waitFor();
     const eager = panel(page).getByRole('figure', { name: /^Eager rebalance of billing: 3 of 3 partitions stopped/ });
-    const last = panel(page).getByRole('figure', { name: /^Cooperative rebalance of audit: 1 of 3 partitions stopped/ });
+    const last = panel(page).getByRole('figure', {
+      name: /^Cooperative rebalance of audit: 1 of 3 partitions stopped/,
+    });
     await last.waitFor();
     assert.equal(await last.locator('.lane:has(.gap)').count(), 1);
     await last.getByText('2 generations').waitFor();
@@ -206,7 +270,10 @@ export const features = {
   'compaction and retention can be watched at high speed': async ({ browser, url, watch }) => {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
-    for (const [name, preset] of [['latest', 'Fast compaction'], ['recent', 'Short retention']]) {
+    for (const [name, preset] of [
+      ['latest', 'Fast compaction'],
+      ['recent', 'Short retention'],
+    ]) {
       await page.getByRole('button', { name: 'New topic' }).click();
       await dialog(page).getByLabel('Preset').selectOption(preset);
       await fill(page, { Name: name, Partitions: '1' }, 'Create');
@@ -217,14 +284,26 @@ export const features = {
     await setSpeed(page, 1000);
 
     await showPartition(page, 'latest', 0);
-    const segments = (state) => panel(page).getByRole('img', { name: /^Log of/ }).locator(`.segment-${state}`);
+    const segments = (state) =>
+      panel(page)
+        .getByRole('img', { name: /^Log of/ })
+        .locator(`.segment-${state}`);
     await segments('dirty').first().waitFor();
-    await panel(page).getByText(/^Cleaner .*dirty/).first().waitFor();
-    await panel(page).getByText(/^Cleaned .*12 of [\d,]+ records/).first().waitFor();
+    await panel(page)
+      .getByText(/^Cleaner .*dirty/)
+      .first()
+      .waitFor();
+    await panel(page)
+      .getByText(/^Cleaned .*12 of [\d,]+ records/)
+      .first()
+      .waitFor();
     await segments('clean').first().waitFor();
 
     await showPartition(page, 'recent', 0);
-    await panel(page).getByText(/^Deleted offsets/).first().waitFor({ timeout: 60_000 });
+    await panel(page)
+      .getByText(/^Deleted offsets/)
+      .first()
+      .waitFor({ timeout: 60_000 });
     await until(async () => Number((await fact(page, 'Log start offset').innerText()).replaceAll(',', '')) > 0);
     await page.getByRole('tab', { name: 'Events' }).click();
     await page.getByRole('tabpanel').getByRole('button', { name: 'latest-0' }).first().waitFor();
@@ -233,8 +312,15 @@ export const features = {
 
     // The clock waited for the storage: no member missed its heartbeats.
     await showGroup(page, 'billing');
-    await panel(page).getByRole('img', { name: /^State Stable/ }).waitFor();
-    assert.equal(await panel(page).getByText(/no heartbeat/).count(), 0);
+    await panel(page)
+      .getByRole('img', { name: /^State Stable/ })
+      .waitFor();
+    assert.equal(
+      await panel(page)
+        .getByText(/no heartbeat/)
+        .count(),
+      0,
+    );
     await waitUntilCaughtUp(page);
   },
 
@@ -242,13 +328,28 @@ export const features = {
     const page = watch(await open(browser, url));
     await waitForNewRecords(page);
     await addTopic(page, 'transfers', 1);
-    await addProducer(page, 'transfers', { 'Records per second': '5', 'Transactional id': 'bank', 'Records per transaction': '4', 'Aborted transactions': '50' });
+    await addProducer(page, 'transfers', {
+      'Records per second': '5',
+      'Transactional id': 'bank',
+      'Records per transaction': '4',
+      'Aborted transactions': '50',
+    });
     await waitForAllTransactionStates(page, 'transfers-0');
-    await page.getByRole('toolbar', { name: 'Batches of transfers-0' }).getByTitle(/^Last stable offset/).waitFor();
+    await page
+      .getByRole('toolbar', { name: 'Batches of transfers-0' })
+      .getByTitle(/^Last stable offset/)
+      .waitFor();
 
     await page.getByRole('button', { name: 'Transactional id bank' }).click();
-    await panel(page).getByRole('img', { name: /^State Ongoing/ }).waitFor();
-    for (const step of ['Ongoing \u2192 PrepareCommit', 'PrepareCommit \u2192 CompleteCommit', 'Ongoing \u2192 PrepareAbort', 'PrepareAbort \u2192 CompleteAbort']) {
+    await panel(page)
+      .getByRole('img', { name: /^State Ongoing/ })
+      .waitFor();
+    for (const step of [
+      'Ongoing \u2192 PrepareCommit',
+      'PrepareCommit \u2192 CompleteCommit',
+      'Ongoing \u2192 PrepareAbort',
+      'PrepareAbort \u2192 CompleteAbort',
+    ]) {
       await panel(page).getByText(step, { exact: true }).first().waitFor({ timeout: 60_000 });
     }
     await panel(page).getByRole('listitem').getByText('transfers-0').waitFor();
@@ -260,13 +361,17 @@ export const features = {
     await addConsumer(page, { Group: 'ledger' }, { Topic: 'transfers', 'Isolation level': 'read_committed' });
     await assigned(page, 'ledger').filter({ hasText: 'transfers-0' }).waitFor();
     await page.waitForFunction(() => {
-      const offset = (mark) => document.querySelector(`[aria-label="Batches of transfers-0"] ${mark}`)?.title.match(/offset (\d+)/)[1];
+      const offset = (mark) =>
+        document.querySelector(`[aria-label="Batches of transfers-0"] ${mark}`)?.title.match(/offset (\d+)/)[1];
       return offset('.position') !== undefined && offset('.position') === offset('.stable');
     });
 
     // The partition knows the producer and the start of its open transaction.
     await showPartition(page, 'transfers', 0);
-    await panel(page).getByRole('row', { name: new RegExp(`^${producer} .* \\d+$`) }).first().waitFor();
+    await panel(page)
+      .getByRole('row', { name: new RegExp(`^${producer} .* \\d+$`) })
+      .first()
+      .waitFor();
   },
 
   'a processor reads and writes in one transaction': async ({ browser, url, watch, shots }) => {
@@ -279,13 +384,24 @@ export const features = {
     await fill(page, {}, 'Add');
     await waitForDialogError(page, /orders/);
     await dialog(page).getByLabel('Write to').selectOption('invoices');
-    await fill(page, { Group: 'invoicing', 'Transactional id': 'scribe', 'Records per transaction': '4', 'Aborted transactions': '40' }, 'Add');
+    await fill(
+      page,
+      {
+        Group: 'invoicing',
+        'Transactional id': 'scribe',
+        'Records per transaction': '4',
+        'Aborted transactions': '40',
+      },
+      'Add',
+    );
     await waitForDialogClose(page);
 
     // It is a group member and a transactional producer.
     await assigned(page, 'invoicing').nth(2).waitFor();
     await group(page, 'invoicing').getByText('invoices').waitFor();
-    await group(page, 'invoicing').getByText(/in an open one/).waitFor();
+    await group(page, 'invoicing')
+      .getByText(/in an open one/)
+      .waitFor();
     await waitForAllTransactionStates(page, 'invoices-0');
     const member = group(page, 'invoicing').getByRole('button', { name: /^Consumer / });
     await member.click();
@@ -298,15 +414,27 @@ export const features = {
     await page.screenshot({ path: join(shots, 'processor.png') });
     // Its transactions contain its offsets.
     await showGroup(page, 'invoicing');
-    await panel(page).getByRole('row', { name: /^orders-\d [1-9]/ }).first().waitFor();
-    await panel(page).getByText(/transaction of producer/).first().waitFor();
+    await panel(page)
+      .getByRole('row', { name: /^orders-\d [1-9]/ })
+      .first()
+      .waitFor();
+    await panel(page)
+      .getByText(/transaction of producer/)
+      .first()
+      .waitFor();
     await page.getByRole('button', { name: 'Transactional id scribe' }).click();
     await panel(page).getByText('PrepareCommit \u2192 CompleteCommit', { exact: true }).first().waitFor();
 
     // It continues after a reload, and can be removed.
     await page.reload();
     await waitForNewRecords(page);
-    await until(async () => (await member.count()) === 1 && (await assigned(page, 'invoicing').filter({ hasText: /lag \d/ }).count()) === 3);
+    await until(
+      async () =>
+        (await member.count()) === 1 &&
+        (await assigned(page, 'invoicing')
+          .filter({ hasText: /lag \d/ })
+          .count()) === 3,
+    );
     await member.click();
     await panel(page).getByRole('button', { name: 'Remove' }).click();
     await group(page, 'invoicing').getByText('No consumers').waitFor();
@@ -316,7 +444,9 @@ export const features = {
 /** Waits until a partition has shown batches of open, aborted and committed transactions, and both markers. */
 async function waitForAllTransactionStates(page, partition) {
   for (const state of TRANSACTION_STATES) {
-    const batch = page.getByRole('toolbar', { name: `Batches of ${partition}` }).getByRole('button', { name: new RegExp(`, ${state}$`) });
+    const batch = page
+      .getByRole('toolbar', { name: `Batches of ${partition}` })
+      .getByRole('button', { name: new RegExp(`, ${state}$`) });
     await batch.first().waitFor({ timeout: 60_000 });
   }
 }

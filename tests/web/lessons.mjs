@@ -4,11 +4,24 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import {
-  clock, dialog, download, fill, lesson, open, panel, tabTo, tape, until, waitForDialogClose, waitForNewRecords,
+  clock,
+  dialog,
+  download,
+  fill,
+  lesson,
+  open,
+  panel,
+  tabTo,
+  tape,
+  until,
+  waitForDialogClose,
+  waitForNewRecords,
 } from './page.mjs';
 
 const DIRECTORY = new URL('../../lessons/', import.meta.url);
-const NAMES = readdirSync(DIRECTORY).filter((file) => file.endsWith('.md')).map((file) => file.slice(0, -3));
+const NAMES = readdirSync(DIRECTORY)
+  .filter((file) => file.endsWith('.md'))
+  .map((file) => file.slice(0, -3));
 
 const button = (page, name) => lesson(page).getByRole('button', { name, exact: true });
 const records = (page) => tape(page, 'orders-0').getByRole('button');
@@ -41,10 +54,14 @@ async function play(page, url, name, onPage) {
   await page.goto(`${url}#/learn/${name}`);
   const file = readFileSync(new URL(`${name}.md`, DIRECTORY), 'utf8');
   const pages = file.split(/^## /m).filter((section) => /^(Step|What happened)/.test(section));
-  await lesson(page).getByRole('heading', { name: file.match(/^# (.*)/)[1], exact: true }).waitFor();
+  await lesson(page)
+    .getByRole('heading', { name: file.match(/^# (.*)/)[1], exact: true })
+    .waitFor();
   for (const [index, text] of pages.entries()) {
     const isEnd = index === pages.length - 1;
-    await lesson(page).getByText(isEnd ? 'Lesson complete' : `Step ${index + 1} of`).waitFor();
+    await lesson(page)
+      .getByText(isEnd ? 'Lesson complete' : `Step ${index + 1} of`)
+      .waitFor();
     const count = text.match(/^callout:/gm)?.length ?? 0;
     const hasCallouts = async () => new Set(await visibleCallouts(page)).size === count;
     const isComplete = await until(hasCallouts).catch(() => false);
@@ -52,7 +69,8 @@ async function play(page, url, name, onPage) {
     assert.ok(isComplete, `page ${index + 1} shows the callouts [${await visibleCallouts(page)}] of ${count}`);
     if (isEnd) return;
     if (/^predict:/m.test(text)) await lesson(page).getByRole('radio').first().check();
-    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1))) await assertHighlightTakesFocus(page);
+    if (/^task:.*(\n .*)*\n +highlight:/.test(text.slice(text.indexOf('\ntask:') + 1)))
+      await assertHighlightTakesFocus(page);
     if (/^ +do:/m.test(text)) await button(page, 'Show me').click();
     await button(page, 'Next').click({ timeout: 180_000 });
   }
@@ -94,7 +112,9 @@ export const lessons = {
     await sendValue(page, 'tea');
     await button(page, 'Next').click();
     await lesson(page).getByText('As you predicted: Two records').waitFor();
-    await lesson(page).getByRole('row', { name: /message\.max\.bytes/ }).waitFor();
+    await lesson(page)
+      .getByRole('row', { name: /message\.max\.bytes/ })
+      .waitFor();
     await until(async () => (await visibleCallouts(page)).join() === '1,2');
     await button(page, 'Back').click();
     await lesson(page).getByText('Step 2 of 2').waitFor();
@@ -146,7 +166,10 @@ export const lessons = {
     const time = await clock(page);
     const [, lost] = (await lesson(page).innerText()).match(/shop \(acks=1\) lost (\d+) record/);
     assert.ok(lost > 0);
-    assert.match(await page.getByRole('article').filter({ hasText: 'acks=1' }).innerText(), new RegExp(`\\b${lost}\\b`));
+    assert.match(
+      await page.getByRole('article').filter({ hasText: 'acks=1' }).innerText(),
+      new RegExp(`\\b${lost}\\b`),
+    );
     assert.equal(await clock(page), time);
   },
 
@@ -189,7 +212,10 @@ export const lessons = {
     };
     for (const step of [1, 2]) {
       await lesson(page).getByText(`Step ${step} of 2`).waitFor();
-      const [answer] = await lesson(page).getByRole('group', { name: /^Predict/ }).locator('label').allInnerTexts();
+      const [answer] = await lesson(page)
+        .getByRole('group', { name: /^Predict/ })
+        .locator('label')
+        .allInnerTexts();
       if (answer) await press(answer, lesson(page), 'Space');
       await press('Add consumer');
       await press('Add', dialog(page));

@@ -12,7 +12,9 @@ export const npmPackage = {
   'a failed run of explore opens on the page': async ({ browser, url, watch, shots }) => {
     const { explore } = await import('../../js/dist/node.js');
     const { default: example } = await import('../../examples/retry-duplicates.mjs');
-    const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch((error) => error);
+    const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch(
+      (error) => error,
+    );
     assert.equal(error.code, 'RUN_FAILED', error.stack);
 
     const page = watch(await open(browser, url));
@@ -31,7 +33,9 @@ export const npmPackage = {
     const { bundleForPage } = await import('../../js/packaging/bundle.mjs');
     const directory = mkdtempSync(join(tmpdir(), 'shore-package-'));
     const program = join(directory, 'program.js');
-    await bundleForPage(inRepository('tests/web/package-program.js'), program, { 'kafka-shore': inRepository('js/dist/browser.js') });
+    await bundleForPage(inRepository('tests/web/package-program.js'), program, {
+      'kafka-shore': inRepository('js/dist/browser.js'),
+    });
     await browser.route('**/npm/*', (route) => {
       const html = '<!doctype html><link rel="icon" href="data:," /><script type="module" src="program.js"></script>';
       const files = { 'program.js': program, 'kafka-shore.wasm': inRepository('js/dist/kafka-shore.wasm') };

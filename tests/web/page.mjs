@@ -46,10 +46,12 @@ export const lesson = (page) => page.getByRole('region', { name: 'Lesson', exact
 export const topic = (page, name) => page.getByRole('region', { name: `Topic ${name}`, exact: true });
 export const group = (page, name) => page.getByRole('region', { name: `Group ${name}`, exact: true });
 export const partitions = (page, name) => topic(page, name).getByRole('button', { name: /^Partition \d+$/ });
-export const batches = (page, partition) => page.getByRole('toolbar', { name: `Batches of ${partition}`, exact: true }).getByRole('button');
+export const batches = (page, partition) =>
+  page.getByRole('toolbar', { name: `Batches of ${partition}`, exact: true }).getByRole('button');
 /** The records on a tape: with one broker, or for the selected partition. */
 export const tape = (page, partition) => page.getByRole('toolbar', { name: `Records of ${partition}`, exact: true });
-export const card = (page, name) => page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
+export const card = (page, name) =>
+  page.getByRole('article').filter({ has: page.getByRole('button', { name, exact: true }) });
 export const broker = (page, id) => page.getByRole('article', { name: `Broker ${id}`, exact: true });
 /** The partitions on the cards of a group's members. */
 export const assigned = (page, name) => group(page, name).getByRole('listitem');
@@ -58,7 +60,11 @@ export const rows = (page) => page.getByRole('tabpanel').locator('tbody').getByR
 export const clock = (page) => page.getByTitle('Time since the cluster started').innerText();
 
 /** A value of the panel by its exact name. */
-export const fact = (page, name) => panel(page).getByRole('term').filter({ hasText: new RegExp(`^${name}$`) }).locator('+ dd');
+export const fact = (page, name) =>
+  panel(page)
+    .getByRole('term')
+    .filter({ hasText: new RegExp(`^${name}$`) })
+    .locator('+ dd');
 
 // Reading the page
 
@@ -78,7 +84,9 @@ export const waitForFreeStore = (page) =>
 
 /** The high watermark of each partition of `orders`. */
 export async function highWatermarks(page) {
-  const titles = await topic(page, 'orders').getByTitle(/high watermark/).evaluateAll((all) => all.map(({ title }) => title));
+  const titles = await topic(page, 'orders')
+    .getByTitle(/high watermark/)
+    .evaluateAll((all) => all.map(({ title }) => title));
   return titles.map((title) => Number(title.match(/high watermark (\d+)/)[1]));
 }
 
@@ -86,11 +94,19 @@ export async function highWatermarks(page) {
 export const waitForNewRecords = (page, before = [0, 0, 0]) =>
   until(async () => {
     const now = await highWatermarks(page);
-    return now.length === before.length && now.every((offset, index) => offset >= before[index]) && now.some((offset, index) => offset > before[index]);
+    return (
+      now.length === before.length &&
+      now.every((offset, index) => offset >= before[index]) &&
+      now.some((offset, index) => offset > before[index])
+    );
   });
 
 /** Waits until the group `billing` has read all three partitions of `orders`. */
-export const waitUntilCaughtUp = (page) => assigned(page, 'billing').filter({ hasText: /lag 0$/ }).nth(2).waitFor({ timeout: 60_000 });
+export const waitUntilCaughtUp = (page) =>
+  assigned(page, 'billing')
+    .filter({ hasText: /lag 0$/ })
+    .nth(2)
+    .waitFor({ timeout: 60_000 });
 
 /** Waits until the group `billing` has committed an offset above 0. Returns the greatest. */
 export async function maxCommittedOffset(page) {
@@ -118,7 +134,10 @@ export const recordedTexts = (page) => page.evaluate(() => globalThis.recordedTe
 // Acting on the page
 
 export const showTopic = (page, name) => topic(page, name).getByRole('button', { name, exact: true }).click();
-export const showPartition = (page, name, index) => topic(page, name).getByRole('button', { name: `Partition ${index}`, exact: true }).click();
+export const showPartition = (page, name, index) =>
+  topic(page, name)
+    .getByRole('button', { name: `Partition ${index}`, exact: true })
+    .click();
 export const showGroup = (page, name) => group(page, name).getByRole('button', { name, exact: true }).click();
 export const showTab = (page, name) => page.getByRole('tab', { name, exact: true }).click();
 export const setSpeed = (page, speed) => page.getByLabel('Speed').selectOption(`${speed}\u00d7`);
@@ -159,8 +178,11 @@ export async function addTopic(page, name, partitions) {
 export async function addProducer(page, name, fields = {}, choices = {}) {
   await page.getByRole('button', { name: 'Add producer' }).click();
   await unfold(page);
-  await dialog(page).getByLabel(/^Topic/).selectOption(name);
-  for (const [label, choice] of Object.entries(choices)) await dialog(page).getByLabel(label).first().selectOption(choice);
+  await dialog(page)
+    .getByLabel(/^Topic/)
+    .selectOption(name);
+  for (const [label, choice] of Object.entries(choices))
+    await dialog(page).getByLabel(label).first().selectOption(choice);
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);
 }
@@ -169,7 +191,8 @@ export async function addProducer(page, name, fields = {}, choices = {}) {
 export async function addConsumer(page, fields, choices = {}) {
   await page.getByRole('button', { name: 'Add consumer' }).click();
   await unfold(page);
-  for (const [label, choice] of Object.entries(choices)) await dialog(page).getByLabel(label).first().selectOption(choice);
+  for (const [label, choice] of Object.entries(choices))
+    await dialog(page).getByLabel(label).first().selectOption(choice);
   await fill(page, fields, 'Add');
   await waitForDialogClose(page);
 }
@@ -249,7 +272,10 @@ export async function tabTo(page, name, within) {
 export const focusedName = (page) =>
   page.evaluate(() => {
     const element = document.activeElement;
-    const label = element.getAttribute('aria-label') ?? element.labels?.[0]?.querySelector('span')?.textContent ?? element.textContent;
+    const label =
+      element.getAttribute('aria-label') ??
+      element.labels?.[0]?.querySelector('span')?.textContent ??
+      element.textContent;
     return label.trim();
   });
 

@@ -1,9 +1,29 @@
 // Open panels and dialogs stay open and up to date while the cluster changes.
 import assert from 'node:assert/strict';
 import {
-  addConsumer, addProducer, addTopic, assigned, deleteTopic, dialog, fact, fill, open, panel, partitions, pause,
-  removeClient, resume, rows, setSpeed, showPartition, showTab, showTopic, untilEqual, waitForDialogClose,
-  waitForNewRecords, waitUntilCaughtUp,
+  addConsumer,
+  addProducer,
+  addTopic,
+  assigned,
+  deleteTopic,
+  dialog,
+  fact,
+  fill,
+  open,
+  panel,
+  partitions,
+  pause,
+  removeClient,
+  resume,
+  rows,
+  setSpeed,
+  showPartition,
+  showTab,
+  showTopic,
+  untilEqual,
+  waitForDialogClose,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const panels = {
@@ -17,8 +37,12 @@ export const panels = {
     await member.click();
     await fact(page, 'Member id').getByText('none until it joins').waitFor();
     await resume(page);
-    await fact(page, 'Member id').getByText(/^desk-3-/).waitFor();
-    await panel(page).getByRole('cell', { name: /^orders-\d$/ }).waitFor();
+    await fact(page, 'Member id')
+      .getByText(/^desk-3-/)
+      .waitFor();
+    await panel(page)
+      .getByRole('cell', { name: /^orders-\d$/ })
+      .waitFor();
     assert.equal(await page.locator('article.selected').filter({ has: member }).count(), 1);
     assert.equal(await member.count(), 1);
   },
@@ -33,9 +57,13 @@ export const panels = {
     await page.getByRole('button', { name: 'Empty fetches and heartbeats' }).click();
     await rows(page).filter({ hasText: 'Fetch' }).filter({ hasText: 'in flight' }).first().click();
     await fact(page, 'Latency').getByText('in flight').waitFor();
-    await panel(page).getByRole('heading', { name: /^Request/ }).waitFor();
+    await panel(page)
+      .getByRole('heading', { name: /^Request/ })
+      .waitFor();
     await resume(page);
-    await panel(page).getByRole('heading', { name: /^Response/ }).waitFor();
+    await panel(page)
+      .getByRole('heading', { name: /^Response/ })
+      .waitFor();
     assert.match(await fact(page, 'Latency').innerText(), /ms$/);
   },
 
@@ -46,13 +74,18 @@ export const panels = {
     await showTab(page, 'Requests');
     await page.getByPlaceholder('Find').fill('Produce');
     await rows(page).filter({ hasText: 'Produce' }).first().click();
-    await panel(page).getByLabel(/^Fault for the next Produce of/).selectOption('NOT_ENOUGH_REPLICAS');
+    await panel(page)
+      .getByLabel(/^Fault for the next Produce of/)
+      .selectOption('NOT_ENOUGH_REPLICAS');
     await panel(page).getByRole('button', { name: 'Make this fail' }).click();
     await page.screenshot({ path: `${shots}/make-fail.png` });
     await resume(page);
     await page.getByPlaceholder('Find').fill('');
     await showTab(page, 'Events');
-    await page.getByRole('tabpanel').getByText(/Produce to broker \d fails with NOT_ENOUGH_REPLICAS/).waitFor();
+    await page
+      .getByRole('tabpanel')
+      .getByText(/Produce to broker \d fails with NOT_ENOUGH_REPLICAS/)
+      .waitFor();
   },
 
   'a click hits the row under the pointer while the list moves': async ({ browser, url, watch }) => {
@@ -67,9 +100,18 @@ export const panels = {
       const y = box.y + 70;
       await page.mouse.move(x, y);
       // The page waits only for a short press, and a busy machine must not make this one long.
-      await page.evaluate(() => (performance.now = ((now) => () => now)(performance.now())));
+      await page.evaluate(
+        () =>
+          (performance.now = (
+            (now) => () =>
+              now
+          )(performance.now())),
+      );
       await page.mouse.down();
-      const time = await page.evaluate(([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent, [x, y]);
+      const time = await page.evaluate(
+        ([x, y]) => document.elementFromPoint(x, y).closest('tr').firstChild.textContent,
+        [x, y],
+      );
       await page.waitForTimeout(90);
       await page.mouse.up();
       await page.evaluate(() => delete performance.now);
@@ -100,7 +142,9 @@ export const panels = {
     // The highest partition depends on the chosen topic.
     await addTopic(page, 'wide', 9);
     await page.getByRole('button', { name: 'Send a record' }).click();
-    await dialog(page).getByLabel(/^Topic/).selectOption('wide');
+    await dialog(page)
+      .getByLabel(/^Topic/)
+      .selectOption('wide');
     await fill(page, { Partition: '8', Value: 'far out' }, 'Send');
     await waitForDialogClose(page);
     await showPartition(page, 'wide', 8);

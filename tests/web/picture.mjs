@@ -16,7 +16,7 @@ for (const colorScheme of ['light', 'dark']) {
   await waitUntilCaughtUp(page);
   await speedUpShop(page, 2);
   await setSpeed(page, 5);
-  await until(async () => (await highWatermarks(page)).every(offset => offset > 12));
+  await until(async () => (await highWatermarks(page)).every((offset) => offset > 12));
   // One broker is down, and the others have taken over.
   await page.getByRole('button', { name: 'Kill broker 2' }).click();
   await until(async () => (await broker(page, 2).getByRole('toolbar').count()) === 0);

@@ -102,11 +102,27 @@ async function run(name, test) {
 }
 
 const all = Object.entries({
-  ...basics, ...brokers, ...evidence, ...features, ...panels, ...accessibility, ...lessons, ...course, ...share, ...time,
-  ...topics, ...browserFailures, ...npmPackage, ...code, ...terminal, ...stage,
+  ...basics,
+  ...brokers,
+  ...evidence,
+  ...features,
+  ...panels,
+  ...accessibility,
+  ...lessons,
+  ...course,
+  ...share,
+  ...time,
+  ...topics,
+  ...browserFailures,
+  ...npmPackage,
+  ...code,
+  ...terminal,
+  ...stage,
 });
 const isChosen = (name) =>
-  positionals.length > 0 ? positionals.some((part) => name.includes(part)) : values.all || !SLOW.some((slow) => name.startsWith(slow));
+  positionals.length > 0
+    ? positionals.some((part) => name.includes(part))
+    : values.all || !SLOW.some((slow) => name.startsWith(slow));
 const chosen = all.filter(([name]) => isChosen(name));
 if (chosen.length === 0) throw new Error(`no test has "${positionals.join('" or "')}" in its name`);
 // Tests wait most of the time.

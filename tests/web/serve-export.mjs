@@ -43,7 +43,10 @@ async function listEndOffsets(host, port, topic, partitions) {
     bytes.writeIntBE(value, 0, size);
     return bytes;
   };
-  const partitionEntries = Array.from({ length: partitions }, (_, index) => [int(4, index), Buffer.alloc(8, 0xff)]).flat();
+  const partitionEntries = Array.from({ length: partitions }, (_, index) => [
+    int(4, index),
+    Buffer.alloc(8, 0xff),
+  ]).flat();
   const name = [int(2, topic.length), Buffer.from(topic)];
   // API key, version, correlation id, no client id
   const head = [int(2, 2), int(2, 1), int(4, 7), int(2, -1)];

@@ -1,8 +1,24 @@
 // End-to-end tests of shared links to a cluster.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, clock, dialog, fill, highWatermarks, open, pause, recordedTexts, recordTexts, rows, setSpeed, topic,
-  until, waitForDialogError, waitForFreeStore, waitForNewRecords, waitUntilCaughtUp,
+  addTopic,
+  broker,
+  clock,
+  dialog,
+  fill,
+  highWatermarks,
+  open,
+  pause,
+  recordedTexts,
+  recordTexts,
+  rows,
+  setSpeed,
+  topic,
+  until,
+  waitForDialogError,
+  waitForFreeStore,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 export const share = {
@@ -26,7 +42,8 @@ export const share = {
     await other.getByText(/^Replayed the shared run/).waitFor();
     assert.match((await recordedTexts(other))[0], /^Replaying the shared run: \d\d:\d\d of \d\d:\d\d$/);
     await other.getByRole('progressbar').waitFor({ state: 'detached' });
-    const picture = async (tab) => [await clock(tab), await tab.locator('.matrix').innerText(), await rows(tab).first().innerText()].join('\n');
+    const picture = async (tab) =>
+      [await clock(tab), await tab.locator('.matrix').innerText(), await rows(tab).first().innerText()].join('\n');
     await until(async () => (await picture(other)) === (await picture(page)));
 
     // A run that began from stored data offers a new one.
@@ -61,7 +78,11 @@ export const share = {
     const [, route] = link.split('#');
     const truncated = watch(await open(browser, link.replace(route, route.slice(0, 40))));
     await truncated.getByText(/The link (or file )?is invalid/).waitFor();
-    assert.equal(await truncated.getByRole('button', { name: /Reset|Try again/ }).count(), 0, 'it cannot touch the stored cluster');
+    assert.equal(
+      await truncated.getByRole('button', { name: /Reset|Try again/ }).count(),
+      0,
+      'it cannot touch the stored cluster',
+    );
     assert.ok(link.length < 2_000, `the link has ${link.length} characters`);
 
     // The cluster of the link and its records can replace the visitor's cluster.

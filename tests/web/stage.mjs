@@ -3,8 +3,23 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import {
-  batches, broker, fill, group, open, panel, pause, rows, setSpeed, sharedRoute, showTab, showTopic, topic, untilEqual,
-  waitForClock, waitForDialogError, waitForFocus,
+  batches,
+  broker,
+  fill,
+  group,
+  open,
+  panel,
+  pause,
+  rows,
+  setSpeed,
+  sharedRoute,
+  showTab,
+  showTopic,
+  topic,
+  untilEqual,
+  waitForClock,
+  waitForDialogError,
+  waitForFocus,
 } from './page.mjs';
 
 const rack = (page, name) => page.getByRole('region', { name: `Rack ${name}`, exact: true });
@@ -52,7 +67,10 @@ export const stage = {
     await waitForFocus(page, 'Broker 3');
 
     await page.getByRole('button', { name: 'Kill rack south' }).click();
-    await rack(page, 'south').locator('header').getByText(/^down for/).waitFor();
+    await rack(page, 'south')
+      .locator('header')
+      .getByText(/^down for/)
+      .waitFor();
     await page.getByText('4 of 6 running').waitFor();
     await page.screenshot({ path: join(shots, 'racks.png') });
     await assertAccessible(page, 'racks');
@@ -92,7 +110,10 @@ export const stage = {
       'add-consumer group=billing topics=orders',
     ];
     const page = watch(await open(browser, url + sharedRoute(3, script)));
-    await group(page, 'billing').getByRole('listitem').filter({ hasText: /3\s*lag 0$/ }).waitFor();
+    await group(page, 'billing')
+      .getByRole('listitem')
+      .filter({ hasText: /3\s*lag 0$/ })
+      .waitFor();
     await page.getByRole('button', { name: 'Consumer billing-1' }).click();
     await panel(page).getByRole('button', { name: 'Read from offset 0' }).click();
     await showTab(page, 'Events');

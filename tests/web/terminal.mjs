@@ -5,8 +5,21 @@ import { join } from 'node:path';
 import { assertAccessible } from './accessibility.mjs';
 import { add, entries, openCode, run, waitForOutput, write } from './code.mjs';
 import {
-  broker, card, dialog, fill, group, lesson, open, pause, recordedTexts, recordTexts, sharedRoute, showTab, topic,
-  until, waitUntilCaughtUp,
+  broker,
+  card,
+  dialog,
+  fill,
+  group,
+  lesson,
+  open,
+  pause,
+  recordedTexts,
+  recordTexts,
+  sharedRoute,
+  showTab,
+  topic,
+  until,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 const SERVER = '--bootstrap-server localhost:9092';
@@ -16,7 +29,8 @@ const input = (page, number = 1) => page.getByRole('textbox', { name: new RegExp
 const log = (page, number = 1) => page.getByRole('log', { name: `Output of terminal ${number}` });
 const lines = (page, number) => log(page, number).locator('div').allTextContents();
 const waitFor = (page, text, number) => log(page, number).getByText(text).first().waitFor({ timeout: 60_000 });
-const waitForPrompt = (page, number = 1) => page.getByRole('textbox', { name: `Command in terminal ${number}` }).waitFor({ timeout: 60_000 });
+const waitForPrompt = (page, number = 1) =>
+  page.getByRole('textbox', { name: `Command in terminal ${number}` }).waitFor({ timeout: 60_000 });
 const split = (page) => page.getByRole('button', { name: 'Open a terminal beside this one' }).click();
 
 async function openTerminal({ browser, url, watch }, route = NO_TOPICS) {
@@ -50,7 +64,7 @@ async function interrupt(page, number) {
 }
 
 export const terminal = {
-  "the quickstart of Apache Kafka works word for word": async (context) => {
+  'the quickstart of Apache Kafka works word for word': async (context) => {
     const page = await openTerminal(context);
     await check(page, [
       ['$ tar -xzf kafka_2.13-4.3.1.tgz', /^[^\n]+$/],
@@ -59,7 +73,10 @@ export const terminal = {
       ['$ bin/kafka-storage.sh format --standalone -t $KAFKA_CLUSTER_ID -c config/server.properties', /^[^\n]+$/],
       ['$ bin/kafka-server-start.sh config/server.properties', /^[^\n]*running[^\n]*$/],
       [`$ bin/kafka-topics.sh --create --topic quickstart-events ${SERVER}`, /^Created topic quickstart-events\.$/],
-      [`$ bin/kafka-topics.sh --describe --topic quickstart-events ${SERVER}`, /^Topic: quickstart-events\tTopicId: \S{22}\tPartitionCount: 1\t.*\n\tTopic: quickstart-events\tPartition: 0\tLeader: 1\t/],
+      [
+        `$ bin/kafka-topics.sh --describe --topic quickstart-events ${SERVER}`,
+        /^Topic: quickstart-events\tTopicId: \S{22}\tPartitionCount: 1\t.*\n\tTopic: quickstart-events\tPartition: 0\tLeader: 1\t/,
+      ],
     ]);
     await type(page, `$ bin/kafka-console-producer.sh --topic quickstart-events ${SERVER}`);
     await type(page, 'This is my first event');
@@ -80,13 +97,20 @@ export const terminal = {
 
   'a tutorial with Docker and kafkajs works in the terminal': async (context) => {
     const page = await openCode(context, NO_TOPICS);
-    const start = "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'my-app', brokers: ['localhost:9092'] });";
-    await write(page, `${start} const producer = kafka.producer(); await producer.connect();
-      await producer.send({ topic: 'payment-done', messages: [{ value: 'hi there' }] }); await producer.disconnect();`);
+    const start =
+      "import { Kafka } from 'kafkajs'; const kafka = new Kafka({ clientId: 'my-app', brokers: ['localhost:9092'] });";
+    await write(
+      page,
+      `${start} const producer = kafka.producer(); await producer.connect();
+      await producer.send({ topic: 'payment-done', messages: [{ value: 'hi there' }] }); await producer.disconnect();`,
+    );
     await page.getByRole('button', { name: 'consumer.ts' }).click();
-    await write(page, `${start} const consumer = kafka.consumer({ groupId: 'my-app3' }); await consumer.connect();
+    await write(
+      page,
+      `${start} const consumer = kafka.consumer({ groupId: 'my-app3' }); await consumer.connect();
       await consumer.subscribe({ topic: 'payment-done', fromBeginning: true });
-      await consumer.run({ eachMessage: async ({ message }) => console.log({ offset: message.offset, value: message.value.toString() }) });`);
+      await consumer.run({ eachMessage: async ({ message }) => console.log({ offset: message.offset, value: message.value.toString() }) });`,
+    );
     await add(page, 'Empty program');
     await write(page, "\nthrow new Error('for user1')");
     await page.getByRole('button', { name: 'Rename' }).click();
@@ -100,9 +124,18 @@ export const terminal = {
       ['cd /opt/kafka/bin', /^$/],
       [create, /^Created topic quickstart-events\.$/],
       [`${create}; echo $?`, /Topic 'quickstart-events' already exists\.\n(.*\n)*1$/],
-      ['./kafka-console-consumer.sh --topic quickstart-events --from-beginning --bootstrap-ser', /^bootstrap-ser is not a recognized option/m],
-      [`./kafka-topics.sh --create \\\n  --topic payment-done --partitions 3 ${SERVER}`, /^Created topic payment-done\.$/],
-      [`./kafka-topics.sh --describe --topic payment-done ${SERVER}`, /PartitionCount: 3.*(\n\tTopic: payment-done.*){3}$/],
+      [
+        './kafka-console-consumer.sh --topic quickstart-events --from-beginning --bootstrap-ser',
+        /^bootstrap-ser is not a recognized option/m,
+      ],
+      [
+        `./kafka-topics.sh --create \\\n  --topic payment-done --partitions 3 ${SERVER}`,
+        /^Created topic payment-done\.$/,
+      ],
+      [
+        `./kafka-topics.sh --describe --topic payment-done ${SERVER}`,
+        /PartitionCount: 3.*(\n\tTopic: payment-done.*){3}$/,
+      ],
       ['npm install kafkajs', /^Nothing to install/],
       ['npm run produce', /^$/],
       ['npm run produce:user', /^Error: for user1\n +at producer-user.ts:2$/],
@@ -114,7 +147,12 @@ export const terminal = {
     await type(page, 'node consumer.ts', 2);
     await waitFor(page, 'Consumer has joined the group', 2);
     await log(page).getByText('Consumer has joined the group').nth(1).waitFor();
-    assert.equal(await group(page, 'my-app3').getByRole('button', { name: /^Consumer / }).count(), 2);
+    assert.equal(
+      await group(page, 'my-app3')
+        .getByRole('button', { name: /^Consumer / })
+        .count(),
+      2,
+    );
     await interrupt(page, 2);
   },
 
@@ -125,10 +163,16 @@ export const terminal = {
       ['brew services start kafka', /^[^\n]*running[^\n]*$/],
       ['zookeeper-server-start /usr/local/etc/kafka/zookeeper.properties', /^[^\n]*KRaft[^\n]*$/],
       ['kafka-server-start /usr/local/etc/kafka/server.properties', /^[^\n]*running[^\n]*$/],
-      ['kafka-topics --create --zookeeper localhost:2181 --topic test', /^zookeeper is not a recognized option\n(.*\n)*Hint: .*--bootstrap-server/],
+      [
+        'kafka-topics --create --zookeeper localhost:2181 --topic test',
+        /^zookeeper is not a recognized option\n(.*\n)*Hint: .*--bootstrap-server/,
+      ],
       [`kafka-topics --create ${SERVER} --replication-factor 1 --partitions 1 --topic test`, /^Created topic test\.$/],
       [`kafka-topics --list ${SERVER}`, /^test$/],
-      ['kafka-console-producer --broker-list localhost:9092 --topic test', /^broker-list is not a recognized option\nHint: .*--bootstrap-server/m],
+      [
+        'kafka-console-producer --broker-list localhost:9092 --topic test',
+        /^broker-list is not a recognized option\nHint: .*--bootstrap-server/m,
+      ],
     ]);
     await showTab(page, 'Code');
     await add(page, 'kafka-node');
@@ -140,18 +184,27 @@ export const terminal = {
 
   'kafka-node in the Code tab prints what the real package prints': async (context) => {
     const read = (name) => readFileSync(new URL(`../clients/kafka-node/${name}`, import.meta.url), 'utf8');
-    const page = await openCode(context, sharedRoute(1, ['create-topic name=one partitions=1', 'create-topic name=three partitions=3']));
+    const page = await openCode(
+      context,
+      sharedRoute(1, ['create-topic name=one partitions=1', 'create-topic name=three partitions=3']),
+    );
     await topic(page, 'three').waitFor();
     await run(page, read('program.cjs'));
     await waitForOutput(page, 'Finished');
     const printed = await entries(page);
     const isHint = (line) => line.startsWith('Hint: ');
-    assert.deepEqual(printed.filter((line) => !isHint(line)), [...read('program.txt').trim().split('\n'), 'Finished']);
+    assert.deepEqual(
+      printed.filter((line) => !isHint(line)),
+      [...read('program.txt').trim().split('\n'), 'Finished'],
+    );
     assert.deepEqual(printed.filter(isHint), ['Hint: The topic one has no partition 1. Its last partition is 0.']);
 
     // The real package can commit only to ZooKeeper.
-    await run(page, `const { KafkaClient, Consumer } = require('kafka-node');
-      new Consumer(new KafkaClient(), [{ topic: 'one' }]).on('message', ({ value }) => console.log(value));`);
+    await run(
+      page,
+      `const { KafkaClient, Consumer } = require('kafka-node');
+      new Consumer(new KafkaClient(), [{ topic: 'one' }]).on('message', ({ value }) => console.log(value));`,
+    );
     await waitForOutput(page, 'world');
     await showTab(page, 'Terminal');
     const describe = `kafka-consumer-groups.sh ${SERVER} --describe --group kafka-node-group`;
@@ -174,7 +227,12 @@ export const terminal = {
     await page.getByRole('option', { name: /^--describe/ }).waitFor();
     await page.screenshot({ path: join(context.shots, 'terminal-completion.png') });
     await assertAccessible(page, 'completion');
-    await until(async () => (await page.getByRole('listbox').getByRole('option', { selected: true }).innerText()).startsWith('--describe') || input(page).press('ArrowDown'));
+    await until(
+      async () =>
+        (await page.getByRole('listbox').getByRole('option', { selected: true }).innerText()).startsWith(
+          '--describe',
+        ) || input(page).press('ArrowDown'),
+    );
     await keys('', 'Tab', '--describe ');
     await input(page).press('Enter');
     await waitFor(page, 'PartitionCount: 1');
@@ -220,16 +278,22 @@ export const terminal = {
   'a click on a command in a lesson or a dialog types it': async (context) => {
     const page = context.watch(await open(context.browser, `${context.url}#/learn/quickstart`));
     await broker(page, 1).waitFor();
-    await lesson(page).getByRole('button', { name: /kafka-topics/ }).click();
+    await lesson(page)
+      .getByRole('button', { name: /kafka-topics/ })
+      .click();
     await page.keyboard.press('Enter');
     await lesson(page).getByText('1 of 1 done').waitFor();
 
     const sandbox = await openTerminal(context);
     await sandbox.getByRole('button', { name: 'New topic' }).first().click();
     await dialog(sandbox).getByLabel('Name', { exact: true }).fill('typed');
-    await dialog(sandbox).getByRole('button', { name: /--create --topic typed/ }).waitFor();
+    await dialog(sandbox)
+      .getByRole('button', { name: /--create --topic typed/ })
+      .waitFor();
     await sandbox.screenshot({ path: join(context.shots, 'terminal-dialog.png') });
-    await dialog(sandbox).getByRole('button', { name: /--create --topic typed/ }).click();
+    await dialog(sandbox)
+      .getByRole('button', { name: /--create --topic typed/ })
+      .click();
     await sandbox.keyboard.press('Enter');
     await topic(sandbox, 'typed').waitFor();
   },

@@ -1,8 +1,20 @@
 // End-to-end tests of the time bar: rewinding, replaying and forking.
 import assert from 'node:assert/strict';
 import {
-  broker, clock, fill, highWatermarks, open, pause, resume, rows, topic, until, waitForDialogClose, waitForDialogError,
-  waitForNewRecords, waitUntilCaughtUp,
+  broker,
+  clock,
+  fill,
+  highWatermarks,
+  open,
+  pause,
+  resume,
+  rows,
+  topic,
+  until,
+  waitForDialogClose,
+  waitForDialogError,
+  waitForNewRecords,
+  waitUntilCaughtUp,
 } from './page.mjs';
 
 const bar = (page) => page.getByRole('region', { name: 'Time', exact: true });

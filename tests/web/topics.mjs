@@ -1,8 +1,21 @@
 // End-to-end tests of the Topics page: the list, and the records of a topic.
 import assert from 'node:assert/strict';
 import {
-  addTopic, broker, clock, dialog, fill, highWatermarks, open, panel, pause, setSpeed, tabTo, until, waitForDialogClose,
-  waitForFocus, waitForNewRecords,
+  addTopic,
+  broker,
+  clock,
+  dialog,
+  fill,
+  highWatermarks,
+  open,
+  panel,
+  pause,
+  setSpeed,
+  tabTo,
+  until,
+  waitForDialogClose,
+  waitForFocus,
+  waitForNewRecords,
 } from './page.mjs';
 
 const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
@@ -89,7 +102,12 @@ export const topics = {
 
     await page.getByLabel('Search in').selectOption('Header');
     await page.getByLabel('Filter records').fill('TRACE');
-    await until(async () => (await records(page).getByRole('button', { name: /^Record/ }).count()) === 1);
+    await until(
+      async () =>
+        (await records(page)
+          .getByRole('button', { name: /^Record/ })
+          .count()) === 1,
+    );
     await page.getByLabel('Search in').selectOption('Key');
     await records(page).getByText('No record matches the filter').waitFor();
     await page.getByLabel('Filter records').fill('');
@@ -156,7 +174,10 @@ add-producer name=counter topic=numbers rate=100000 generator=numbered limit=100
     for (const id of [1, 2, 3]) await broker(page, id).getByRole('button', { name: 'Kill' }).click();
     await openTopic(page, 'orders');
     await record(page, 0).first().waitFor();
-    const count = () => records(page).getByRole('button', { name: /^Record/ }).count();
+    const count = () =>
+      records(page)
+        .getByRole('button', { name: /^Record/ })
+        .count();
     const before = await count();
     await until(async () => {
       // Goes to the previous event.

@@ -5,8 +5,8 @@
 //     node tests/wire/message-sets.mjs
 //
 // Needs Java 17 and Maven.
-import { fileURLToPath } from 'node:url'
-import { runWithKafka } from '../oracle/brokers.mjs'
+import { fileURLToPath } from 'node:url';
+import { runWithKafka } from '../oracle/brokers.mjs';
 
-const file = name => fileURLToPath(new URL(name, import.meta.url))
-runWithKafka('3.9.1', file('MessageSets.java'), [file('message-sets.txt')])
+const file = (name) => fileURLToPath(new URL(name, import.meta.url));
+runWithKafka('3.9.1', file('MessageSets.java'), [file('message-sets.txt')]);

@@ -12,8 +12,16 @@ export function fetchOf(host: ClusterHost): typeof fetch {
       throw new TypeError('In the Code tab, fetch takes a URL and a string as its body.');
     }
     const bytes = new TextEncoder().encode(body ?? '');
-    const response = await host.requestHttp(method.toUpperCase(), url.pathname + url.search, [...new Headers(headers)].flat(), bytes);
-    const native = new Response(response.body, { status: response.status, headers: { 'Content-Type': 'application/json' } });
+    const response = await host.requestHttp(
+      method.toUpperCase(),
+      url.pathname + url.search,
+      [...new Headers(headers)].flat(),
+      bytes,
+    );
+    const native = new Response(response.body, {
+      status: response.status,
+      headers: { 'Content-Type': 'application/json' },
+    });
     return Object.assign(native, { text: async () => response.body, json: async () => JSON.parse(response.body) });
   };
 }

@@ -1,6 +1,16 @@
 // The sandbox iframe. The program controls its worker, but not this frame. So this script validates each
 // message, and terminates a worker that breaks the rules before it can flood the page or the cluster.
-import { ENDS, ENTRIES_PER_SECOND, ENTRIES_PER_TICK, MAX_TEXT_LENGTH, OUTPUTS, RateLimiter, isEnd, type Entry, type Start } from './messages.js';
+import {
+  ENDS,
+  ENTRIES_PER_SECOND,
+  ENTRIES_PER_TICK,
+  MAX_TEXT_LENGTH,
+  OUTPUTS,
+  RateLimiter,
+  isEnd,
+  type Entry,
+  type Start,
+} from './messages.js';
 
 // Without the attribute `sandbox`, a program would have the origin of the page, and with it the stored cluster.
 if (self.origin === 'null') {

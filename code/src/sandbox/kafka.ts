@@ -22,7 +22,9 @@ export function kafkaModule(host: ClusterHost) {
     }
   }
   const create = () => {
-    throw new api.UnsupportedError('A program in the Code tab uses the cluster on the stage. Connect to it with new Kafka().');
+    throw new api.UnsupportedError(
+      'A program in the Code tab uses the cluster on the stage. Connect to it with new Kafka().',
+    );
   };
   return { ...api, Kafka, KafkaShore: { create }, explore: create };
 }
@@ -39,22 +41,28 @@ function printCompact({ namespace, level, log }: api.LogEntry): void {
 /** Reports the records that the handlers receive, for cards and goals. Shows the line of an error that they throw. */
 function watchHandlers(consumer: api.Consumer, group: string, host: ClusterHost): api.Consumer {
   type Received = Pick<api.Batch, 'topic' | 'partition' | 'messages'>;
-  const watch = <T>(handler: (payload: T) => Promise<void>, received: (payload: T) => Received) => async (payload: T) => {
-    const { topic, partition, messages } = received(payload);
-    host.use((cluster) => messages.forEach(({ offset }) => cluster.reportConsumed(group, topic, partition, BigInt(offset))));
-    try {
-      await handler(payload);
-    } catch (error) {
-      // The consumer catches the error and retries, so the program does not end with it.
-      console.error(error);
-      throw error;
-    }
-  };
+  const watch =
+    <T>(handler: (payload: T) => Promise<void>, received: (payload: T) => Received) =>
+    async (payload: T) => {
+      const { topic, partition, messages } = received(payload);
+      host.use((cluster) =>
+        messages.forEach(({ offset }) => cluster.reportConsumed(group, topic, partition, BigInt(offset))),
+      );
+      try {
+        await handler(payload);
+      } catch (error) {
+        // The consumer catches the error and retries, so the program does not end with it.
+        console.error(error);
+        throw error;
+      }
+    };
   const run = consumer.run.bind(consumer);
   consumer.run = ({ eachMessage, eachBatch, ...config } = {}) =>
     run({
       ...config,
-      ...(eachMessage && { eachMessage: watch(eachMessage, ({ topic, partition, message }) => ({ topic, partition, messages: [message] })) }),
+      ...(eachMessage && {
+        eachMessage: watch(eachMessage, ({ topic, partition, message }) => ({ topic, partition, messages: [message] })),
+      }),
       ...(eachBatch && { eachBatch: watch(eachBatch, ({ batch }) => batch) }),
     });
   return consumer;

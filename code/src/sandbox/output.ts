@@ -18,10 +18,20 @@ export function replaceConsole(): void {
   const log = printer('info');
   const warn = printer('warn');
   const error = printer('error');
-  Object.assign(console, { log, info: log, debug: log, dir: (value: unknown) => log(value), table: log, trace: log, warn, error });
+  Object.assign(console, {
+    log,
+    info: log,
+    debug: log,
+    dir: (value: unknown) => log(value),
+    table: log,
+    trace: log,
+    warn,
+    error,
+  });
   const counts = new Map<string, number>();
   const starts = new Map<string, number>();
-  const logTime = (label = 'default') => log('%s: %dms', label, Math.round(clusterMillis() - (starts.get(label) ?? NaN)));
+  const logTime = (label = 'default') =>
+    log('%s: %dms', label, Math.round(clusterMillis() - (starts.get(label) ?? NaN)));
   Object.assign(console, {
     group: log,
     groupCollapsed: log,

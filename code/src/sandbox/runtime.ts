@@ -41,7 +41,10 @@ function start({ wasm, source }: Start): void {
   let state: 'new' | 'running' | 'returned' = 'new';
   const reply = () => postMessage(host.use((cluster) => cluster.takeReports()));
   addEventListener('message', async ({ data }) => {
-    await runTimers(host.use((cluster) => cluster.follow(data)), yieldToEventLoop);
+    await runTimers(
+      host.use((cluster) => cluster.follow(data)),
+      yieldToEventLoop,
+    );
     if (state === 'new') {
       state = 'running';
       main().then(() => (state = 'returned'), fail);
@@ -82,10 +85,12 @@ function provideGlobals(host: ClusterHost): void {
   ]);
   const require = (name: string) => {
     const found = modules.get(name.replace(/^node:/, ''));
-    if (!found) throw new Error(`There is no module '${name}' here. A program can import ${[...modules.keys()].join(', ')}.`);
+    if (!found)
+      throw new Error(`There is no module '${name}' here. A program can import ${[...modules.keys()].join(', ')}.`);
     return found;
   };
-  const exit = (code = 0) => end(code === 0 ? { kind: 'finished', text: 'Finished' } : { kind: 'failed', text: `Exit code ${code}` });
+  const exit = (code = 0) =>
+    end(code === 0 ? { kind: 'finished', text: 'Finished' } : { kind: 'failed', text: `Exit code ${code}` });
   const exports = {};
   // Many samples wait for SIGTERM to disconnect. No signal arrives here.
   const on = (): object => process;

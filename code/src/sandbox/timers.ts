@@ -13,7 +13,12 @@ let now = 0;
 
 export function replaceTimers(): void {
   const clear = (id: number) => void timers.delete(id);
-  Object.assign(globalThis, { setTimeout: timerFactory(false), setInterval: timerFactory(true), clearTimeout: clear, clearInterval: clear });
+  Object.assign(globalThis, {
+    setTimeout: timerFactory(false),
+    setInterval: timerFactory(true),
+    clearTimeout: clear,
+    clearInterval: clear,
+  });
   const setImmediate = (callback: () => void, ...values: unknown[]) => timerFactory(false)(callback, 0, ...values);
   Object.assign(globalThis, { setImmediate, clearImmediate: clear });
 }
@@ -26,7 +31,8 @@ function timerFactory(repeats: boolean) {
   };
 }
 
-export const sleep = (millis: number, value?: unknown) => new Promise((resolve) => timerFactory(false)(resolve, millis, value));
+export const sleep = (millis: number, value?: unknown) =>
+  new Promise((resolve) => timerFactory(false)(resolve, millis, value));
 
 export const clusterMillis = (): number => now;
 

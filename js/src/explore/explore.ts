@@ -1,6 +1,13 @@
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
 import { Deferred } from '../deferred.js';
-import { CoreFailedError, InvalidOptionError, KafkaShoreError, UnsupportedError, WaitTimeoutError, messageOf } from '../errors.js';
+import {
+  CoreFailedError,
+  InvalidOptionError,
+  KafkaShoreError,
+  UnsupportedError,
+  WaitTimeoutError,
+  messageOf,
+} from '../errors.js';
 import { consoleLog } from '../kafka/logger.js';
 import { currentPlatform } from '../platform.js';
 import { KafkaShore } from '../shore.js';
@@ -50,7 +57,11 @@ export class ExploreError extends KafkaShoreError {
   declare readonly file: string | undefined;
   declare readonly recording: Uint8Array;
 
-  constructor(message: string, cause: unknown, { recording, ...details }: Pick<ExploreError, 'replay' | 'faults' | 'file' | 'recording'>) {
+  constructor(
+    message: string,
+    cause: unknown,
+    { recording, ...details }: Pick<ExploreError, 'replay' | 'faults' | 'file' | 'recording'>,
+  ) {
     super('RUN_FAILED', message, { cause });
     // Test runners would print all the bytes of an enumerable property.
     Object.defineProperty(Object.assign(this, details), 'recording', { value: recording });
@@ -98,7 +109,8 @@ let queue: Promise<unknown> = Promise.resolve();
 export function explore(test: Test): Promise<ExploreResult>;
 export function explore(options: ExploreOptions, test: Test): Promise<ExploreResult>;
 export async function explore(first: ExploreOptions | Test, second?: Test): Promise<ExploreResult> {
-  const [options, test] = typeof first === 'function' && second === undefined ? [{}, first] : [first as ExploreOptions, second!];
+  const [options, test] =
+    typeof first === 'function' && second === undefined ? [{}, first] : [first as ExploreOptions, second!];
   const search = new Search(options, check('the test', test, FUNCTION));
   const result = queue.then(() => search.run());
   queue = result.catch(() => undefined);

@@ -1,13 +1,35 @@
-import type { AdminCall, CallOutcome, ClusterDescription, GroupOffset, Reassignment, ResourceConfigs, TopicDescription } from '../wasm/kafka_shore.js';
+import type {
+  AdminCall,
+  CallOutcome,
+  ClusterDescription,
+  GroupOffset,
+  Reassignment,
+  ResourceConfigs,
+  TopicDescription,
+} from '../wasm/kafka_shore.js';
 import { check, readArray, readConstant, readName, readNumber, readTopics } from './arguments.js';
 import { Client } from './client.js';
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ResourcePatternTypes } from './constants.js';
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  ConfigResourceTypes,
+  ResourcePatternTypes,
+} from './constants.js';
 import * as errors from './errors.js';
 import { errorOf, notImplemented, throwFirst } from './failures.js';
 import { BEGINNING, END, byTopic, fromOffsets } from './offsets.js';
 import { afterRetries } from './retry.js';
 import type { Session } from './session.js';
-import type { AclFilter, Admin, ConfigEntries, GroupOffsets, GroupOverview, IResourceConfigEntry, ResourceConfigQuery } from './types/admin.js';
+import type {
+  AclFilter,
+  Admin,
+  ConfigEntries,
+  GroupOffsets,
+  GroupOverview,
+  IResourceConfigEntry,
+  ResourceConfigQuery,
+} from './types/admin.js';
 import type { TopicPartition } from './types/common.js';
 import type { AdminEvents } from './types/events.js';
 
@@ -22,32 +44,57 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     return (await this.session.describeTopics(null)).map(({ name }) => name);
   }
 
-  async createTopics({ topics, validateOnly, waitForLeaders = true, timeout = DEFAULT_TIMEOUT }: Options<'createTopics'>) {
-    const requested = readTopics('topics', topics).map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
-      name: topic,
-      partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
-      replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
-      replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(
-        ({ partition, replicas }): [number, number[]] => [partition, readReplicas(replicas)],
-      ),
-      configs: readConfigs(configEntries ?? []),
-    }));
-    const outcomes = await this.#alter({ type: 'createTopics', topics: requested, validateOnly: Boolean(validateOnly) }, timeout);
-    const failures = outcomes.flatMap(({ name, error }) => (error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : []));
-    if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS')) throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
+  async createTopics({
+    topics,
+    validateOnly,
+    waitForLeaders = true,
+    timeout = DEFAULT_TIMEOUT,
+  }: Options<'createTopics'>) {
+    const requested = readTopics('topics', topics).map(
+      ({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries }) => ({
+        name: topic,
+        partitions: readNumber('numPartitions', numPartitions ?? -1, -1),
+        replication: readNumber('replicationFactor', replicationFactor ?? -1, -1),
+        replicas: readArray('replicaAssignment', replicaAssignment ?? []).map(
+          ({ partition, replicas }): [number, number[]] => [partition, readReplicas(replicas)],
+        ),
+        configs: readConfigs(configEntries ?? []),
+      }),
+    );
+    const outcomes = await this.#alter(
+      { type: 'createTopics', topics: requested, validateOnly: Boolean(validateOnly) },
+      timeout,
+    );
+    const failures = outcomes.flatMap(({ name, error }) =>
+      error ? new errors.KafkaJSCreateTopicError(errorOf(error), name) : [],
+    );
+    if (failures.some(({ type }) => type !== 'TOPIC_ALREADY_EXISTS'))
+      throw new errors.KafkaJSAggregateError('Topic creation errors', failures);
     if (failures.length > 0) return false;
-    if (waitForLeaders && !validateOnly) await this.#waitForLeaders(requested.map(({ name }) => name), timeout);
+    if (waitForLeaders && !validateOnly)
+      await this.#waitForLeaders(
+        requested.map(({ name }) => name),
+        timeout,
+      );
     return true;
   }
 
   async deleteTopics({ topics, timeout }: Options<'deleteTopics'>) {
-    await this.#alter({ type: 'deleteTopics', names: readNames('topic', topics) }, timeout).then(throwFirst).catch(this.#wrapMissingTopic);
+    await this.#alter({ type: 'deleteTopics', names: readNames('topic', topics) }, timeout)
+      .then(throwFirst)
+      .catch(this.#wrapMissingTopic);
   }
 
   async createPartitions({ topicPartitions, validateOnly, timeout }: Options<'createPartitions'>) {
     const calls = readTopics('topicPartitions', topicPartitions, 1).map(({ topic, count, assignments }): AdminCall => {
       const replicas = readArray('assignments', assignments ?? []).map(readReplicas);
-      return { type: 'createPartitions', topic, total: readNumber('count', count), replicas, validateOnly: Boolean(validateOnly) };
+      return {
+        type: 'createPartitions',
+        topic,
+        total: readNumber('count', count),
+        replicas,
+        validateOnly: Boolean(validateOnly),
+      };
     });
     throwFirst((await Promise.all(calls.map((call) => this.#alter(call, timeout)))).flat());
     return true;
@@ -64,7 +111,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
 
   async fetchTopicOffsets(topic: string) {
     const partitions = await this.#partitionsOf(topic).catch(this.#wrapMissingTopic);
-    const [high, low] = await Promise.all([this.session.listOffsets(partitions, END), this.session.listOffsets(partitions, BEGINNING)]);
+    const [high, low] = await Promise.all([
+      this.session.listOffsets(partitions, END),
+      this.session.listOffsets(partitions, BEGINNING),
+    ]);
     return high.map(({ partition, offset }, index) => ({ partition, offset, high: offset, low: low[index]!.offset }));
   }
 
@@ -72,21 +122,38 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const partitions = await this.#partitionsOf(topic).catch(this.#wrapMissingTopic);
     const time = Number(timestamp ?? END);
     check(Number.isFinite(time), 'timestamp', timestamp, 'milliseconds since 1970');
-    const [end, found] = await Promise.all([this.session.listOffsets(partitions, END), this.session.listOffsets(partitions, time)]);
-    return found.map(({ partition, offset }, index) => ({ partition, offset: Number(offset) < 0 ? end[index]!.offset : offset }));
+    const [end, found] = await Promise.all([
+      this.session.listOffsets(partitions, END),
+      this.session.listOffsets(partitions, time),
+    ]);
+    return found.map(({ partition, offset }, index) => ({
+      partition,
+      offset: Number(offset) < 0 ? end[index]!.offset : offset,
+    }));
   }
 
   async deleteTopicRecords({ topic, partitions }: Options<'deleteTopicRecords'>) {
     const requested = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, END);
     const { length: count } = await this.#partitionsOf(topic);
-    const failureOf = ({ partition, offset }: (typeof requested)[0], error: errors.KafkaJSError) => ({ partition, offset: String(offset), error });
+    const failureOf = ({ partition, offset }: (typeof requested)[0], error: errors.KafkaJSError) => ({
+      partition,
+      offset: String(offset),
+      error,
+    });
     const missing = requested.filter(({ partition }) => partition >= count);
     if (missing.length > 0) {
       const error = new errors.KafkaJSBrokerNotFound(`${topic} has only ${count} partitions.`, { retriable: false });
-      throw new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: missing.map((entry) => failureOf(entry, error)) });
+      throw new errors.KafkaJSDeleteTopicRecordsError({
+        topic,
+        partitions: missing.map((entry) => failureOf(entry, error)),
+      });
     }
-    const outcomes = await Promise.all(requested.map((entry) => this.#alter({ type: 'deleteRecords', partition: entry, offset: entry.offset })));
-    const failures = outcomes.flat().flatMap(({ error }, index) => (error ? failureOf(requested[index]!, errorOf(error)) : []));
+    const outcomes = await Promise.all(
+      requested.map((entry) => this.#alter({ type: 'deleteRecords', partition: entry, offset: entry.offset })),
+    );
+    const failures = outcomes
+      .flat()
+      .flatMap(({ error }, index) => (error ? failureOf(requested[index]!, errorOf(error)) : []));
     if (failures.length === 0) return;
     const cause = new errors.KafkaJSDeleteTopicRecordsError({ topic, partitions: failures });
     throw new errors.KafkaJSNonRetriableError(cause, { cause });
@@ -97,12 +164,18 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async describeGroups(groupIds: string[]) {
-    return { groups: await Promise.all(readNames('groupId', groupIds).map((groupId) => this.session.describeGroup(groupId))) };
+    return {
+      groups: await Promise.all(readNames('groupId', groupIds).map((groupId) => this.session.describeGroup(groupId))),
+    };
   }
 
   async deleteGroups(groupIds: string[]) {
-    const outcomes = (await Promise.all(readNames('groupId', groupIds).map((group) => this.#alter({ type: 'deleteGroup', group })))).flat();
-    const failed = outcomes.flatMap(({ name, error }) => (error ? { groupId: name, errorCode: error.code!, error: errorOf(error) } : []));
+    const outcomes = (
+      await Promise.all(readNames('groupId', groupIds).map((group) => this.#alter({ type: 'deleteGroup', group })))
+    ).flat();
+    const failed = outcomes.flatMap(({ name, error }) =>
+      error ? { groupId: name, errorCode: error.code!, error: errorOf(error) } : [],
+    );
     if (failed.length > 0) throw new errors.KafkaJSDeleteGroupsError('Error in DeleteGroups', failed);
     return outcomes.map(({ name }) => ({ groupId: name, errorCode: 0 }));
   }
@@ -110,21 +183,31 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async fetchOffsets({ groupId, topics, resolveOffsets }: Options<'fetchOffsets'>) {
     const group = readName('groupId', groupId);
     const names = readNames('topic', topics ?? []);
-    const partitions = names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#partitionsOf(topic)))).flat();
+    const partitions =
+      names.length === 0 ? null : (await Promise.all(names.map((topic) => this.#partitionsOf(topic)))).flat();
     const found = await this.session.call<GroupOffset[]>({ type: 'fetchGroupOffsets', group, partitions });
     throwFirst(found);
-    const offsets = byTopic(found, ({ partition, offset, metadata }) => ({ partition, offset, metadata: metadata || null }));
-    return resolveOffsets ? Promise.all(offsets.map((topicOffsets) => this.#resolveOffsets(groupId, topicOffsets))) : offsets;
+    const offsets = byTopic(found, ({ partition, offset, metadata }) => ({
+      partition,
+      offset,
+      metadata: metadata || null,
+    }));
+    return resolveOffsets
+      ? Promise.all(offsets.map((topicOffsets) => this.#resolveOffsets(groupId, topicOffsets)))
+      : offsets;
   }
 
   async setOffsets({ groupId, topic, partitions }: Options<'setOffsets'>) {
     const group = readName('groupId', groupId);
     const offsets = fromOffsets({ topics: [{ topic, partitions: readArray('partitions', partitions, 1) }] }, BEGINNING);
     const { length: count } = await this.#partitionsOf(topic);
-    for (const { partition } of offsets) check(partition < count, 'partition', partition, `one of the ${count} partitions of ${topic}`);
+    for (const { partition } of offsets)
+      check(partition < count, 'partition', partition, `one of the ${count} partitions of ${topic}`);
     const { state } = await this.session.describeGroup(group);
     if (state !== 'Empty' && state !== 'Dead') {
-      throw new errors.KafkaJSNonRetriableError(`The consumer group must have no running instances, current state: ${state}`);
+      throw new errors.KafkaJSNonRetriableError(
+        `The consumer group must have no running instances, current state: ${state}`,
+      );
     }
     throwFirst(await this.#alter({ type: 'alterGroupOffsets', group, offsets }));
   }
@@ -132,7 +215,11 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   async resetOffsets({ groupId, topic, earliest }: Options<'resetOffsets'>) {
     readName('groupId', groupId);
     const offset = String(earliest ? BEGINNING : END);
-    await this.setOffsets({ groupId, topic, partitions: (await this.#partitionsOf(topic)).map(({ partition }) => ({ partition, offset })) });
+    await this.setOffsets({
+      groupId,
+      topic,
+      partitions: (await this.#partitionsOf(topic)).map(({ partition }) => ({ partition, offset })),
+    });
   }
 
   async describeConfigs({ resources, includeSynonyms }: Options<'describeConfigs'>) {
@@ -151,10 +238,23 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
 
   async alterConfigs({ resources, validateOnly }: Options<'alterConfigs'>) {
     const calls = (await this.#readResources(resources)).map(({ type, name, configEntries }): AdminCall => {
-      return { type: 'replaceConfigs', kind: type, name, configs: readConfigs(configEntries), validateOnly: Boolean(validateOnly) };
+      return {
+        type: 'replaceConfigs',
+        kind: type,
+        name,
+        configs: readConfigs(configEntries),
+        validateOnly: Boolean(validateOnly),
+      };
     });
     throwFirst((await Promise.all(calls.map((call) => this.#alter(call)))).flat());
-    return { resources: resources.map(({ type, name }) => ({ errorCode: 0, errorMessage: null, resourceType: type, resourceName: name })) };
+    return {
+      resources: resources.map(({ type, name }) => ({
+        errorCode: 0,
+        errorMessage: null,
+        resourceType: type,
+        resourceName: name,
+      })),
+    };
   }
 
   async alterPartitionReassignments({ topics, timeout }: Options<'alterPartitionReassignments'>) {
@@ -180,12 +280,18 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     const isRequested = ({ topic, partition }: Reassignment): boolean =>
       !topics || topics.some((requested) => requested.topic === topic && requested.partitions.includes(partition));
     // kafkajs declares `topic` and `partitionIndex`, but returns `name` and `partition`.
-    const found = byTopic(all.filter(isRequested), ({ topic: _, ...reassignment }) => ({ ...reassignment, partitionIndex: reassignment.partition }));
+    const found = byTopic(all.filter(isRequested), ({ topic: _, ...reassignment }) => ({
+      ...reassignment,
+      partitionIndex: reassignment.partition,
+    }));
     return { topics: found.map((entry) => ({ ...entry, name: entry.topic })) };
   }
 
   async createAcls({ acl }: Options<'createAcls'>) {
-    return this.#callAuthorizer({ type: 'createAcls', acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)) });
+    return this.#callAuthorizer({
+      type: 'createAcls',
+      acls: readArray('acl', acl, 1).map((entry) => readAcl(entry, false)),
+    });
   }
 
   async describeAcls(filter: AclFilter) {
@@ -193,7 +299,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
   }
 
   async deleteAcls({ filters }: Options<'deleteAcls'>) {
-    return this.#callAuthorizer({ type: 'deleteAcls', acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)) });
+    return this.#callAuthorizer({
+      type: 'deleteAcls',
+      acls: readArray('filters', filters, 1).map((filter) => readAcl(filter, true)),
+    });
   }
 
   #alter(call: AdminCall, timeout = DEFAULT_TIMEOUT): Promise<CallOutcome[]> {
@@ -218,7 +327,8 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
     for (const startedAt = this.session.now(); ; ) {
       const topics = await this.session.call<TopicDescription[]>({ type: 'describeTopics', names, creates: false });
       if (topics.every(({ error, partitions }) => !error && partitions.every(({ leader }) => leader >= 0))) return;
-      if (this.session.now() - startedAt >= timeout) throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
+      if (this.session.now() - startedAt >= timeout)
+        throw new errors.KafkaJSTimeout(`The new topics have no leaders after ${timeout} ms`);
       await (await this.session.host()).startTimer(LEADER_POLL_INTERVAL).done;
     }
   }
@@ -244,7 +354,10 @@ export class AdminClient extends Client<AdminEvents> implements Admin {
       readName('resource name', name);
       if (readConstant('resource type', type, ConfigResourceTypes) <= ConfigResourceTypes.TOPIC) continue;
       const ids = (await this.describeCluster()).brokers.map(({ nodeId }) => String(nodeId));
-      if (!ids.includes(name)) throw new errors.KafkaJSBrokerNotFound(`There is no broker ${name}. The running brokers are ${ids.join(', ')}.`);
+      if (!ids.includes(name))
+        throw new errors.KafkaJSBrokerNotFound(
+          `There is no broker ${name}. The running brokers are ${ids.join(', ')}.`,
+        );
     }
     return resources;
   }
@@ -263,7 +376,11 @@ export async function removeAllMembers(session: Session): Promise<void> {
 
 async function listGroups(session: Session): Promise<GroupOverview[]> {
   const { brokers } = await session.call<ClusterDescription>({ type: 'describeCluster' });
-  return (await Promise.all(brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId })))).flat();
+  return (
+    await Promise.all(
+      brokers.map(({ nodeId }) => session.call<GroupOverview[]>({ type: 'listGroups', broker: nodeId })),
+    )
+  ).flat();
 }
 
 function readNames(what: string, names: string[]): string[] {

@@ -7,7 +7,12 @@ const MAX_NAME_LENGTH = 10_000;
 
 export function check(isValid: unknown, what: string, value: unknown, expected: string): asserts isValid {
   if (isValid) return;
-  const formatted = typeof value === 'string' ? `'${value.slice(0, 80)}'` : Array.isArray(value) ? `[${value.length} items]` : String(value);
+  const formatted =
+    typeof value === 'string'
+      ? `'${value.slice(0, 80)}'`
+      : Array.isArray(value)
+        ? `[${value.length} items]`
+        : String(value);
   throw new KafkaJSNonRetriableError(`Invalid ${what} ${formatted}: expected ${expected}`);
 }
 
@@ -29,14 +34,28 @@ export function readOffset(value: unknown, min = 0): number {
 }
 
 export function readArray<T>(what: string, value: T[] | undefined, minLength: 0 | 1 = 0): T[] {
-  check(Array.isArray(value) && value.length >= minLength, what, value, minLength > 0 ? 'an array that is not empty' : 'an array');
+  check(
+    Array.isArray(value) && value.length >= minLength,
+    what,
+    value,
+    minLength > 0 ? 'an array that is not empty' : 'an array',
+  );
   return value;
 }
 
 /** Reads a list with at most one entry for each topic. */
-export function readTopics<T extends { topic: string }>(what: string, value: T[] | undefined, minLength: 0 | 1 = 0): T[] {
+export function readTopics<T extends { topic: string }>(
+  what: string,
+  value: T[] | undefined,
+  minLength: 0 | 1 = 0,
+): T[] {
   const entries = readArray(what, value, minLength);
-  check(new Set(entries.map((entry) => readName('topic', entry?.topic))).size === entries.length, what, value, 'each topic once');
+  check(
+    new Set(entries.map((entry) => readName('topic', entry?.topic))).size === entries.length,
+    what,
+    value,
+    'each topic once',
+  );
   return entries;
 }
 

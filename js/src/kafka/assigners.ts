@@ -11,14 +11,26 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
   name: 'RoundRobinAssigner',
   version: 0,
   protocol({ topics }) {
-    return { name: this.name, metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData: NO_DATA }) };
+    return {
+      name: this.name,
+      metadata: AssignerProtocol.MemberMetadata.encode({ version: this.version, topics, userData: NO_DATA }),
+    };
   },
   async assign({ members, topics }) {
-    const partitions = topics.flatMap((topic) => cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })));
+    const partitions = topics.flatMap((topic) =>
+      cluster.findTopicPartitionMetadata(topic).map(({ partitionId }) => ({ topic, partition: partitionId })),
+    );
     const ids = members.map(({ memberId }) => memberId).sort();
     return ids.slice(0, partitions.length).map((memberId, memberIndex) => {
       const assignment = toAssignment(partitions.filter((_, index) => index % ids.length === memberIndex));
-      return { memberId, memberAssignment: AssignerProtocol.MemberAssignment.encode({ version: this.version, assignment, userData: NO_DATA }) };
+      return {
+        memberId,
+        memberAssignment: AssignerProtocol.MemberAssignment.encode({
+          version: this.version,
+          assignment,
+          userData: NO_DATA,
+        }),
+      };
     });
   },
 });
@@ -26,7 +38,10 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 export const PartitionAssigners = { roundRobin };
 
 /** Version 0 of Kafka's consumer protocol: the data that members exchange through their coordinator. */
-export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; MemberAssignment: ISerializer<MemberAssignment> } = {
+export const AssignerProtocol: {
+  MemberMetadata: ISerializer<MemberMetadata>;
+  MemberAssignment: ISerializer<MemberAssignment>;
+} = {
   MemberMetadata: {
     encode: ({ version, topics, userData }) => encode(version, array(topics, string), userData),
     decode(bytes) {
@@ -36,7 +51,10 @@ export const AssignerProtocol: { MemberMetadata: ISerializer<MemberMetadata>; Me
   },
   MemberAssignment: {
     encode({ version, assignment, userData }) {
-      const topics = array(Object.entries(assignment), ([topic, partitions]) => [...string(topic), ...array(partitions, int)]);
+      const topics = array(Object.entries(assignment), ([topic, partitions]) => [
+        ...string(topic),
+        ...array(partitions, int),
+      ]);
       return encode(version, topics, userData);
     },
     decode(bytes) {
@@ -56,7 +74,10 @@ function encode(version: number, body: number[], userData: Uint8Array | string |
 
 const short = (value: number): number[] => [value >> 8, value];
 const int = (value: number): number[] => [...short(value >> 16), ...short(value)];
-const array = <T>(items: T[], write: (item: T) => number[]): number[] => [...int(items.length), ...items.flatMap(write)];
+const array = <T>(items: T[], write: (item: T) => number[]): number[] => [
+  ...int(items.length),
+  ...items.flatMap(write),
+];
 
 function string(text: string): number[] {
   const bytes = encoder.encode(text);

@@ -35,7 +35,9 @@ export abstract class Client<Names extends EventNames> {
 
   /** The clients of kafkajs are plain objects, whose methods programs pass around, copy and replace. */
   static toPlainObject<T extends Client<EventNames>>(client: T): T {
-    const names = [Client.prototype, Object.getPrototypeOf(client)].flatMap(Object.getOwnPropertyNames).filter((name) => name !== 'constructor');
+    const names = [Client.prototype, Object.getPrototypeOf(client)]
+      .flatMap(Object.getOwnPropertyNames)
+      .filter((name) => name !== 'constructor');
     const methodOf = (name: string) => {
       const method = (client as any)[name].bind(client);
       if (SYNCHRONOUS_METHODS.includes(name)) return method;

@@ -23,11 +23,21 @@ export function clusterOf(session: Session): Cluster {
     getNodeIds: () => brokers.map(({ nodeId }) => nodeId),
     async metadata() {
       const all = await session.describeTopics(null);
-      return { brokers, topicMetadata: all.map(({ name, partitions }) => ({ topic: name, topicErrorCode: 0, partitionMetadata: partitions })) };
+      return {
+        brokers,
+        topicMetadata: all.map(({ name, partitions }) => ({
+          topic: name,
+          topicErrorCode: 0,
+          partitionMetadata: partitions,
+        })),
+      };
     },
     addTargetTopic: (topic) => cluster.addMultipleTargetTopics([topic]),
     async addMultipleTargetTopics(names) {
-      const [found, described] = await Promise.all([session.describeTopics(names), session.call<ClusterDescription>({ type: 'describeCluster' })]);
+      const [found, described] = await Promise.all([
+        session.describeTopics(names),
+        session.call<ClusterDescription>({ type: 'describeCluster' }),
+      ]);
       topics = [...topics.filter(({ name }) => !names.includes(name)), ...found];
       brokers = described.brokers;
     },

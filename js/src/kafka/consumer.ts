@@ -11,9 +11,20 @@ import { BEGINNING, readOffsetEntry } from './offsets.js';
 import { afterRetries } from './retry.js';
 import { Runner } from './runner.js';
 import type { Context } from './session.js';
-import type { GroupDescription, TopicPartitionOffset, TopicPartitionOffsetAndMetadata, TopicPartitions } from './types/common.js';
+import type {
+  GroupDescription,
+  TopicPartitionOffset,
+  TopicPartitionOffsetAndMetadata,
+  TopicPartitions,
+} from './types/common.js';
 import type { RetryOptions } from './types/config.js';
-import type { Consumer, ConsumerConfig, ConsumerRunConfig, ConsumerSubscribeTopic, ConsumerSubscribeTopics } from './types/consumer.js';
+import type {
+  Consumer,
+  ConsumerConfig,
+  ConsumerRunConfig,
+  ConsumerSubscribeTopic,
+  ConsumerSubscribeTopics,
+} from './types/consumer.js';
 import type { ConsumerEvents } from './types/events.js';
 
 /** Starts, stops and restarts a `Runner`, which calls the handlers with the records of its `Member`. */
@@ -34,7 +45,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   constructor(context: Context, config: ConsumerConfig) {
     super(context, CONSUMER_EVENTS);
-    const readOption = (name: keyof ConsumerConfig, fallback: number, min = 0): number => readNumber(name, config[name] ?? fallback, min);
+    const readOption = (name: keyof ConsumerConfig, fallback: number, min = 0): number =>
+      readNumber(name, config[name] ?? fallback, min);
     const groupId = (this.#groupId = readName('groupId', config.groupId));
     const options = {
       client: context.options,
@@ -52,7 +64,12 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
       rackId: config.rackId ? readName('rackId', config.rackId) : '',
     };
     const { heartbeatInterval, sessionTimeout } = options;
-    check(heartbeatInterval < sessionTimeout, 'heartbeatInterval', heartbeatInterval, `less than sessionTimeout (${sessionTimeout}), ideally a third of it`);
+    check(
+      heartbeatInterval < sessionTimeout,
+      'heartbeatInterval',
+      heartbeatInterval,
+      `less than sessionTimeout (${sessionTimeout}), ideally a third of it`,
+    );
     const cluster = clusterOf(this.session);
     const factories = readArray('partitionAssigners', config.partitionAssigners ?? [PartitionAssigners.roundRobin], 1);
     const assigners = factories.map((createAssigner) => createAssigner({ cluster, groupId, logger: context.logger }));
@@ -82,15 +99,23 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
 
   async subscribe(subscription: Partial<ConsumerSubscribeTopics & ConsumerSubscribeTopic>): Promise<void> {
     if (this.#runner) throw new KafkaJSNonRetriableError('Cannot subscribe to topic while consumer is running');
-    const requested = readArray('topics', subscription.topics ?? (subscription.topic ? [subscription.topic] : undefined));
-    const existing = requested.some((topic) => topic instanceof RegExp) ? (await this.session.describeTopics(null)).map(({ name }) => name) : [];
-    const names = requested.flatMap((topic) => (topic instanceof RegExp ? existing.filter((name) => name.search(topic) >= 0) : readName('topic', topic)));
+    const requested = readArray(
+      'topics',
+      subscription.topics ?? (subscription.topic ? [subscription.topic] : undefined),
+    );
+    const existing = requested.some((topic) => topic instanceof RegExp)
+      ? (await this.session.describeTopics(null)).map(({ name }) => name)
+      : [];
+    const names = requested.flatMap((topic) =>
+      topic instanceof RegExp ? existing.filter((name) => name.search(topic) >= 0) : readName('topic', topic),
+    );
     await this.#membership.cluster.addMultipleTargetTopics(names);
     for (const name of names) this.#topics.set(name, Boolean(subscription.fromBeginning));
   }
 
   async run(config: ConsumerRunConfig = {}): Promise<void> {
-    if (this.#runner) return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
+    if (this.#runner)
+      return this.logger().warn('run() was called, but the consumer is already running', { groupId: this.#groupId });
     this.#control.process?.groups.add(this.#groupId);
     await this.#start((this.#runConfig = { ...config }));
   }
@@ -130,7 +155,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
   }
 
   #member(): Member {
-    if (!this.#runner) throw new KafkaJSNonRetriableError('Consumer group was not initialized, consumer#run must be called first');
+    if (!this.#runner)
+      throw new KafkaJSNonRetriableError('Consumer group was not initialized, consumer#run must be called first');
     return this.#runner.member;
   }
 
@@ -139,7 +165,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     if (this.session.hasEnded) return;
     const checked = readArray('topics', topics).map((entry) => ({
       topic: readName('topic', entry?.topic),
-      partitions: entry.partitions === undefined ? undefined : readArray('partitions', entry.partitions).map((partition) => readNumber('partition', partition)),
+      partitions:
+        entry.partitions === undefined
+          ? undefined
+          : readArray('partitions', entry.partitions).map((partition) => readNumber('partition', partition)),
     }));
     const member = this.#member();
     for (const { topic, partitions } of checked) member.setPaused(topic, partitions, isPaused);
@@ -150,7 +179,8 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const runner = new Runner(this.session, new Member(this.session, this.#membership), this.#control, config);
     this.#runner = runner;
     this.logger().info('Starting', { groupId: this.#groupId });
-    const register = (host: ClusterHost) => this.#runConfig === config && (this.#host = host).consumers.add(this.#control);
+    const register = (host: ClusterHost) =>
+      this.#runConfig === config && (this.#host = host).consumers.add(this.#control);
     this.session.host().then(register, () => undefined);
     const crash = (error: Error) => (runner.incarnation.hasCrashed ? undefined : this.#crash(error, config));
     this.#started = Promise.race([runner.joined, runner.run().catch(crash)]);
@@ -194,7 +224,11 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     const restart = await this.#shouldRestart(error);
     this.session.emit('CRASH', { error, groupId, restart });
     if (!restart && this.#runConfig === config) this.#endRun();
-    if (restart) void this.#restartLater(config, (error as KafkaJSNumberOfRetriesExceeded).retryTime ?? this.session.context.retry.initialRetryTime);
+    if (restart)
+      void this.#restartLater(
+        config,
+        (error as KafkaJSNumberOfRetriesExceeded).retryTime ?? this.session.context.retry.initialRetryTime,
+      );
   }
 
   async #shouldRestart(error: Error): Promise<boolean> {
@@ -204,7 +238,10 @@ export class ConsumerClient extends Client<ConsumerEvents> implements Consumer {
     try {
       return !this.#restartOnFailure || Boolean(await this.#restartOnFailure(error));
     } catch (failure) {
-      this.logger().error('restartOnFailure has failed, so the consumer restarts', { groupId: this.#groupId, error: String(failure) });
+      this.logger().error('restartOnFailure has failed, so the consumer restarts', {
+        groupId: this.#groupId,
+        error: String(failure),
+      });
       return true;
     }
   }

@@ -2,7 +2,12 @@ import { Deferred } from '../deferred.js';
 import { InvalidOptionError } from '../errors.js';
 import type { ClientEntry, ClusterHost } from '../host.js';
 import type { ClientEvent, Cluster, Retry } from '../wasm/kafka_shore.js';
-import { KafkaJSConnectionClosedError, KafkaJSConnectionError, KafkaJSError, KafkaJSNonRetriableError } from './errors.js';
+import {
+  KafkaJSConnectionClosedError,
+  KafkaJSConnectionError,
+  KafkaJSError,
+  KafkaJSNonRetriableError,
+} from './errors.js';
 import { errorOf } from './failures.js';
 import { retriesExceeded, totalRetryTime } from './retry.js';
 
@@ -22,7 +27,12 @@ export class CoreClient {
   readonly #closed = new Deferred();
   #isClosing = false;
 
-  constructor(host: ClusterHost, retry: Retry, open: (cluster: Cluster) => number, owner: Omit<ClientEntry, 'hasPendingCalls'>) {
+  constructor(
+    host: ClusterHost,
+    retry: Retry,
+    open: (cluster: Cluster) => number,
+    owner: Omit<ClientEntry, 'hasPendingCalls'>,
+  ) {
     this.host = host;
     this.#retry = retry;
     const listener = (event: ClientEvent): void => {
@@ -62,7 +72,10 @@ export class CoreClient {
     let isPending = true;
     void timer.done.then(() => {
       if (!isPending || this.failure) return;
-      const failure = retriesExceeded(new KafkaJSError(`The coordinator has not accepted the request within ${millis} ms`), this.#retry);
+      const failure = retriesExceeded(
+        new KafkaJSError(`The coordinator has not accepted the request within ${millis} ms`),
+        this.#retry,
+      );
       this.settle(callId, failure);
       this.abort();
     });
@@ -104,7 +117,10 @@ export class CoreClient {
     for (const call of this.#calls.values()) since = Math.min(since, (call.blockedSince ??= now));
     if (now - since < totalRetryTime(this.#retry)) return;
     this.useIfOpen((cluster, client) => cluster.abortClient(client));
-    this.failure ??= retriesExceeded(new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker }), this.#retry);
+    this.failure ??= retriesExceeded(
+      new KafkaJSConnectionError(`Connection error: ${broker} cannot be reached`, { broker }),
+      this.#retry,
+    );
   }
 
   #finish(): void {

@@ -128,7 +128,9 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
 
   constructor({ topic, partitions }: KafkaJSDeleteTopicRecordsErrorTopic) {
     const reasons = partitions.map(({ partition, error }) => `${topic}-${partition}: ${error.message}`);
-    super(`Records were not deleted. ${reasons.join(' ')}`, { retriable: partitions.every(({ error }) => error.retriable) });
+    super(`Records were not deleted. ${reasons.join(' ')}`, {
+      retriable: partitions.every(({ error }) => error.retriable),
+    });
     this.partitions = partitions;
   }
 }
@@ -235,13 +237,21 @@ export class KafkaJSInvalidVarIntError extends KafkaJSNonRetriableError {}
 export class KafkaJSInvalidLongError extends KafkaJSNonRetriableError {}
 export class KafkaJSFetcherRebalanceError extends Error {}
 
-export type KafkaJSErrorMetadata = { retriable?: boolean; topic?: string; partitionId?: number; metadata?: PartitionMetadata };
+export type KafkaJSErrorMetadata = {
+  retriable?: boolean;
+  topic?: string;
+  partitionId?: number;
+  metadata?: PartitionMetadata;
+};
 export type KafkaJSNumberOfRetriesExceededMetadata = { retryCount: number; retryTime: number };
 export type KafkaJSConnectionErrorMetadata = { broker?: string; code?: string };
 export type KafkaJSRequestTimeoutErrorMetadata = Record<'broker' | 'clientId', string> &
   Record<'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration', number>;
 export type KafkaJSDeleteGroupsErrorGroups = { groupId: string; errorCode: number; error: KafkaJSError };
-export type KafkaJSDeleteTopicRecordsErrorTopic = { topic: string; partitions: KafkaJSDeleteTopicRecordsErrorPartition[] };
+export type KafkaJSDeleteTopicRecordsErrorTopic = {
+  topic: string;
+  partitions: KafkaJSDeleteTopicRecordsErrorPartition[];
+};
 export type KafkaJSDeleteTopicRecordsErrorPartition = PartitionOffset & { error: KafkaJSError };
 export type KafkaJSOffsetOutOfRangeMetadata = TopicPartition;
 export type KafkaJSTopicMetadataNotLoadedMetadata = { topic: string };

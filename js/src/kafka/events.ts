@@ -38,7 +38,13 @@ export interface Payloads {
   REQUEST_QUEUE_SIZE: Link & { queueSize: number };
   HEARTBEAT: Member & { groupGenerationId: number };
   COMMIT_OFFSETS: Member & { groupGenerationId: number; topics: TopicOffsets[] };
-  GROUP_JOIN: Member & { duration: number; isLeader: boolean; leaderId: string; groupProtocol: string; memberAssignment: Record<string, number[]> };
+  GROUP_JOIN: Member & {
+    duration: number;
+    isLeader: boolean;
+    leaderId: string;
+    groupProtocol: string;
+    memberAssignment: Record<string, number[]>;
+  };
   FETCH_START: { nodeId: number };
   FETCH: { nodeId: number; duration: number; numberOfBatches: number };
   START_BATCH_PROCESS: BatchSummary;
@@ -46,10 +52,19 @@ export interface Payloads {
   STOP: null;
   CRASH: { groupId: string; error: Error; restart: boolean };
   REBALANCING: Member;
-  RECEIVED_UNSUBSCRIBED_TOPICS: Member & { generationId: number } & Record<'assignedTopics' | 'topicsSubscribed' | 'topicsNotSubscribed', string[]>;
+  RECEIVED_UNSUBSCRIBED_TOPICS: Member & { generationId: number } & Record<
+      'assignedTopics' | 'topicsSubscribed' | 'topicsNotSubscribed',
+      string[]
+    >;
 }
 
 type Link = { broker: string; clientId: string };
-type Request = Link & { apiName: string } & Record<'apiKey' | 'apiVersion' | 'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration', number>;
+type Request = Link & { apiName: string } & Record<
+    'apiKey' | 'apiVersion' | 'correlationId' | 'createdAt' | 'sentAt' | 'pendingDuration',
+    number
+  >;
 type Member = { groupId: string; memberId: string };
-type BatchSummary = TopicPartition & { batchSize: number } & Record<'highWatermark' | 'offsetLag' | 'offsetLagLow' | 'firstOffset' | 'lastOffset', string>;
+type BatchSummary = TopicPartition & { batchSize: number } & Record<
+    'highWatermark' | 'offsetLag' | 'offsetLagLow' | 'firstOffset' | 'lastOffset',
+    string
+  >;

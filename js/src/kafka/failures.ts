@@ -27,5 +27,7 @@ export function throwFirst(outcomes: readonly { readonly error: Failure | null }
 
 /** For kafkajs features that do not apply to in-process clients. */
 export function notImplemented(what: string): KafkaJSNotImplemented {
-  return new KafkaJSNotImplemented(`${what} is not available in these clients: use unmodified kafkajs with shore.socketFactory().`);
+  return new KafkaJSNotImplemented(
+    `${what} is not available in these clients: use unmodified kafkajs with shore.socketFactory().`,
+  );
 }

@@ -34,7 +34,9 @@ export class Kafka {
   consumer(config: ConsumerConfig): Consumer {
     const factory = contexts.get(this)!;
     const context = factory.make('Consumer', { ...config });
-    return Client.toPlainObject(new ConsumerClient(context, { ...config, retry: { ...factory.config.retry, ...config?.retry } }));
+    return Client.toPlainObject(
+      new ConsumerClient(context, { ...config, retry: { ...factory.config.retry, ...config?.retry } }),
+    );
   }
 
   admin(config: AdminConfig = {}): Admin {
@@ -134,7 +136,10 @@ class ContextFactory {
   #warnAboutUnknownOptions(kind: keyof typeof OPTIONS, config: object): void {
     const validNames = OPTIONS[kind].split(/\s+/);
     for (const name of Object.keys(config)) {
-      if (!validNames.includes(name)) this.logger.warn(`${kind} has no option '${name}', so it has no effect. The options are ${validNames.join(', ')}.`);
+      if (!validNames.includes(name))
+        this.logger.warn(
+          `${kind} has no option '${name}', so it has no effect. The options are ${validNames.join(', ')}.`,
+        );
     }
   }
 }

@@ -39,13 +39,20 @@ export type logCreator = (level: logLevel) => (entry: LogEntry) => void;
 export const consoleLog = { isMuted: false };
 
 export function createLogger(level: logLevel, create: logCreator = () => toConsole): Logger {
-  const forced = logLevel[globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase() as keyof typeof logLevel] as logLevel | undefined;
+  const forced = logLevel[globalThis.process?.env?.KAFKAJS_LOG_LEVEL?.toUpperCase() as keyof typeof logLevel] as
+    | logLevel
+    | undefined;
   let sharedLevel = forced ?? level;
   const write = create(sharedLevel);
   const loggerFor = (namespace: string, ownLevel?: logLevel): Logger => {
     const methodFor = (level: logLevel) => (message: string, extra?: object) => {
       if (level > (ownLevel ?? sharedLevel)) return;
-      write({ namespace, level, label: logLevel[level], log: { timestamp: new Date().toISOString(), logger: 'kafkajs', message, ...extra } });
+      write({
+        namespace,
+        level,
+        label: logLevel[level],
+        log: { timestamp: new Date().toISOString(), logger: 'kafkajs', message, ...extra },
+      });
     };
     return {
       error: methodFor(logLevel.ERROR),

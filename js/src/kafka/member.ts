@@ -74,7 +74,10 @@ export class Member {
   }
 
   async join(): Promise<void> {
-    this.#client = await this.#session.open((cluster) => cluster.openConsumer(this.#membership.options), (event) => this.#handle(event));
+    this.#client = await this.#session.open(
+      (cluster) => cluster.openConsumer(this.#membership.options),
+      (event) => this.#handle(event),
+    );
     if (this.#isAborted) return this.#client.abort();
     this.#session.context.offsetListeners.add(this.#recordCommitted);
     this.#session.emit('CONNECT', null);
@@ -166,7 +169,8 @@ export class Member {
 
   /** Without `partitions`, for the whole topic. */
   setPaused(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
-    if (!partitions || !this.#paused.has(topic)) this.#paused.set(topic, { all: !partitions && isPaused, overrides: new Map() });
+    if (!partitions || !this.#paused.has(topic))
+      this.#paused.set(topic, { all: !partitions && isPaused, overrides: new Map() });
     for (const partition of partitions ?? []) this.#paused.get(topic)!.overrides.set(partition, isPaused);
     for (const progress of this.#partitions.values()) {
       if (progress.topic === topic) this.#pauseInCore(progress, this.isPaused(progress));
@@ -236,7 +240,8 @@ export class Member {
       case 'requestCompleted': {
         const { apiName, nodeId, sentAt } = event.request;
         // kafkajs always reports 0 batches.
-        if (apiName === 'Fetch') this.#session.emit('FETCH', { nodeId: nodeId!, duration: this.#session.now() - sentAt, numberOfBatches: 0 });
+        if (apiName === 'Fetch')
+          this.#session.emit('FETCH', { nodeId: nodeId!, duration: this.#session.now() - sentAt, numberOfBatches: 0 });
         if (apiName === 'Heartbeat') this.#onHeartbeat();
       }
     }
@@ -269,7 +274,11 @@ export class Member {
     this.onChange();
   }
 
-  async #assignMembers({ generation, protocol, members }: Extract<ClientEvent, { type: 'needsAssignment' }>): Promise<void> {
+  async #assignMembers({
+    generation,
+    protocol,
+    members,
+  }: Extract<ClientEvent, { type: 'needsAssignment' }>): Promise<void> {
     if (this.#isStopping) return;
     const assigner = this.#membership.assigners.find(({ name }) => name === protocol);
     check(assigner, 'protocol', protocol, 'the name of one of partitionAssigners');
@@ -277,11 +286,19 @@ export class Member {
     const all = members.map(([memberId, metadata]) => ({ memberId, memberMetadata: toBuffer(metadata) }));
     const eligible = all.filter(({ memberId }) => !this.host.activity?.observer?.isDrained(memberId));
     const group = { topics: this.#topics(), members: eligible.length > 0 ? eligible : all };
-    const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) => pairOf('assignment', memberId, memberAssignment));
+    const pairs = (await assigner.assign(group)).map(({ memberId, memberAssignment }) =>
+      pairOf('assignment', memberId, memberAssignment),
+    );
     this.#client!.useIfOpen((cluster, id) => cluster.assignMembers(id, generation, pairs));
   }
 
-  #onAssigned({ generation, memberId, leaderId, protocol, partitions }: Extract<ClientEvent, { type: 'assigned' }>): void {
+  #onAssigned({
+    generation,
+    memberId,
+    leaderId,
+    protocol,
+    partitions,
+  }: Extract<ClientEvent, { type: 'assigned' }>): void {
     this.#ids.memberId = memberId;
     this.generation = generation;
     this.isRebalancing = false;
@@ -298,7 +315,14 @@ export class Member {
     this.#reportUnsubscribed(Object.keys(toAssignment(partitions)));
     const memberAssignment = toAssignment(this.#partitions.values());
     const duration = this.lastCommit - this.#joinedAt;
-    const joined = { ...this.#ids, leaderId, isLeader: leaderId === memberId, memberAssignment, groupProtocol: protocol, duration };
+    const joined = {
+      ...this.#ids,
+      leaderId,
+      isLeader: leaderId === memberId,
+      memberAssignment,
+      groupProtocol: protocol,
+      duration,
+    };
     this.#session.emit('GROUP_JOIN', joined);
     this.#session.context.logger.info('Consumer has joined the group', joined);
     this.#client!.settle(JOIN_CALL, null);
@@ -309,9 +333,18 @@ export class Member {
     const topicsSubscribed = this.#topics();
     const topicsNotSubscribed = assignedTopics.filter((topic) => !topicsSubscribed.includes(topic));
     if (topicsNotSubscribed.length === 0) return;
-    const payload = { ...this.#ids, generationId: this.generation, assignedTopics, topicsSubscribed, topicsNotSubscribed };
+    const payload = {
+      ...this.#ids,
+      generationId: this.generation,
+      assignedTopics,
+      topicsSubscribed,
+      topicsNotSubscribed,
+    };
     this.#session.emit('RECEIVED_UNSUBSCRIBED_TOPICS', payload);
-    this.#session.context.logger.warn('No member reads some partitions. Subscribe all members of the group to the same topics.', payload);
+    this.#session.context.logger.warn(
+      'No member reads some partitions. Subscribe all members of the group to the same topics.',
+      payload,
+    );
   }
 
   #pauseInCore({ topic, partition }: TopicPartition, isPaused: boolean): void {

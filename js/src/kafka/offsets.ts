@@ -9,10 +9,23 @@ export const BEGINNING = -2;
 /** A broker closes the connection of a request with a longer string, and a consumer would retry its commit for ever. */
 const MAX_STRING_BYTES = 32_767;
 
-export function readOffsetEntry({ topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata, min = 0): OffsetEntry {
+export function readOffsetEntry(
+  { topic, partition, offset, metadata }: TopicPartitionOffsetAndMetadata,
+  min = 0,
+): OffsetEntry {
   check(metadata == null || typeof metadata === 'string', 'metadata', metadata, 'a string or null');
-  check(new TextEncoder().encode(metadata ?? '').length <= MAX_STRING_BYTES, 'metadata', metadata, `at most ${MAX_STRING_BYTES} bytes`);
-  return { topic: readName('topic', topic), partition: readNumber('partition', partition), offset: readOffset(offset, min), metadata };
+  check(
+    new TextEncoder().encode(metadata ?? '').length <= MAX_STRING_BYTES,
+    'metadata',
+    metadata,
+    `at most ${MAX_STRING_BYTES} bytes`,
+  );
+  return {
+    topic: readName('topic', topic),
+    partition: readNumber('partition', partition),
+    offset: readOffset(offset, min),
+    metadata,
+  };
 }
 
 export function fromOffsets({ topics }: Offsets, min = 0): OffsetEntry[] {
@@ -26,7 +39,10 @@ export function toOffsets(offsets: readonly OffsetEntry[]): Offsets {
 }
 
 /** Groups partitions by topic, and maps each one with `describe`. */
-export function byTopic<P extends TopicPartition, T>(entries: Iterable<P>, describe: (entry: P) => T): { topic: string; partitions: T[] }[] {
+export function byTopic<P extends TopicPartition, T>(
+  entries: Iterable<P>,
+  describe: (entry: P) => T,
+): { topic: string; partitions: T[] }[] {
   const topics = new Map<string, T[]>();
   for (const entry of entries) {
     const partitions = topics.get(entry.topic) ?? [];
@@ -38,5 +54,7 @@ export function byTopic<P extends TopicPartition, T>(entries: Iterable<P>, descr
 
 /** The partition ids of each topic. */
 export function toAssignment(entries: Iterable<TopicPartition>): Record<string, number[]> {
-  return Object.fromEntries(byTopic(entries, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]));
+  return Object.fromEntries(
+    byTopic(entries, ({ partition }) => partition).map(({ topic, partitions }) => [topic, partitions]),
+  );
 }

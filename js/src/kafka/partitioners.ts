@@ -15,7 +15,10 @@ function partitionerWith(hash: (key: Uint8Array) => number): ICustomPartitioner 
       }
       const counter = counters.get(topic) ?? drawRandom();
       counters.set(topic, counter + 1);
-      const partitions = partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader) ? partitionMetadata : partitionMetadata.filter(hasLeader);
+      const partitions =
+        partitionMetadata.every(hasLeader) || !partitionMetadata.some(hasLeader)
+          ? partitionMetadata
+          : partitionMetadata.filter(hasLeader);
       return partitions[counter % partitions.length]!.partitionId;
     };
   };
@@ -62,7 +65,8 @@ function murmur2(bytes: Uint8Array): number {
   const words = bytes.length & ~3;
   let hash = 0x9747b28c ^ bytes.length;
   for (let position = 0; position < words; position += 4) {
-    let word = bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24);
+    let word =
+      bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24);
     word = Math.imul(word, factor);
     word = Math.imul(word ^ (word >>> 24), factor);
     hash = Math.imul(hash, factor) ^ word;
@@ -89,7 +93,8 @@ function legacyMurmur2(bytes: Uint8Array): number {
   }
   const words = bytes.length & ~3;
   if (words < bytes.length) {
-    for (let position = bytes.length - 1; position >= words; position -= 1) hash ^= bytes[position]! << (8 * (position - words));
+    for (let position = bytes.length - 1; position >= words; position -= 1)
+      hash ^= bytes[position]! << (8 * (position - words));
     hash *= factor;
   }
   hash ^= hash >>> 13;

@@ -4,7 +4,13 @@ import { check, readArray, readConstant, readName, readNumber } from './argument
 import { Client } from './client.js';
 import { CompressionCodecs, CompressionTypes, builtInCodec } from './constants.js';
 import { LazyClient, type CoreClient } from './core-client.js';
-import { KafkaJSConnectionClosedError, KafkaJSError, KafkaJSNonRetriableError, KafkaJSRequestTimeoutError, type KafkaJSProtocolError } from './errors.js';
+import {
+  KafkaJSConnectionClosedError,
+  KafkaJSError,
+  KafkaJSNonRetriableError,
+  KafkaJSRequestTimeoutError,
+  type KafkaJSProtocolError,
+} from './errors.js';
 import { PRODUCER_EVENTS } from './events.js';
 import { errorOf } from './failures.js';
 import { fromOffsets } from './offsets.js';
@@ -14,7 +20,16 @@ import { afterRetries, retriesExceeded } from './retry.js';
 import type { Context } from './session.js';
 import type { PartitionMetadata } from './types/common.js';
 import type { ProducerEvents } from './types/events.js';
-import type { Message, PartitionerArgs, Producer, ProducerBatch, ProducerConfig, ProducerRecord, RecordMetadata, Transaction } from './types/producer.js';
+import type {
+  Message,
+  PartitionerArgs,
+  Producer,
+  ProducerBatch,
+  ProducerConfig,
+  ProducerRecord,
+  RecordMetadata,
+  Transaction,
+} from './types/producer.js';
 
 /** The checked arguments of a send. */
 interface SendArgs {
@@ -56,11 +71,18 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
 
   constructor(context: Context, config: ProducerConfig) {
     super(context, PRODUCER_EVENTS);
-    check(!config.idempotent || context.retry.retries > 0, 'retry.retries', context.retry.retries, 'at least 1 for an idempotent producer');
+    check(
+      !config.idempotent || context.retry.retries > 0,
+      'retry.retries',
+      context.retry.retries,
+      'at least 1 for an idempotent producer',
+    );
     this.#config = config;
     this.#partitioner = (config.createPartitioner ?? Partitioners.DefaultPartitioner)();
     this.#plain = this.#lazyClient(null);
-    this.#transactional = config.transactionalId ? this.#lazyClient(readName('transactionalId', config.transactionalId)) : undefined;
+    this.#transactional = config.transactionalId
+      ? this.#lazyClient(readName('transactionalId', config.transactionalId))
+      : undefined;
   }
 
   override async connect(): Promise<void> {
@@ -90,10 +112,14 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   async transaction(): Promise<Transaction> {
-    if (!this.#transactional) throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
+    if (!this.#transactional)
+      throw new KafkaJSNonRetriableError('A transaction needs a producer with the option transactionalId');
     // A restarted process would have a new producer, which fences the one that has crashed.
     if (isStopped(this.#transactionOwner)) this.#transactional.current?.abort();
-    else if (this.#isInTransaction()) throw new KafkaJSNonRetriableError('This producer has an ongoing transaction. End it before you begin another one.');
+    else if (this.#isInTransaction())
+      throw new KafkaJSNonRetriableError(
+        'This producer has an ongoing transaction. End it before you begin another one.',
+      );
     const owner = this.session.caller;
     this.#transactionOwner = owner;
     let client: CoreClient | undefined;
@@ -105,7 +131,8 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     };
     const step = async (step: TransactionStep): Promise<void> => {
       await this.#waiting;
-      for (const call of callsOf(active().use((cluster, id) => cluster.transact(id, step)))) await active().expectWithin(this.session.maxRequestTime, call);
+      for (const call of callsOf(active().use((cluster, id) => cluster.transact(id, step))))
+        await active().expectWithin(this.session.maxRequestTime, call);
     };
     const end = async (type: 'commit' | 'abort'): Promise<void> => {
       await step({ type });
@@ -144,7 +171,11 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
   }
 
   /** Tells the clock and `explore` about a transaction that has just begun. Returns the function that runs its calls. */
-  #watchTransaction(client: CoreClient, owner: Caller, isOpen: () => boolean): <T>(call: () => Promise<T>) => Promise<T> {
+  #watchTransaction(
+    client: CoreClient,
+    owner: Caller,
+    isOpen: () => boolean,
+  ): <T>(call: () => Promise<T>) => Promise<T> {
     const { session } = this;
     const timeout = this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT;
     const begunAt = session.now();
@@ -161,7 +192,11 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       });
   }
 
-  async #send(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'], source: ClientSource): Promise<RecordMetadata[]> {
+  async #send(
+    options: ProducerBatch,
+    topicMessages: ProducerBatch['topicMessages'],
+    source: ClientSource,
+  ): Promise<RecordMetadata[]> {
     const send = this.#readSend(options, topicMessages, source !== this.#plain || this.isIdempotent());
     const client = source.current;
     const isReady = client && !this.#waiting && this.#unknownTopics(send).length === 0;
@@ -181,7 +216,11 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     }
   }
 
-  #readSend(options: ProducerBatch, topicMessages: ProducerBatch['topicMessages'] = [], isIdempotent: boolean): SendArgs {
+  #readSend(
+    options: ProducerBatch,
+    topicMessages: ProducerBatch['topicMessages'] = [],
+    isIdempotent: boolean,
+  ): SendArgs {
     check(options, 'argument', options, 'an object with the messages');
     const { acks = -1, timeout = 30_000, compression = CompressionTypes.None } = options;
     check(acks === -1 || acks === 0 || acks === 1, 'acks', acks, '-1, 0 or 1');
@@ -189,15 +228,23 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     const topics = new Map<string, Message[]>();
     for (const { topic, messages } of readArray('topicMessages', topicMessages)) {
       readName('topic', topic);
-      for (const message of readArray('messages', messages)) check(message?.value !== undefined, 'value', undefined, 'a string, a Buffer or null');
+      for (const message of readArray('messages', messages))
+        check(message?.value !== undefined, 'value', undefined, 'a string, a Buffer or null');
       topics.set(topic, topics.get(topic)?.concat(messages) ?? messages);
     }
-    if (this.#state === 'disconnecting') throw new KafkaJSNonRetriableError('The producer is disconnecting and takes no more messages');
+    if (this.#state === 'disconnecting')
+      throw new KafkaJSNonRetriableError('The producer is disconnecting and takes no more messages');
     if (this.#state === 'disconnected') throw new KafkaJSError('The producer is disconnected');
     readConstant('compression', compression, CompressionTypes);
-    if (compression !== CompressionTypes.None && CompressionCodecs[compression] !== builtInCodec && !this.#hasLoggedCodec) {
+    if (
+      compression !== CompressionTypes.None &&
+      CompressionCodecs[compression] !== builtInCodec &&
+      !this.#hasLoggedCodec
+    ) {
       this.#hasLoggedCodec = true;
-      this.logger().info(`The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`);
+      this.logger().info(
+        `The built-in codec for ${CompressionTypes[compression]} is used instead of the one in CompressionCodecs`,
+      );
     }
     return { caller: this.session.caller, topics, acks, compression, timeout: readNumber('timeout', timeout) };
   }
@@ -224,7 +271,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
         .describeTopics([topic])
         .catch((error: Error) => Promise.reject(afterRetries(error, this.session.context.retry)))
         .finally(() => this.#loading.delete(topic));
-      this.#topics.set(topic, { expires: this.session.now() + this.session.context.options.metadataMaxAge, partitions: found!.partitions });
+      this.#topics.set(topic, {
+        expires: this.session.now() + this.session.context.options.metadataMaxAge,
+        partitions: found!.partitions,
+      });
     };
     for (const topic of topics) if (!this.#loading.has(topic)) this.#loading.set(topic, load(topic));
     await Promise.all(topics.map((topic) => this.#loading.get(topic)));
@@ -277,7 +327,9 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       const chosen = this.#partitioner({ topic, partitionMetadata, message });
       if (partitionMetadata[Number(chosen ?? NaN)]) return Number(chosen);
       this.#topics.get(topic)!.expires = 0;
-      throw new KafkaJSNonRetriableError(`${topic} has no partition ${chosen}. Its partitions are 0 to ${partitionMetadata.length - 1}.`);
+      throw new KafkaJSNonRetriableError(
+        `${topic} has no partition ${chosen}. Its partitions are 0 to ${partitionMetadata.length - 1}.`,
+      );
     });
   }
 
@@ -306,7 +358,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
       isIdempotent: transactionalId !== null || this.isIdempotent(),
       deliveryTimeout: this.session.maxRequestTime,
       maxInFlight: readNumber('maxInFlightRequests', this.#config.maxInFlightRequests ?? 100, 1),
-      transactionTimeout: readNumber('transactionTimeout', this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT),
+      transactionTimeout: readNumber(
+        'transactionTimeout',
+        this.#config.transactionTimeout ?? DEFAULT_TRANSACTION_TIMEOUT,
+      ),
     };
   }
 
@@ -315,7 +370,10 @@ export class ProducerClient extends Client<ProducerEvents> implements Producer {
     if (event.type === 'closed') for (const topic of this.#topics.values()) topic.expires = 0;
     if (event.type === 'requestTimedOut') {
       this.#timeouts += 1;
-      this.#lastTimeout = new KafkaJSRequestTimeoutError(`Request ${event.request.apiName} timed out`, this.session.describeRequest(event.request));
+      this.#lastTimeout = new KafkaJSRequestTimeoutError(
+        `Request ${event.request.apiName} timed out`,
+        this.session.describeRequest(event.request),
+      );
     }
   }
 }
@@ -325,6 +383,16 @@ function callsOf(started: StartResult): number[] {
   return started;
 }
 
-function metadataOf(topicName: string, [partition, baseOffset, logAppendTime, logStartOffset]: SentBatch): RecordMetadata {
-  return { topicName, partition, errorCode: 0, baseOffset: String(baseOffset), logAppendTime: String(logAppendTime), logStartOffset: String(logStartOffset) };
+function metadataOf(
+  topicName: string,
+  [partition, baseOffset, logAppendTime, logStartOffset]: SentBatch,
+): RecordMetadata {
+  return {
+    topicName,
+    partition,
+    errorCode: 0,
+    baseOffset: String(baseOffset),
+    logAppendTime: String(logAppendTime),
+    logStartOffset: String(logStartOffset),
+  };
 }

@@ -23,7 +23,9 @@ export function encodeMessages(messages: readonly Message[], partitions: readonl
 
 /** A header with several values becomes several headers. */
 function writeHeaders(writer: Writer, headers: IHeaders): void {
-  const pairs = Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const));
+  const pairs = Object.entries(headers).flatMap(([name, values = []]) =>
+    [values].flat().map((value) => [name, value] as const),
+  );
   writer.int(pairs.length);
   for (const [name, value] of pairs) {
     writer.bytes('header', name);
@@ -62,7 +64,12 @@ class Writer {
       // Node's own method is several times as fast for short strings.
       length = bytes.write?.(value, start) ?? encoder.encodeInto(value, bytes.subarray(start)).written;
     } else {
-      check(ArrayBuffer.isView(value) && value.byteLength === (value as Uint8Array).length, what, value, 'a string, a Buffer or null');
+      check(
+        ArrayBuffer.isView(value) && value.byteLength === (value as Uint8Array).length,
+        what,
+        value,
+        'a string, a Buffer or null',
+      );
       length = value.byteLength;
       this.#reserve(4 + length).bytes.set(value as Uint8Array, start);
     }

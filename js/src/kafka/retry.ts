@@ -3,7 +3,13 @@ import { MAX_INT, check, readNumber } from './arguments.js';
 import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded, KafkaJSProtocolError } from './errors.js';
 import type { RetryOptions } from './types/config.js';
 
-export function readRetry({ retries = 5, initialRetryTime = 300, maxRetryTime = 30_000, multiplier = 2, factor = 0.2 }: RetryOptions): Retry {
+export function readRetry({
+  retries = 5,
+  initialRetryTime = 300,
+  maxRetryTime = 30_000,
+  multiplier = 2,
+  factor = 0.2,
+}: RetryOptions): Retry {
   check(multiplier >= 1, 'retry.multiplier', multiplier, 'a number of at least 1');
   check(factor >= 0, 'retry.factor', factor, 'a number of at least 0');
   return {
@@ -36,7 +42,10 @@ export function afterRetries(error: Error, retry: Retry): Error {
 }
 
 export function retriesExceeded(last: Error, retry: Retry): KafkaJSNumberOfRetriesExceeded {
-  return new KafkaJSNumberOfRetriesExceeded(last, { retryCount: retry.retries, retryTime: retryTime(retry, retry.retries) });
+  return new KafkaJSNumberOfRetriesExceeded(last, {
+    retryCount: retry.retries,
+    retryTime: retryTime(retry, retry.retries),
+  });
 }
 
 function retryTime({ initialRetryTime, multiplier, maxRetryTime }: Retry, count: number): number {

@@ -17,7 +17,12 @@ import type { Batch, ConsumerRunConfig, EachBatchPayload, KafkaMessage } from '.
 const PROGRAMMING_ERRORS = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError'];
 /** After these errors, the member joins again. Then it or another member reads the uncommitted messages again. */
 const REBALANCE_ERRORS = ['REBALANCE_IN_PROGRESS', 'ILLEGAL_GENERATION', 'UNKNOWN_MEMBER_ID'];
-const REBALANCE = { code: 27, type: 'REBALANCE_IN_PROGRESS', message: 'The group is rebalancing, so a rejoin is needed.', isRetriable: false };
+const REBALANCE = {
+  code: 27,
+  type: 'REBALANCE_IN_PROGRESS',
+  message: 'The group is rebalancing, so a rejoin is needed.',
+  isRetriable: false,
+};
 
 /** Calls the handlers of a consumer, from `run` until `stop` or a crash. */
 export class Runner {
@@ -95,10 +100,18 @@ export class Runner {
 
   /** Waits before the next attempt, or throws if there is none. */
   async #prepareRetry(thrown: unknown): Promise<void> {
-    const error = (typeof thrown === 'object' && thrown !== null ? thrown : new Error(String(thrown))) as KafkaJSProtocolError;
+    const error = (
+      typeof thrown === 'object' && thrown !== null ? thrown : new Error(String(thrown))
+    ) as KafkaJSProtocolError;
     const { member } = this;
-    if (member.failure || this.incarnation.hasCrashed || (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))) return;
-    if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false) throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
+    if (
+      member.failure ||
+      this.incarnation.hasCrashed ||
+      (member.isRebalancing && REBALANCE_ERRORS.includes(((error.cause ?? error) as typeof error).type))
+    )
+      return;
+    if (PROGRAMMING_ERRORS.includes(error.name) || error.retriable === false)
+      throw new KafkaJSNonRetriableError(error, { cause: error.cause ?? error });
     if (this.#failures.generation !== member.generation) this.#failures = { generation: member.generation, count: 0 };
     const { retry } = this.#session.context;
     if (++this.#failures.count > retry.retries) throw retriesExceeded(error, retry);
@@ -147,20 +160,34 @@ export class Runner {
   async #processBatch(progress: Progress, records: FetchedRecords): Promise<void> {
     const batch = batchOf(records);
     const { topic, partition, highWatermark, messages } = batch;
-    const offsets = { firstOffset: batch.firstOffset()!, lastOffset: batch.lastOffset(), offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() };
+    const offsets = {
+      firstOffset: batch.firstOffset()!,
+      lastOffset: batch.lastOffset(),
+      offsetLag: batch.offsetLag(),
+      offsetLagLow: batch.offsetLagLow(),
+    };
     const summary = { topic, partition, highWatermark, batchSize: messages.length, ...offsets };
     const startedAt = this.#session.now();
     this.#session.emit('START_BATCH_PROCESS', summary);
     this.batchesInProgress += 1;
     try {
-      await (this.#config.eachMessage ? this.#callEachMessage(progress, batch) : this.#callEachBatch(progress, batch, records.position));
+      await (this.#config.eachMessage
+        ? this.#callEachMessage(progress, batch)
+        : this.#callEachBatch(progress, batch, records.position));
       this.#session.emit('END_BATCH_PROCESS', { ...summary, duration: this.#session.now() - startedAt });
     } catch (error) {
       if (this.incarnation.hasCrashed) return;
-      const details = { topic, partition, offset: String(progress.next), error, stack: (error as Error | undefined)?.stack };
+      const details = {
+        topic,
+        partition,
+        offset: String(progress.next),
+        error,
+        stack: (error as Error | undefined)?.stack,
+      };
       const handler = this.#config.eachMessage ? 'eachMessage' : 'eachBatch';
       this.member.host.programErrors.set(`The handler of the group '${this.#consumer.groupId}'`, messageOf(error));
-      if (!(error instanceof KafkaJSError)) this.#session.context.logger.error(`Error when calling ${handler}`, details);
+      if (!(error instanceof KafkaJSError))
+        this.#session.context.logger.error(`Error when calling ${handler}`, details);
       throw error;
     } finally {
       this.batchesInProgress -= 1;
@@ -195,7 +222,8 @@ export class Runner {
       // Markers and aborted messages may follow the last message.
       resolveOffset: (offset) => void (progress.next = readOffset(offset) === last ? position : Number(offset) + 1),
       commitOffsetsIfNecessary: async (offsets) => {
-        if (offsets || this.#isCommitDue()) await this.#session.track(() => member.commit(offsets?.topics ? fromOffsets(offsets) : member.uncommitted()));
+        if (offsets || this.#isCommitDue())
+          await this.#session.track(() => member.commit(offsets?.topics ? fromOffsets(offsets) : member.uncommitted()));
       },
       uncommittedOffsets: () => toOffsets(member.uncommitted()),
       isRunning: () => this.#isRunning && !member.failure,

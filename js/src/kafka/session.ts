@@ -138,7 +138,10 @@ export class Session {
     return this.#host?.wall ?? Date.now();
   }
 
-  async open(open: (cluster: core.Cluster) => number, listener?: (event: core.ClientEvent) => void): Promise<CoreClient> {
+  async open(
+    open: (cluster: core.Cluster) => number,
+    listener?: (event: core.ClientEvent) => void,
+  ): Promise<CoreClient> {
     const host = await this.host();
     return this.hasEnded ? never() : this.openOn(host, open, listener);
   }
@@ -180,8 +183,11 @@ export class Session {
   }
 
   async listOffsets(partitions: TopicPartition[], timestamp: number): Promise<core.ListedOffset[]> {
-    const list = (partition: TopicPartition) => this.call<core.ListedOffset[]>({ type: 'listOffsets', partition, timestamp });
-    const offsets = (await Promise.all(partitions.map(list))).flat().sort((one, other) => one.partition - other.partition);
+    const list = (partition: TopicPartition) =>
+      this.call<core.ListedOffset[]>({ type: 'listOffsets', partition, timestamp });
+    const offsets = (await Promise.all(partitions.map(list)))
+      .flat()
+      .sort((one, other) => one.partition - other.partition);
     throwFirst(offsets);
     return offsets;
   }
@@ -227,7 +233,13 @@ export class Session {
    */
   describeRequest({ nodeId: _, ...request }: core.SentRequest): Payloads['REQUEST_TIMEOUT'] {
     const apiName = request.apiName === 'FindCoordinator' ? 'GroupCoordinator' : request.apiName;
-    return { ...request, apiName, clientId: this.context.options.clientId, createdAt: request.sentAt, pendingDuration: 0 };
+    return {
+      ...request,
+      apiName,
+      clientId: this.context.options.clientId,
+      createdAt: request.sentAt,
+      pendingDuration: 0,
+    };
   }
 
   #foreignClientError({ name }: ServiceProcess): Error {
@@ -246,11 +258,19 @@ export class Session {
   #emitNetworkEvent(event: core.ClientEvent): void {
     switch (event.type) {
       case 'requestCompleted':
-        return this.emit('REQUEST', { ...this.describeRequest(event.request), size: event.size, duration: this.now() - event.request.sentAt });
+        return this.emit('REQUEST', {
+          ...this.describeRequest(event.request),
+          size: event.size,
+          duration: this.now() - event.request.sentAt,
+        });
       case 'requestTimedOut':
         return this.emit('REQUEST_TIMEOUT', this.describeRequest(event.request));
       case 'queueSize':
-        return this.emit('REQUEST_QUEUE_SIZE', { broker: event.broker, clientId: this.context.options.clientId, queueSize: event.size });
+        return this.emit('REQUEST_QUEUE_SIZE', {
+          broker: event.broker,
+          clientId: this.context.options.clientId,
+          queueSize: event.size,
+        });
     }
   }
 }

@@ -7,7 +7,8 @@ const { pathToFileURL } = require('node:url');
 const KAFKAJS = String.raw`(^|[\\/]node_modules[\\/])kafkajs([\\/](index|src[\\/]errors)(\.js)?)?$`;
 
 if (typeof jest === 'object') {
-  for (const name of ['kafkajs', 'kafkajs/src/errors']) jest.doMock(name, () => require('./node.cjs'), { virtual: !isInstalled(name) });
+  for (const name of ['kafkajs', 'kafkajs/src/errors'])
+    jest.doMock(name, () => require('./node.cjs'), { virtual: !isInstalled(name) });
 } else {
   const [resolve, pattern] = [Module._resolveFilename, new RegExp(KAFKAJS)];
   Module._resolveFilename = function (request, ...rest) {
@@ -19,8 +20,11 @@ if (typeof jest === 'object') {
   try {
     Module.register?.(`data:text/javascript,${encodeURIComponent(hook)}`);
   } catch (cause) {
-    const problem = "kafka-shore/register cannot replace kafkajs here, for example in Vitest's pools vmForks and vmThreads";
-    throw new Error(`${problem}. Use another pool, or the setting alias: { kafkajs: 'kafka-shore' } instead.`, { cause });
+    const problem =
+      "kafka-shore/register cannot replace kafkajs here, for example in Vitest's pools vmForks and vmThreads";
+    throw new Error(`${problem}. Use another pool, or the setting alias: { kafkajs: 'kafka-shore' } instead.`, {
+      cause,
+    });
   }
 }
 

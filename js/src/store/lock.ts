@@ -53,7 +53,11 @@ export class DirectoryLock {
       const native = await nativeHolder(root);
       if (native !== undefined) {
         await fs.rm(file, { force: true });
-        throw new StoreLockedError(uri, { description: `process ${native} on ${owner.host}`, pid: native, host: owner.host });
+        throw new StoreLockedError(uri, {
+          description: `process ${native} on ${owner.host}`,
+          pid: native,
+          host: owner.host,
+        });
       }
       return new DirectoryLock(root);
     } catch (error) {

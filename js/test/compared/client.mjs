@@ -8,7 +8,10 @@ const clientsOf = (kafka) => [kafka.producer(), kafka.consumer({ groupId: 'g' })
 /** A `Kafka`, and the entries that it logs. */
 function logging(newKafka, logLevel) {
   const entries = [];
-  const logCreator = () => ({ log, ...entry }) => entries.push({ ...entry, ...log, timestamp: typeof log.timestamp });
+  const logCreator =
+    () =>
+    ({ log, ...entry }) =>
+      entries.push({ ...entry, ...log, timestamp: typeof log.timestamp });
   return [newKafka({ logLevel, logCreator }), entries];
 }
 
@@ -21,7 +24,9 @@ export const CASES = {
   'the error classes have the same bases': ({ api }) =>
     ERRORS.map((name) => [name, ERRORS.filter((base) => api[name].prototype instanceof api[base])]),
   'errors have the same names, and the same retriable flags': ({ api }) =>
-    ERRORS.map((name) => new api[name](Object.assign(new Error('why'), { partitions: [] }), {})).map(({ name, retriable }) => [name, retriable]),
+    ERRORS.map((name) => new api[name](Object.assign(new Error('why'), { partitions: [] }), {})).map(
+      ({ name, retriable }) => [name, retriable],
+    ),
   'a program can construct errors': ({ api }) => {
     const cause = Object.assign(new Error('why'), { type: 'OFFSET_OUT_OF_RANGE', code: 1, retriable: false });
     const made = [
@@ -34,17 +39,20 @@ export const CASES = {
   'clients have the same members': ({ kafka }) => clientsOf(kafka).map(shapeOf),
   'clients have the same events': ({ kafka }) => clientsOf(kafka).map(({ events }) => events),
   'methods work unbound': ({ producer: { send } }) => send({ topic: 't', messages: [{ value: 'a' }] }),
-  'an unknown event is rejected': ({ kafka }) => Promise.all(clientsOf(kafka).map((client) => failure(() => client.on('nothing', () => {})))),
+  'an unknown event is rejected': ({ kafka }) =>
+    Promise.all(clientsOf(kafka).map((client) => failure(() => client.on('nothing', () => {})))),
   'connect and disconnect are events': async ({ kafka }) => {
     const events = [];
     for (const client of clientsOf(kafka)) {
-      for (const name of ['CONNECT', 'DISCONNECT']) client.on(client.events[name], (event) => events.push([event.type, typeof event.timestamp]));
+      for (const name of ['CONNECT', 'DISCONNECT'])
+        client.on(client.events[name], (event) => events.push([event.type, typeof event.timestamp]));
       await client.connect();
       await client.disconnect();
     }
     return events;
   },
-  'a client that has never connected can disconnect': ({ kafka }) => Promise.all(clientsOf(kafka).map((client) => client.disconnect())),
+  'a client that has never connected can disconnect': ({ kafka }) =>
+    Promise.all(clientsOf(kafka).map((client) => client.disconnect())),
   'a listener can be removed': async ({ producer }) => {
     let calls = 0;
     const listener = () => (calls += 1);
@@ -65,7 +73,13 @@ export const CASES = {
     const requests = collect(producer, 'REQUEST');
     await fill(1);
     const request = requests.find(({ apiName }) => apiName === 'Produce');
-    return [shapeOf(request), request.apiKey, request.clientId, request.size > 0, request.broker.endsWith(cluster.brokers[0].split(':')[1])];
+    return [
+      shapeOf(request),
+      request.apiKey,
+      request.clientId,
+      request.size > 0,
+      request.broker.endsWith(cluster.brokers[0].split(':')[1]),
+    ];
   },
   'requests have the same names': async ({ admin }) => {
     const requests = collect(admin, 'REQUEST');
@@ -78,8 +92,10 @@ export const CASES = {
     await connect(admin);
     return [requests[0].apiName, requests[0].clientId];
   },
-  'brokers can be a function': async ({ newKafka, connect, cluster }) => (await connect(newKafka({ brokers: async () => cluster.brokers }).admin())).listTopics(),
-  'ssl can be false': async ({ newKafka, connect }) => (await connect(newKafka({ ssl: false, sasl: undefined }).admin())).listTopics(),
+  'brokers can be a function': async ({ newKafka, connect, cluster }) =>
+    (await connect(newKafka({ brokers: async () => cluster.brokers }).admin())).listTopics(),
+  'ssl can be false': async ({ newKafka, connect }) =>
+    (await connect(newKafka({ ssl: false, sasl: undefined }).admin())).listTopics(),
   'the logger drops entries below its level': ({ newKafka, api }) => {
     const [kafka, entries] = logging(newKafka, api.logLevel.WARN);
     for (const level of ['error', 'warn', 'info', 'debug']) kafka.logger()[level](level, { order: 7 });

@@ -24,7 +24,10 @@ const crashOf = (error, retry) =>
     async ({ consumer, api }) => {
       let calls = 0;
       let crash;
-      consumer.on(consumer.events.CRASH, ({ payload }) => (crash ??= { ...payload, error: describeError(payload.error), calls }));
+      consumer.on(
+        consumer.events.CRASH,
+        ({ payload }) => (crash ??= { ...payload, error: describeError(payload.error), calls }),
+      );
       await consumer.run({ eachMessage: () => Promise.reject(error(api, (calls += 1))) });
       await until(() => crash);
       return crash;
@@ -35,7 +38,10 @@ const crashOf = (error, retry) =>
 export const CASES = {
   'a message has the same fields': async ({ newProducer, create, read }) => {
     await create();
-    await (await newProducer({ idempotent: true })).send({ topic: 't', messages: [{ key: 'k', value: 'v', timestamp: '1700000000000' }] });
+    await (await newProducer({ idempotent: true })).send({
+      topic: 't',
+      messages: [{ key: 'k', value: 'v', timestamp: '1700000000000' }],
+    });
     const [{ batchContext, ...message }] = await read(1);
     // kafkajs puts the current time into the header, whatever the messages have.
     return [message, { ...batchContext, firstTimestamp: typeof batchContext.firstTimestamp }];
@@ -45,10 +51,21 @@ export const CASES = {
     await take(5, { eachMessage: (payload) => void (shape = shapeOf(payload)) });
     return shape;
   }),
-  'eachBatch gets the same arguments': withConsumer(({ readBatches }) => readBatches(1, (payload) => [shapeOf(payload), payload.isRunning(), payload.isStale()])),
+  'eachBatch gets the same arguments': withConsumer(({ readBatches }) =>
+    readBatches(1, (payload) => [shapeOf(payload), payload.isRunning(), payload.isStale()]),
+  ),
   'a batch reports its offsets, and maxBytesPerPartition limits it': withConsumer(async ({ fill, readBatches }) => {
     await fill(3);
-    const describe = ({ batch: b }) => [b.topic, b.partition, b.highWatermark, b.isEmpty(), b.firstOffset(), b.lastOffset(), b.offsetLag(), b.offsetLagLow()];
+    const describe = ({ batch: b }) => [
+      b.topic,
+      b.partition,
+      b.highWatermark,
+      b.isEmpty(),
+      b.firstOffset(),
+      b.lastOffset(),
+      b.offsetLag(),
+      b.offsetLagLow(),
+    ];
     return readBatches(2, describe, { maxBytesPerPartition: 10 });
   }),
   'maxBytes limits a fetch': withConsumer(async ({ fill, readBatches }) => {
@@ -57,7 +74,10 @@ export const CASES = {
   }),
   'fewer than minBytes arrive after the wait': withConsumer(({ take }) => take(5), { minBytes: 1e6 }),
   'a consumer can fetch without a wait': withConsumer(({ take }) => take(5), { minBytes: 0, maxWaitTimeInMs: 0 }),
-  'a consumer works with a rack and one request in flight': withConsumer(({ take }) => take(5), { rackId: 'north', maxInFlightRequests: 1 }),
+  'a consumer works with a rack and one request in flight': withConsumer(({ take }) => take(5), {
+    rackId: 'north',
+    maxInFlightRequests: 1,
+  }),
   'without fromBeginning a new group starts at the end': withConsumer(
     async ({ consumer, start, fill }) => {
       const fetches = collect(consumer, 'FETCH');
@@ -77,19 +97,44 @@ export const CASES = {
     for (const topic of ['eu-orders', 'other', 'US-orders']) await fill(1, { topic });
     return (await read(2, { topics: [/^(eu|us)-/i] })).map(({ topic }) => topic).sort();
   },
-  'a subscription to a missing topic can be an error': ({ newConsumer }) => failure(newConsumer({ allowAutoTopicCreation: false })),
-  'invalid subscriptions are rejected': withConsumer(({ consumer }) => errorsOf(consumer.subscribe, {}, { topics: 't' }, { topics: [7] })),
-  'a running consumer cannot subscribe': withConsumer(async ({ consumer, start }) => start(consumer).then(() => failure(consumer.subscribe({ topic: 'u' })))),
+  'a subscription to a missing topic can be an error': ({ newConsumer }) =>
+    failure(newConsumer({ allowAutoTopicCreation: false })),
+  'invalid subscriptions are rejected': withConsumer(({ consumer }) =>
+    errorsOf(consumer.subscribe, {}, { topics: 't' }, { topics: [7] }),
+  ),
+  'a running consumer cannot subscribe': withConsumer(async ({ consumer, start }) =>
+    start(consumer).then(() => failure(consumer.subscribe({ topic: 'u' }))),
+  ),
   'invalid options are rejected': ({ kafka }) =>
-    errorsOf((options) => kafka.consumer(options), undefined, { groupId: '' }, { groupId: 'g', heartbeatInterval: 30_000 }),
-  'a consumer must run before it is changed': withConsumer(async ({ consumer: { seek, pause, resume, commitOffsets, paused } }) => [
-    await Promise.all([() => seek(offsetEntry('1')), () => pause([offsetEntry()]), () => resume([offsetEntry()]), () => commitOffsets([offsetEntry('1')])].map(failure)),
-    paused(),
-  ]),
+    errorsOf(
+      (options) => kafka.consumer(options),
+      undefined,
+      { groupId: '' },
+      { groupId: 'g', heartbeatInterval: 30_000 },
+    ),
+  'a consumer must run before it is changed': withConsumer(
+    async ({ consumer: { seek, pause, resume, commitOffsets, paused } }) => [
+      await Promise.all(
+        [
+          () => seek(offsetEntry('1')),
+          () => pause([offsetEntry()]),
+          () => resume([offsetEntry()]),
+          () => commitOffsets([offsetEntry('1')]),
+        ].map(failure),
+      ),
+      paused(),
+    ],
+  ),
   'invalid offsets and partitions are rejected': withConsumer(async ({ consumer, start }) => {
     await start(consumer);
     return Promise.all([
-      errorsOf(consumer.seek, { partition: 0, offset: '1' }, offsetEntry('1', 'x'), offsetEntry('x'), offsetEntry('-3')),
+      errorsOf(
+        consumer.seek,
+        { partition: 0, offset: '1' },
+        offsetEntry('1', 'x'),
+        offsetEntry('x'),
+        offsetEntry('-3'),
+      ),
       errorsOf(consumer.commitOffsets, [offsetEntry('-1')], [offsetEntry('x')], [{ ...offsetEntry('1'), metadata: 7 }]),
       errorsOf(consumer.pause, [{}], [{ topic: 't', partitions: 0 }], [{ topic: 't', partitions: ['x'] }]),
     ]);
@@ -100,9 +145,20 @@ export const CASES = {
     await until(() => first.length === 5);
     return second;
   }),
-  'a consumer can run again after it has stopped': withConsumer(async ({ take, fill }) => [await take(5), await fill(1), await take(1)]),
-  'a group continues where it has stopped': withConsumer(async ({ read }) => [offsetsOf(await read(3)), offsetsOf(await read(2))]),
-  'without autoCommit a group starts again': withConsumer(async ({ take, committed }) => [await take(5, { autoCommit: false }), await committed(), await take(5)]),
+  'a consumer can run again after it has stopped': withConsumer(async ({ take, fill }) => [
+    await take(5),
+    await fill(1),
+    await take(1),
+  ]),
+  'a group continues where it has stopped': withConsumer(async ({ read }) => [
+    offsetsOf(await read(3)),
+    offsetsOf(await read(2)),
+  ]),
+  'without autoCommit a group starts again': withConsumer(async ({ take, committed }) => [
+    await take(5, { autoCommit: false }),
+    await committed(),
+    await take(5),
+  ]),
   'autoCommitThreshold commits within a batch': withConsumer(async ({ consumer, take }) => {
     const commits = collect(consumer, 'COMMIT_OFFSETS');
     await take(5, { autoCommitThreshold: 2 });
@@ -148,9 +204,16 @@ export const CASES = {
     };
     return readBatches(1, handle, {}, { autoCommit: false, autoCommitThreshold: 3 });
   }),
-  'a handler sees that its consumer stops': withConsumer(({ readBatches }) => readBatches(1, ({ isRunning }, consumer) => [isRunning(), void consumer.stop(), isRunning()])),
+  'a handler sees that its consumer stops': withConsumer(({ readBatches }) =>
+    readBatches(1, ({ isRunning }, consumer) => [isRunning(), void consumer.stop(), isRunning()]),
+  ),
   'a seek makes the batch stale': withConsumer(({ readBatches }) =>
-    readBatches(2, ({ batch, isStale }, consumer) => [batch.firstOffset(), isStale(), consumer.seek(offsetEntry('3')), isStale()]),
+    readBatches(2, ({ batch, isStale }, consumer) => [
+      batch.firstOffset(),
+      isStale(),
+      consumer.seek(offsetEntry('3')),
+      isStale(),
+    ]),
   ),
   'a seek in eachMessage skips the rest of the batch': withConsumer(({ consumer, take }) =>
     take(3, { eachMessage: (_, number) => void (number === 2 && consumer.seek(offsetEntry('4'))) }),
@@ -163,7 +226,9 @@ export const CASES = {
   'a seek to -2 leads to the beginning': withConsumer(({ consumer, take }) =>
     take(7, { eachMessage: (_, number) => void (number === 2 && consumer.seek(offsetEntry('-2'))) }),
   ),
-  'a seek beyond the end starts as the subscription says': withConsumer(({ consumer, take }) => [take(5), consumer.seek(offsetEntry('99'))][0]),
+  'a seek beyond the end starts as the subscription says': withConsumer(
+    ({ consumer, take }) => [take(5), consumer.seek(offsetEntry('99'))][0],
+  ),
   'a seek is committed': withConsumer(async ({ consumer, start, committed }) => {
     await Promise.all([start(consumer), consumer.pause([{ topic: 't' }]), consumer.seek(offsetEntry('2'))]);
     return until(async () => (await committed()).find(({ offset }) => offset !== '-1'));
@@ -176,7 +241,9 @@ export const CASES = {
   }),
   'a handler pauses its partition': withConsumer(async ({ consumer, start, committed }) => {
     let resume;
-    const messages = await start(consumer, { eachMessage: ({ pause }, number) => void (number === 2 && (resume = pause())) });
+    const messages = await start(consumer, {
+      eachMessage: ({ pause }, number) => void (number === 2 && (resume = pause())),
+    });
     await until(async () => (await committed())[0].offset !== '-1');
     const whilePaused = [offsetsOf(messages), consumer.paused()];
     resume();
@@ -187,7 +254,11 @@ export const CASES = {
     await create(3);
     for (const partition of [0, 1, 2]) await fill(1, { partition });
     const consumer = await newConsumer();
-    const [messages] = await Promise.all([start(consumer), consumer.pause([{ topic: 't' }]), consumer.resume([{ topic: 't', partitions: [1] }])]);
+    const [messages] = await Promise.all([
+      start(consumer),
+      consumer.pause([{ topic: 't' }]),
+      consumer.resume([{ topic: 't', partitions: [1] }]),
+    ]);
     await until(() => messages.length > 0);
     return [messages.map(({ partition }) => partition), consumer.paused()];
   },
@@ -221,14 +292,28 @@ export const CASES = {
   'a TypeError is not retried': crashOf(() => new TypeError('no')),
   'a KafkaJSNonRetriableError is not retried': crashOf((api) => new api.KafkaJSNonRetriableError('no')),
   'restartOnFailure can refuse': crashOf(() => new Error('no'), { restartOnFailure: async () => false }),
-  'a consumer restarts if restartOnFailure fails': crashOf(() => new Error('no'), { restartOnFailure: () => Promise.reject(new Error('no')) }),
+  'a consumer restarts if restartOnFailure fails': crashOf(() => new Error('no'), {
+    restartOnFailure: () => Promise.reject(new Error('no')),
+  }),
   'a crash and a restart emit events in order': withConsumer(
     async ({ consumer, take }) => {
       const sequence = [];
-      for (const name of ['CONNECT', 'GROUP_JOIN', 'START_BATCH_PROCESS', 'END_BATCH_PROCESS', 'COMMIT_OFFSETS', 'CRASH', 'STOP', 'DISCONNECT']) {
+      for (const name of [
+        'CONNECT',
+        'GROUP_JOIN',
+        'START_BATCH_PROCESS',
+        'END_BATCH_PROCESS',
+        'COMMIT_OFFSETS',
+        'CRASH',
+        'STOP',
+        'DISCONNECT',
+      ]) {
         consumer.on(consumer.events[name], () => sequence.push(name));
       }
-      return [await take(7, { eachMessage: (_, number) => [2, 3].includes(number) && Promise.reject(new Error('no')) }), [...sequence]];
+      return [
+        await take(7, { eachMessage: (_, number) => [2, 3].includes(number) && Promise.reject(new Error('no')) }),
+        [...sequence],
+      ];
     },
     { retry: { retries: 1 } },
   ),
@@ -242,6 +327,12 @@ export const CASES = {
     const [starts, fetches, heartbeats] = ['FETCH_START', 'FETCH', 'HEARTBEAT'].map((name) => collect(consumer, name));
     await start(consumer);
     await until(() => heartbeats.length > 0 && fetches.length > 0);
-    return [Number(starts[0].nodeId), Object.keys(fetches[0]).sort(), fetches[0].numberOfBatches, shapeOf(heartbeats[0]), heartbeats[0].groupGenerationId];
+    return [
+      Number(starts[0].nodeId),
+      Object.keys(fetches[0]).sort(),
+      fetches[0].numberOfBatches,
+      shapeOf(heartbeats[0]),
+      heartbeats[0].groupGenerationId,
+    ];
   }),
 };

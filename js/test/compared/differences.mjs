@@ -8,7 +8,11 @@ const nameOfError = (promise) => promise.catch(({ name }) => name);
 export const DIFFERENCES = {
   'Snappy, LZ4 and ZSTD': {
     run: ({ producer, read }) =>
-      nameOfError(Promise.all([2, 3, 4].map((compression) => producer.send({ topic: 't', messages: [{ value: 'a' }], compression }))).then(async () => (await read(3)).map(({ value }) => value).join())),
+      nameOfError(
+        Promise.all(
+          [2, 3, 4].map((compression) => producer.send({ topic: 't', messages: [{ value: 'a' }], compression })),
+        ).then(async () => (await read(3)).map(({ value }) => value).join()),
+      ),
     ours: 'a,a,a',
     theirs: 'KafkaJSNotImplemented',
   },
@@ -24,16 +28,27 @@ export const DIFFERENCES = {
   },
   'a header that is null or undefined': {
     run: ({ producer, read }) =>
-      nameOfError(producer.send({ topic: 't', messages: [{ value: 'a', headers: { a: null, b: undefined } }] }).then(async () => (await read(1))[0].headers)),
+      nameOfError(
+        producer
+          .send({ topic: 't', messages: [{ value: 'a', headers: { a: null, b: undefined } }] })
+          .then(async () => (await read(1))[0].headers),
+      ),
     ours: { a: null },
     theirs: 'TypeError',
   },
   'values that kafkajs returns against its own types': {
     async run({ fill, admin, readBatches }) {
       await fill(1);
-      const [partition] = await readBatches(1, ({ resolveOffset, uncommittedOffsets }) => resolveOffset('0') ?? uncommittedOffsets().topics[0].partitions[0].partition);
+      const [partition] = await readBatches(
+        1,
+        ({ resolveOffset, uncommittedOffsets }) =>
+          resolveOffset('0') ?? uncommittedOffsets().topics[0].partitions[0].partition,
+      );
       const grown = await admin.createPartitions({ topicPartitions: [{ topic: 't', count: 2 }] });
-      const [{ id, payload }] = await Promise.all([new Promise((resolve) => admin.on(admin.events.DISCONNECT, resolve)), admin.disconnect()]);
+      const [{ id, payload }] = await Promise.all([
+        new Promise((resolve) => admin.on(admin.events.DISCONNECT, resolve)),
+        admin.disconnect(),
+      ]);
       return [partition, grown, typeof id, payload];
     },
     ours: [0, true, 'string', null],
@@ -43,14 +58,20 @@ export const DIFFERENCES = {
     async run({ fill, newConsumer, start, committed }) {
       await fill(2);
       const consumer = await newConsumer();
-      await Promise.all([start(consumer, { autoCommit: false }), consumer.commitOffsets([{ topic: 't', partition: 0, offset: '1' }])]);
+      await Promise.all([
+        start(consumer, { autoCommit: false }),
+        consumer.commitOffsets([{ topic: 't', partition: 0, offset: '1' }]),
+      ]);
       return (await committed())[0].offset;
     },
     ours: '1',
     theirs: '-1',
   },
   '`deleteTopicRecords` as the first call about a topic': {
-    run: ({ fill, admin }) => nameOfError(fill(2).then(() => admin.deleteTopicRecords({ topic: 'u', partitions: [{ partition: 0, offset: '1' }] }))),
+    run: ({ fill, admin }) =>
+      nameOfError(
+        fill(2).then(() => admin.deleteTopicRecords({ topic: 'u', partitions: [{ partition: 0, offset: '1' }] })),
+      ),
     ours: 'KafkaJSProtocolError',
     theirs: 'KafkaJSTopicMetadataNotLoaded',
   },
@@ -87,7 +108,10 @@ export const DIFFERENCES = {
       const sender = await (await newProducer({ transactionalId: 'bank' })).transaction();
       await fill(1, { sender });
       await failure(sender.send({ topic: 't', messages: [{ value: Buffer.alloc(2e6) }] }));
-      return sender.commit().then(() => 'committed', ({ type }) => type);
+      return sender.commit().then(
+        () => 'committed',
+        ({ type }) => type,
+      );
     },
     ours: 'MESSAGE_TOO_LARGE',
     theirs: 'committed',

@@ -30,46 +30,73 @@ export async function areRetriesReordered({ create, newProducer, cluster, read }
 export const CASES = {
   'connect fails after its retries if no broker runs': async ({ cluster, newKafka, connect }) => {
     await cluster.act('kill-node node=1');
-    const { cause, ...error } = await failure(connect(newKafka({ retry: { retries: 2, initialRetryTime: 20 } }).admin()));
+    const { cause, ...error } = await failure(
+      connect(newKafka({ retry: { retries: 2, initialRetryTime: 20 } }).admin()),
+    );
     return [error, /^KafkaJSConnection/.test(cause.name)];
   },
-  'a send that has failed for lack of brokers is not delivered later': async ({ cluster, newKafka, connect, create, admin }) => {
+  'a send that has failed for lack of brokers is not delivered later': async ({
+    cluster,
+    newKafka,
+    connect,
+    create,
+    admin,
+  }) => {
     await create();
     const producer = await connect(newKafka({ retry: { retries: 2, initialRetryTime: 20 } }).producer());
     await producer.send(oneMessage);
     await cluster.act('kill-node node=1');
     const { retriable } = await failure(producer.send(oneMessage));
     await cluster.act('start-node node=1');
-    await until(() => admin.connect().then(() => admin.fetchTopicOffsets('t')).catch(() => false));
+    await until(() =>
+      admin
+        .connect()
+        .then(() => admin.fetchTopicOffsets('t'))
+        .catch(() => false),
+    );
     await producer.connect();
     return [retriable, await producer.send(oneMessage)];
   },
-  'a producer and a consumer follow a new leader': on(THREE_BROKERS, async ({ create, fill, newConsumer, start, cluster }) => {
-    await create(-1, ON_1_AND_2);
-    const messages = await start(await newConsumer());
-    await fill(1);
-    await cluster.act('stop-node node=1');
-    await fill(1);
-    await until(() => messages.some(({ offset }) => offset === '1'));
-    return [...new Set(offsetsOf(messages))].slice(0, 2);
-  }),
-  'too few in-sync replicas fail a send after its retries': on(THREE_BROKERS, async ({ create, newProducer, cluster, admin }) => {
-    await create(-1, { ...ON_1_AND_2, configs: { 'min.insync.replicas': '2' } });
-    const producer = await newProducer({ retry: { retries: 3 } });
-    await cluster.act('stop-node node=2');
-    await until(() => admin.describeCluster().then(({ brokers }) => brokers.length === 2, () => false));
-    await until(() => producer.send({ ...oneMessage, acks: 1 }).catch(() => false));
-    const requests = collect(producer, 'REQUEST');
-    return [await failure(producer.send(oneMessage)), requests.filter(({ apiName }) => apiName === 'Produce').length];
-  }),
-  'a handler that takes longer than sessionTimeout loses its partitions': on({ config: { 'group.min.session.timeout.ms': 100 } }, async ({ fill, newConsumer, start, admin }) => {
-    await fill(1);
-    const state = async () => (await admin.describeGroups(['g'])).groups[0].state;
-    const eachMessage = (_, number) => number === 1 && until(async () => (await state()) === 'Empty');
-    const messages = await start(await newConsumer({ sessionTimeout: 2_000 }), { eachMessage });
-    await until(() => messages.length >= 2);
-    return offsetsOf(messages).slice(0, 2);
-  }),
+  'a producer and a consumer follow a new leader': on(
+    THREE_BROKERS,
+    async ({ create, fill, newConsumer, start, cluster }) => {
+      await create(-1, ON_1_AND_2);
+      const messages = await start(await newConsumer());
+      await fill(1);
+      await cluster.act('stop-node node=1');
+      await fill(1);
+      await until(() => messages.some(({ offset }) => offset === '1'));
+      return [...new Set(offsetsOf(messages))].slice(0, 2);
+    },
+  ),
+  'too few in-sync replicas fail a send after its retries': on(
+    THREE_BROKERS,
+    async ({ create, newProducer, cluster, admin }) => {
+      await create(-1, { ...ON_1_AND_2, configs: { 'min.insync.replicas': '2' } });
+      const producer = await newProducer({ retry: { retries: 3 } });
+      await cluster.act('stop-node node=2');
+      await until(() =>
+        admin.describeCluster().then(
+          ({ brokers }) => brokers.length === 2,
+          () => false,
+        ),
+      );
+      await until(() => producer.send({ ...oneMessage, acks: 1 }).catch(() => false));
+      const requests = collect(producer, 'REQUEST');
+      return [await failure(producer.send(oneMessage)), requests.filter(({ apiName }) => apiName === 'Produce').length];
+    },
+  ),
+  'a handler that takes longer than sessionTimeout loses its partitions': on(
+    { config: { 'group.min.session.timeout.ms': 100 } },
+    async ({ fill, newConsumer, start, admin }) => {
+      await fill(1);
+      const state = async () => (await admin.describeGroups(['g'])).groups[0].state;
+      const eachMessage = (_, number) => number === 1 && until(async () => (await state()) === 'Empty');
+      const messages = await start(await newConsumer({ sessionTimeout: 2_000 }), { eachMessage });
+      await until(() => messages.length >= 2);
+      return offsetsOf(messages).slice(0, 2);
+    },
+  ),
   'timeout limits how long a leader waits for its followers': withCutFollower(async ({ newProducer }) =>
     failure((await newProducer({ retry: { retries: 1 } })).send({ ...oneMessage, timeout: 30 })),
   ),
@@ -97,7 +124,9 @@ export const CASES = {
     return [await failure(producer.send(oneMessage)), timeouts[0].apiName, shapeOf(timeouts[0])];
   }),
   'without enforceRequestTimeout a client waits for the broker': withCutFollower(async ({ newKafka, connect }) => {
-    const producer = await connect(newKafka({ requestTimeout: 50, enforceRequestTimeout: false }).producer({ retry: { retries: 0 } }));
+    const producer = await connect(
+      newKafka({ requestTimeout: 50, enforceRequestTimeout: false }).producer({ retry: { retries: 0 } }),
+    );
     return failure(producer.send({ ...oneMessage, timeout: 400 }));
   }),
 };

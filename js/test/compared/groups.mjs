@@ -14,20 +14,26 @@ const withGroup = (run) => async (side) => {
   return run({ ...side, join });
 };
 
-const assignments = ({ joins }) => joins.map(({ memberAssignment, isLeader, groupProtocol }) => [memberAssignment, isLeader, groupProtocol]);
+const assignments = ({ joins }) =>
+  joins.map(({ memberAssignment, isLeader, groupProtocol }) => [memberAssignment, isLeader, groupProtocol]);
 const crashes = (member) => member.crashes.map(({ error, restart }) => [describeError(error), restart]);
 
 /** An assigner that gives each member the partitions that it requests in its user data. */
-const userDataAssigner = ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, requested) => () => ({
-  name: 'Wishes',
-  version: 1,
-  protocol: ({ topics }) => ({ name: 'Wishes', metadata: MemberMetadata.encode({ version: 0, topics, userData: Buffer.from(requested()) }) }),
-  assign: async ({ members }) =>
-    members.map(({ memberId, memberMetadata }) => {
-      const assignment = { t: [...MemberMetadata.decode(memberMetadata).userData] };
-      return { memberId, memberAssignment: MemberAssignment.encode({ version: 0, assignment }) };
+const userDataAssigner =
+  ({ AssignerProtocol: { MemberMetadata, MemberAssignment } }, requested) =>
+  () => ({
+    name: 'Wishes',
+    version: 1,
+    protocol: ({ topics }) => ({
+      name: 'Wishes',
+      metadata: MemberMetadata.encode({ version: 0, topics, userData: Buffer.from(requested()) }),
     }),
-});
+    assign: async ({ members }) =>
+      members.map(({ memberId, memberMetadata }) => {
+        const assignment = { t: [...MemberMetadata.decode(memberMetadata).userData] };
+        return { memberId, memberAssignment: MemberAssignment.encode({ version: 0, assignment }) };
+      }),
+  });
 
 /** The default assigner, which first calls `before`. */
 const observed = (api, before) => (context) => {
@@ -60,7 +66,11 @@ export const CASES = {
     const b = await join('b');
     for (const partition of [0, 1, 2]) await fill(1, { partition });
     await until(() => a.messages.length + b.messages.length === 3);
-    return [a, b].map((member) => [assignments(member), member.messages.map(({ partition }) => partition).sort(), member.rebalances.map(shapeOf)]);
+    return [a, b].map((member) => [
+      assignments(member),
+      member.messages.map(({ partition }) => partition).sort(),
+      member.rebalances.map(shapeOf),
+    ]);
   }),
   'a fourth member gets nothing': withGroup(async ({ join }) => {
     for (const name of 'abc') await join(name);
@@ -90,7 +100,11 @@ export const CASES = {
   'heartbeat notifies a busy handler of a rebalance, which ends the batch': withGroup(async ({ join, fill }) => {
     await fill(4, { partition: 1 });
     let rejection;
-    const a = await join('a', {}, { eachMessage: async ({ heartbeat }) => (rejection = await until(() => heartbeat().catch(describeError))) });
+    const a = await join(
+      'a',
+      {},
+      { eachMessage: async ({ heartbeat }) => (rejection = await until(() => heartbeat().catch(describeError))) },
+    );
     await until(() => a.messages.length > 0);
     const b = await join('b');
     await until(() => b.messages.at(-1)?.offset === '3');
@@ -113,7 +127,10 @@ export const CASES = {
   }),
   'describeGroup has the bytes of the assigner': withGroup(async ({ join }) => {
     const { members, ...group } = await (await join('a')).consumer.describeGroup();
-    return [group, members.map((member) => [shapeOf(member), member.clientId, member.memberMetadata, member.memberAssignment])];
+    return [
+      group,
+      members.map((member) => [shapeOf(member), member.clientId, member.memberMetadata, member.memberAssignment]),
+    ];
   }),
   'a custom assigner decides by the user data of each generation': withGroup(async ({ join, api }) => {
     let requested = [2];
@@ -135,9 +152,22 @@ export const CASES = {
     await fill(2);
     let seen;
     const queryCluster = async ({ cluster, groupId }, { topics }) => {
-      const ends = await cluster.fetchTopicsOffset([{ topic: 't', partitions: [{ partition: 0 }], fromBeginning: false }]);
-      const partitions = [byPartition(cluster.findTopicPartitionMetadata('t')), cluster.findLeaderForPartitions('t', [0, 2])];
-      seen = [groupId, topics, ends, partitions, cluster.findTopicPartitionMetadata('none'), cluster.isConnected(), cluster.getNodeIds().map(Number)];
+      const ends = await cluster.fetchTopicsOffset([
+        { topic: 't', partitions: [{ partition: 0 }], fromBeginning: false },
+      ]);
+      const partitions = [
+        byPartition(cluster.findTopicPartitionMetadata('t')),
+        cluster.findLeaderForPartitions('t', [0, 2]),
+      ];
+      seen = [
+        groupId,
+        topics,
+        ends,
+        partitions,
+        cluster.findTopicPartitionMetadata('none'),
+        cluster.isConnected(),
+        cluster.getNodeIds().map(Number),
+      ];
     };
     await join('a', { partitionAssigners: [observed(api, queryCluster)] });
     return seen;
@@ -146,10 +176,23 @@ export const CASES = {
     crashes(await join('a', { partitionAssigners: [observed(api, () => Promise.reject(new RangeError('no')))] })),
   ),
   'the broker limits sessionTimeout': withGroup(async ({ join }) => crashes(await join('a', { sessionTimeout: 100 }))),
-  'member metadata has the same bytes': ({ api: { AssignerProtocol: { MemberMetadata: codec } } }) =>
-    [undefined, null, Buffer.from('data')].map((userData) => codec.encode({ version: 1, topics: ['t', 'ü'], userData })).map((bytes) => [bytes, codec.decode(bytes)]),
-  'an assignment has the same bytes': ({ api: { AssignerProtocol: { MemberAssignment: codec } } }) =>
-    [codec.encode({ version: 1, assignment: { t: [0, 70_000], u: [] } }), Buffer.alloc(0)].map((bytes) => [bytes, codec.decode(bytes)]),
+  'member metadata has the same bytes': ({
+    api: {
+      AssignerProtocol: { MemberMetadata: codec },
+    },
+  }) =>
+    [undefined, null, Buffer.from('data')]
+      .map((userData) => codec.encode({ version: 1, topics: ['t', 'ü'], userData }))
+      .map((bytes) => [bytes, codec.decode(bytes)]),
+  'an assignment has the same bytes': ({
+    api: {
+      AssignerProtocol: { MemberAssignment: codec },
+    },
+  }) =>
+    [codec.encode({ version: 1, assignment: { t: [0, 70_000], u: [] } }), Buffer.alloc(0)].map((bytes) => [
+      bytes,
+      codec.decode(bytes),
+    ]),
   'a group with members cannot be deleted or reset': withGroup(async ({ join, admin }) => {
     await join('a');
     return [await failure(admin.deleteGroups(['g'])), await failure(admin.resetOffsets({ groupId: 'g', topic: 't' }))];

@@ -37,10 +37,34 @@ export async function failure(call) {
 /** The errors of a method for each of these arguments. */
 export const errorsOf = (method, ...all) => Promise.all(all.map((argument) => failure(() => method(argument))));
 
-export function describeError({ name, type, code, retriable, retryCount, topic, partition, cause, errors, groups, partitions }) {
-  const parts = (groups ?? partitions)?.map(({ error, ...rest }) => ({ ...rest, error: describeError(error) })) ?? errors?.map(describeError);
+export function describeError({
+  name,
+  type,
+  code,
+  retriable,
+  retryCount,
+  topic,
+  partition,
+  cause,
+  errors,
+  groups,
+  partitions,
+}) {
+  const parts =
+    (groups ?? partitions)?.map(({ error, ...rest }) => ({ ...rest, error: describeError(error) })) ??
+    errors?.map(describeError);
   // Only a socket has a code such as ECONNREFUSED.
-  return { name, type, code: type && code, retriable, retryCount, topic, partition, cause: cause && describeError(cause), parts };
+  return {
+    name,
+    type,
+    code: type && code,
+    retriable,
+    retryCount,
+    topic,
+    partition,
+    cause: cause && describeError(cause),
+    parts,
+  };
 }
 
 /** Collects the payloads of an event. */
@@ -51,8 +75,10 @@ export function collect(client, event) {
 }
 
 /** The type of each field, for values that are different in each run. */
-export const shapeOf = (object) => Object.fromEntries(Object.entries(object).map(([name, value]) => [name, typeof value]));
-export const byPartition = (list) => list.toSorted((a, b) => (a.partition ?? a.partitionId) - (b.partition ?? b.partitionId));
+export const shapeOf = (object) =>
+  Object.fromEntries(Object.entries(object).map(([name, value]) => [name, typeof value]));
+export const byPartition = (list) =>
+  list.toSorted((a, b) => (a.partition ?? a.partitionId) - (b.partition ?? b.partitionId));
 export const offsetsOf = (messages) => messages.map(({ offset }) => offset);
 
 async function runOn(api, cluster, run) {
@@ -79,7 +105,14 @@ class Side {
 
   newKafka = (options) => {
     const retry = { initialRetryTime: 20, maxRetryTime: 500, retries: 10 };
-    const config = { clientId: 'test', brokers: this.cluster.brokers, connectionTimeout: 30_000, logLevel: own.logLevel.NOTHING, retry, ...options };
+    const config = {
+      clientId: 'test',
+      brokers: this.cluster.brokers,
+      connectionTimeout: 30_000,
+      logLevel: own.logLevel.NOTHING,
+      retry,
+      ...options,
+    };
     return this.api === own ? this.cluster.kafka(config) : new kafkajs.Kafka(config);
   };
 
@@ -93,7 +126,9 @@ class Side {
 
   /** A consumer that has subscribed. */
   newConsumer = async ({ topics = ['t'], fromBeginning = true, kafka = this.kafka, ...options } = {}) => {
-    const consumer = await this.connect(kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50, heartbeatInterval: 50, ...options }));
+    const consumer = await this.connect(
+      kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50, heartbeatInterval: 50, ...options }),
+    );
     await consumer.subscribe({ topics, fromBeginning });
     return consumer;
   };
@@ -101,7 +136,10 @@ class Side {
   /** Metadata reaches the other brokers slightly later, which kafkajs's `waitForLeaders` does not expect. */
   create = async (numPartitions = 1, { topic = 't', configs = {}, ...options } = {}) => {
     const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
-    await this.admin.createTopics({ topics: [{ topic, numPartitions, configEntries, ...options }], waitForLeaders: false });
+    await this.admin.createTopics({
+      topics: [{ topic, numPartitions, configEntries, ...options }],
+      waitForLeaders: false,
+    });
     await until(() => this.admin.fetchTopicOffsets(topic).catch(() => false));
   };
 
@@ -123,7 +161,10 @@ class Side {
   /** The first messages that a new member gets. It commits exactly these. */
   read = async (count, options, config) => {
     const consumer = await this.newConsumer(options);
-    const messages = await this.start(consumer, { ...config, eachMessage: (_, number) => void (number === count && consumer.stop()) });
+    const messages = await this.start(consumer, {
+      ...config,
+      eachMessage: (_, number) => void (number === count && consumer.stop()),
+    });
     await until(() => messages.length >= count);
     await consumer.disconnect();
     return messages;
@@ -133,12 +174,14 @@ class Side {
   readBatches = async (count, handle, options, config) => {
     const consumer = await this.newConsumer(options);
     const results = [];
-    const eachBatch = async (payload) => void (results.push(await handle(payload, consumer)) === count && consumer.stop());
+    const eachBatch = async (payload) =>
+      void (results.push(await handle(payload, consumer)) === count && consumer.stop());
     await consumer.run({ ...config, eachBatch });
     await until(() => results.length >= count);
     await consumer.disconnect();
     return results;
   };
 
-  committed = async (groupId = 'g') => byPartition((await this.admin.fetchOffsets({ groupId, topics: ['t'] }))[0].partitions);
+  committed = async (groupId = 'g') =>
+    byPartition((await this.admin.fetchOffsets({ groupId, topics: ['t'] }))[0].partitions);
 }

@@ -2,7 +2,10 @@ import { failure, offsetsOf, until } from './sides.mjs';
 
 const BANK = { transactionalId: 'bank', idempotent: true, maxInFlightRequests: 1 };
 const oneMessage = { topic: 't', messages: [{ value: 'a' }] };
-const offsets = (offset) => ({ consumerGroupId: 'g', topics: [{ topic: 't', partitions: [{ partition: 0, offset }] }] });
+const offsets = (offset) => ({
+  consumerGroupId: 'g',
+  topics: [{ topic: 't', partitions: [{ partition: 0, offset }] }],
+});
 
 /**
  * A case with the topic and a transactional producer. `write` sends two messages in a transaction, and ends it in a
@@ -34,7 +37,10 @@ export const CASES = {
     await fill(1);
     await write();
     await fill(1);
-    return [await readBatches(1, ({ batch }) => [offsetsOf(batch.messages), batch.highWatermark, batch.offsetLag()]), await admin.fetchTopicOffsets('t')];
+    return [
+      await readBatches(1, ({ batch }) => [offsetsOf(batch.messages), batch.highWatermark, batch.offsetLag()]),
+      await admin.fetchTopicOffsets('t'),
+    ];
   }),
   'a transaction spans topics': withBank(async ({ bank, create, read }) => {
     await create(1, { topic: 'u' });
@@ -43,14 +49,24 @@ export const CASES = {
     await transaction.commit();
     return (await read(2, { topics: ['t', 'u'] })).map(({ topic }) => topic).sort();
   }),
-  'a transaction can compress': withBank(async ({ bank }) => (await bank.transaction()).send({ topic: 't', messages: [{ value: 'a'.repeat(3e6) }], compression: 1 })),
-  'a transaction needs acks -1': withBank(async ({ bank }) => failure((await bank.transaction()).send({ ...oneMessage, acks: 1 }))),
+  'a transaction can compress': withBank(async ({ bank }) =>
+    (await bank.transaction()).send({ topic: 't', messages: [{ value: 'a'.repeat(3e6) }], compression: 1 }),
+  ),
+  'a transaction needs acks -1': withBank(async ({ bank }) =>
+    failure((await bank.transaction()).send({ ...oneMessage, acks: 1 })),
+  ),
   'a transaction needs a transactional id': ({ producer }) => failure(producer.transaction()),
-  'a producer has one transaction at a time': withBank(async ({ bank, write }) => [(await write()).isActive(), await failure(bank.transaction())]),
+  'a producer has one transaction at a time': withBank(async ({ bank, write }) => [
+    (await write()).isActive(),
+    await failure(bank.transaction()),
+  ]),
   'a transaction that has ended refuses all calls': withBank(async ({ write }) => {
     const ended = await write('commit');
     await write();
-    return Promise.all([ended.isActive(), ...[ended.send(oneMessage), ended.sendOffsets(offsets('1')), ended.commit(), ended.abort()].map(failure)]);
+    return Promise.all([
+      ended.isActive(),
+      ...[ended.send(oneMessage), ended.sendOffsets(offsets('1')), ended.commit(), ended.abort()].map(failure),
+    ]);
   }),
   'an empty transaction writes nothing': withBank(async ({ bank, fill }) => {
     for (const end of ['commit', 'abort']) await (await bank.transaction())[end]();
@@ -63,7 +79,10 @@ export const CASES = {
     return offsetsOf(await read(1));
   }),
   'offsets count only if their transaction commits': withBank(async ({ write, committed }) => {
-    for (const [offset, end] of [['1', 'commit'], ['2', 'abort']]) {
+    for (const [offset, end] of [
+      ['1', 'commit'],
+      ['2', 'abort'],
+    ]) {
       const transaction = await write();
       await transaction.sendOffsets(offsets(offset));
       await transaction[end]();
@@ -109,5 +128,6 @@ export const CASES = {
     await transaction.abort();
     return [rejection, (await write('commit')).isActive()];
   }),
-  'the broker limits transactionTimeout': async ({ newProducer }) => failure((await newProducer({ transactionalId: 'bank', transactionTimeout: 1e9 })).transaction()),
+  'the broker limits transactionTimeout': async ({ newProducer }) =>
+    failure((await newProducer({ transactionalId: 'bank', transactionTimeout: 1e9 })).transaction()),
 };

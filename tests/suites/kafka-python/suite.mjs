@@ -1,61 +1,61 @@
 // The tests in test/integration of kafka-python. The others need no broker.
-import { join } from 'node:path'
-import { run } from '../../programs.mjs'
+import { join } from 'node:path';
+import { run } from '../../programs.mjs';
 
-export { install } from './install.mjs'
+export { install } from './install.mjs';
 
-const VERSION = '4.3.1'
-const FOLDER = 'test/integration'
+const VERSION = '4.3.1';
+const FOLDER = 'test/integration';
 
-export const about = "kafka-python's own integration tests (3.0.12)"
-export const needs = ['python3']
-export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.py']
-export const atOnce = 3
+export const about = "kafka-python's own integration tests (3.0.12)";
+export const needs = ['python3'];
+export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.py'];
+export const atOnce = 3;
 /** Tests that also run on three brokers. The others expect broker 0, all replicas on one broker, or the records of
  * several brokers in one response. */
 export const three =
-  /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/
+  /^admin::(?!.*(acls|alter_replica|create_partitions|delete_records$))|^consumer::test_(consumer|group|heartbeat|kafka_consumer_offsets(?!.*old)|kafka_consumer__)|^producer::.*(None|idempotent|transactional)/;
 
 /** Some tests use session timeouts of three seconds. */
-export const settings = { default: { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 } }
+export const settings = { default: { 'num.partitions': 4, 'group.min.session.timeout.ms': 1000 } };
 
-const pytest = dir => [
+const pytest = (dir) => [
   join(dir, 'venv/bin/python'),
   ['-m', 'pytest', '-p', 'no:cacheprovider', '-o', 'addopts=', '-o', 'log_level=INFO'],
-]
+];
 
-const env = dir => ({ KAFKA_VERSION: VERSION, KAFKA_ROOT: dir, PYTHONPATH: join(dir, 'source') })
+const env = (dir) => ({ KAFKA_VERSION: VERSION, KAFKA_ROOT: dir, PYTHONPATH: join(dir, 'source') });
 
 /** Names consist of file and function: `admin::test_delete_records`. */
 export function tests(dir) {
-  const [python, args] = pytest(dir)
-  const lines = run(join(dir, 'source'), python, [...args, '--collect-only', '-q', FOLDER], env(dir)).split('\n')
+  const [python, args] = pytest(dir);
+  const lines = run(join(dir, 'source'), python, [...args, '--collect-only', '-q', FOLDER], env(dir)).split('\n');
   return lines
-    .filter(line => line.includes('::'))
-    .map(id => {
-      const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '')
+    .filter((line) => line.includes('::'))
+    .map((id) => {
+      const name = id.replace(`${FOLDER}/test_`, '').replace('_integration.py', '');
       // The tests of transactions share a transactional id and a topic, so they pass only one after the other.
-      return { name, id, alone: name.includes('transactional') }
-    })
+      return { name, id, alone: name.includes('transactional') };
+    });
 }
 
 export function command(test, bootstrap, dir) {
-  const [python, args] = pytest(dir)
+  const [python, args] = pytest(dir);
   return {
     command: python,
     args: [...args, '-rs', '-q', test.id],
     env: { ...env(dir), KAFKA_URI: `kafka://${bootstrap.split(',')[0]}` },
     cwd: join(dir, 'source'),
-  }
+  };
 }
 
 export function verdict(_, { code, signal, out }) {
-  const skipped = out.match(/^SKIPPED \[\d+\] \S+ (.*)$/m)
-  if (code === 0) return skipped ? { verdict: 'skipped', why: skipped[1] } : { verdict: 'passes' }
+  const skipped = out.match(/^SKIPPED \[\d+\] \S+ (.*)$/m);
+  if (code === 0) return skipped ? { verdict: 'skipped', why: skipped[1] } : { verdict: 'passes' };
   return {
     verdict: 'fails',
     why: out.match(/^E +(?!\s*\[)(.*)$/m)?.[1].slice(0, 200) ?? `exited with ${signal ?? code}`,
-  }
+  };
 }
 
 /** Why tests fail or are skipped with both brokers. */
@@ -64,7 +64,7 @@ export const notes = {
   'admin::test_create_partitions': 'uses broker 0, but the broker has id 1',
   'ssl::TestSSLConnection::test_ssl_handshake': 'needs TLS',
   'ssl::TestSSLConnection::test_legacy_kafka_client_ssl': 'needs TLS',
-}
+};
 
 /** Why tests fail that pass with Apache Kafka. */
-export const explained = {}
+export const explained = {};

@@ -1,19 +1,19 @@
 // Reads and compares sessions with Kafka's shell tools. README.md describes the notation.
-import { readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
-export const SESSIONS = fileURLToPath(new URL('sessions/', import.meta.url))
+export const SESSIONS = fileURLToPath(new URL('sessions/', import.meta.url));
 
 export function file(name) {
-  return `${SESSIONS}${name}.txt`
+  return `${SESSIONS}${name}.txt`;
 }
 
 const OUR_TOOLS = `topics console-producer console-consumer consumer-groups configs get-offsets groups delete-records
   leader-election reassign-partitions metadata-quorum features cluster log-dirs transactions broker-api-versions dump-log
-  producer-perf-test consumer-perf-test`.split(/\s+/)
+  producer-perf-test consumer-perf-test`.split(/\s+/);
 
 export function isOurTool(command) {
-  return OUR_TOOLS.includes(command.split(' ')[0].replace('kafka-', ''))
+  return OUR_TOOLS.includes(command.split(' ')[0].replace('kafka-', ''));
 }
 
 /** Output that differs between any two runs, and what replaces it. Everything else is compared. */
@@ -43,58 +43,63 @@ const PLACEHOLDERS = [
   [/("avg_throughput":)[\d.]+/, '$1RATE'],
   [/^(\| \d+\t)[\d.]+$/, '$1LATENCY'],
   [/^(\| (Avg latency|Percentiles): ).*$/, '$1LATENCIES'],
-]
+];
 
-const sortList = list => list.split(', ').sort().join(', ')
+const sortList = (list) => list.split(', ').sort().join(', ');
 
 /** Normalizes a line of output. Columns keep their width, except for the padding of values whose length varies. */
 function normalizeLine(line) {
-  for (const [what, name] of PLACEHOLDERS) line = line.replace(what, name)
-  line = line.replace(/(?<=^\| CurrentObservers: +\[).*(?=\]$)/, observers => observers.split(/, (?=\{)/).sort().join(', '))
+  for (const [what, name] of PLACEHOLDERS) line = line.replace(what, name);
+  line = line.replace(/(?<=^\| CurrentObservers: +\[).*(?=\]$)/, (observers) =>
+    observers
+      .split(/, (?=\{)/)
+      .sort()
+      .join(', '),
+  );
   // Java's sets of options and maps of quotas and credentials have another order in each run.
-  if (line.startsWith('| Option ')) line = line.replace(/\[[a-z-]+\](, \[[a-z-]+\])+/g, sortList)
-  if (/^\| (Quota|SCRAM credential) configs /.test(line)) line = line.replace(/(?<= are ).*/, sortList)
-  return line.replace(/\b(N|TIME|CONTROLLER|ID) +\t/g, '$1\t').trimEnd()
+  if (line.startsWith('| Option ')) line = line.replace(/\[[a-z-]+\](, \[[a-z-]+\])+/g, sortList);
+  if (/^\| (Quota|SCRAM credential) configs /.test(line)) line = line.replace(/(?<= are ).*/, sortList);
+  return line.replace(/\b(N|TIME|CONTROLLER|ID) +\t/g, '$1\t').trimEnd();
 }
 
 /** Removes stack traces, tables of options, and the hints and log lines of our tools. */
 export function normalized(session) {
-  const kept = []
-  let table = false
+  const kept = [];
+  let table = false;
   for (const line of session.split('\n')) {
-    if (!line.startsWith('|')) table = false
-    else if (/^\| Option( \(\* = required\))? +Description$/.test(line)) table = true
-    const text = line.startsWith('|') ? normalizeLine(line) : line
+    if (!line.startsWith('|')) table = false;
+    else if (/^\| Option( \(\* = required\))? +Description$/.test(line)) table = true;
+    const text = line.startsWith('|') ? normalizeLine(line) : line;
     // The number of progress messages depends on the speed.
-    const isRepeated = text === kept.at(-1) && text.includes('"stage":"ProcessLoop"')
-    if (!table && !isRepeated && !/^\| (\t(at |\.\.\. )|Hint: |\[TIME\] (WARN|ERROR) )/.test(text)) kept.push(text)
+    const isRepeated = text === kept.at(-1) && text.includes('"stage":"ProcessLoop"');
+    if (!table && !isRepeated && !/^\| (\t(at |\.\.\. )|Hint: |\[TIME\] (WARN|ERROR) )/.test(text)) kept.push(text);
   }
   // Apache Kafka lists observers in the order of a hash map.
-  const observers = kept.filter(line => line.endsWith('Observer')).sort()
-  return kept.map(line => (line.endsWith('Observer') ? observers.shift() : line)).join('\n')
+  const observers = kept.filter((line) => line.endsWith('Observer')).sort();
+  return kept.map((line) => (line.endsWith('Observer') ? observers.shift() : line)).join('\n');
 }
 
 /** Returns the commands of a session with their input and output, and the reasons for expected differences. */
 export function commands(session) {
-  const found = []
+  const found = [];
   for (const line of session.split('\n')) {
-    const rest = line.slice(2)
-    if (line.startsWith('$ ')) found.push({ command: rest, input: [], output: [] })
-    else if (line.startsWith('< ')) found.at(-1).input.push(rest)
-    else if (line.startsWith('~ ')) found.at(-1).brokerDiffers = rest
-    else if (line.startsWith('! ')) found.at(-1).toolDiffers = rest
-    else if (/^(\||\? )/.test(line)) found.at(-1).output.push(line)
+    const rest = line.slice(2);
+    if (line.startsWith('$ ')) found.push({ command: rest, input: [], output: [] });
+    else if (line.startsWith('< ')) found.at(-1).input.push(rest);
+    else if (line.startsWith('~ ')) found.at(-1).brokerDiffers = rest;
+    else if (line.startsWith('! ')) found.at(-1).toolDiffers = rest;
+    else if (/^(\||\? )/.test(line)) found.at(-1).output.push(line);
   }
-  return found
+  return found;
 }
 
 /** Returns each command with its recorded and its new output, and the reason (`why`) if they are expected to differ. */
 export function compare(name, played, { ourBroker, ourTools }) {
-  const now = commands(normalized(played))
+  const now = commands(normalized(played));
   return commands(readFileSync(file(name), 'utf8')).map(({ command, output, brokerDiffers, toolDiffers }, at) => ({
     command,
     expected: output,
     output: now[at]?.output ?? [],
     why: (ourBroker && brokerDiffers) || (ourTools && toolDiffers) || '',
-  }))
+  }));
 }

@@ -1,87 +1,122 @@
 // The tests of librdkafka that need a broker.
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { kafkaJars } from '../../oracle/brokers.mjs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { kafkaJars } from '../../oracle/brokers.mjs';
 
-export { install } from './install.mjs'
+export { install } from './install.mjs';
 
-export const about = "librdkafka's own tests (2.12.1) that need a broker"
-export const needs = ['cargo', 'cmake', 'make', 'cc', 'c++']
-export const locks = ['install.mjs', '../../../bench/Cargo.lock']
-export const atOnce = 4
-export const limit = 180
+export const about = "librdkafka's own tests (2.12.1) that need a broker";
+export const needs = ['cargo', 'cmake', 'make', 'cc', 'c++'];
+export const locks = ['install.mjs', '../../../bench/Cargo.lock'];
+export const atOnce = 4;
+export const limit = 180;
 
 /** The configs of librdkafka's own test clusters. */
-const CLUSTER = { 'num.partitions': 4, 'group.initial.rebalance.delay.ms': 3000 }
-export const settings = { default: CLUSTER, noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false } }
+const CLUSTER = { 'num.partitions': 4, 'group.initial.rebalance.delay.ms': 3000 };
+export const settings = { default: CLUSTER, noautocreate: { ...CLUSTER, 'auto.create.topics.enable': false } };
 
 /** Tests that also run on three brokers: quick ones about brokers, groups, offsets and transactions. */
 export const three =
-  /^00(0[578]|1[125]|29|3[014]|4[24]|5[469]|69|81_admin: (?!.*Acls|.*Scram|.*ops$|unclean|ListConsumerGroup|DescribeConsumerGroups|DeleteGroups)|86|90|99)|^01(02(?!.*member_consumer)|03|12|18|30)/
+  /^00(0[578]|1[125]|29|3[014]|4[24]|5[469]|69|81_admin: (?!.*Acls|.*Scram|.*ops$|unclean|ListConsumerGroup|DescribeConsumerGroups|DeleteGroups)|86|90|99)|^01(02(?!.*member_consumer)|03|12|18|30)/;
 
 /** Functions that call several tests. Each called test is a test here. */
-const CALLERS = { '0081': 'do_test_apis', '0102': 'main_0102_static_group_rebalance', '0103': 'main_0103_transactions', '0113': 'main_0113_cooperative_rebalance' }
+const CALLERS = {
+  '0081': 'do_test_apis',
+  '0102': 'main_0102_static_group_rebalance',
+  '0103': 'main_0103_transactions',
+  '0113': 'main_0113_cooperative_rebalance',
+};
 
 /** Tests that call shell tools of Apache Kafka. */
-const CALL_TOOLS = ['0045', '0052', '0077', '0109', '0115', '0119']
+const CALL_TOOLS = ['0045', '0052', '0077', '0109', '0115', '0119'];
 
 /**
  * librdkafka selects tests by number and scenario, so all functions with the same number are one test here. Leaves out
  * tests that need no broker, manual tests, and tests that are known to fail.
  */
 export function tests(dir) {
-  const declared = readFileSync(join(dir, 'source/tests/test.c'), 'utf8').matchAll(/^ +_TEST\((\w+),\s*([^,)]+)([^;]*?)\)(?=,\s*(?:_TEST|#|\/\*|\{NULL))/gm)
-  const found = new Map()
+  const declared = readFileSync(join(dir, 'source/tests/test.c'), 'utf8').matchAll(
+    /^ +_TEST\((\w+),\s*([^,)]+)([^;]*?)\)(?=,\s*(?:_TEST|#|\/\*|\{NULL))/gm,
+  );
+  const found = new Map();
   for (const [, name, flags, rest] of declared) {
-    if (/LOCAL|MANUAL|KNOWN_ISSUE\b/.test(flags) || name.endsWith('_mock')) continue
-    const setting = /\.scenario = "noautocreate"/.test(rest) ? 'noautocreate' : 'default'
-    const key = `${name.split('_')[0]} ${setting}`
-    if (!found.has(key)) found.set(key, { name: setting === 'default' ? name : `${name} (noautocreate)`, number: name.split('_')[0], setting })
+    if (/LOCAL|MANUAL|KNOWN_ISSUE\b/.test(flags) || name.endsWith('_mock')) continue;
+    const setting = /\.scenario = "noautocreate"/.test(rest) ? 'noautocreate' : 'default';
+    const key = `${name.split('_')[0]} ${setting}`;
+    if (!found.has(key))
+      found.set(key, {
+        name: setting === 'default' ? name : `${name} (noautocreate)`,
+        number: name.split('_')[0],
+        setting,
+      });
   }
-  return [...found.values()].flatMap(test => splitIntoSubtests(test, dir))
+  return [...found.values()].flatMap((test) => splitIntoSubtests(test, dir));
 }
 
 /** Returns the subtests of a test that calls others, or the test itself. */
 function splitIntoSubtests(test, dir) {
-  const caller = CALLERS[test.number]
-  if (!caller) return [test]
-  const file = readdirSync(join(dir, 'source/tests')).find(file => file.startsWith(`${test.number}-`))
-  const body = readFileSync(join(dir, 'source/tests', file), 'utf8').split(new RegExp(`^[\\w ]+ ${caller}\\([^;]*?\\{$`, 'm'))[1].split('\n}')[0]
-  const called = [...body.matchAll(/^ +((?:do_test|[a-z])_\w+)\(/gm)].map(([, name]) => name)
-  return [...new Set(called)].map(part => ({ ...test, name: `${test.name}: ${part.replace('do_test_', '')}`, part, limit: LIMITS[part] }))
+  const caller = CALLERS[test.number];
+  if (!caller) return [test];
+  const file = readdirSync(join(dir, 'source/tests')).find((file) => file.startsWith(`${test.number}-`));
+  const body = readFileSync(join(dir, 'source/tests', file), 'utf8')
+    .split(new RegExp(`^[\\w ]+ ${caller}\\([^;]*?\\{$`, 'm'))[1]
+    .split('\n}')[0];
+  const called = [...body.matchAll(/^ +((?:do_test|[a-z])_\w+)\(/gm)].map(([, name]) => name);
+  return [...new Set(called)].map((part) => ({
+    ...test,
+    name: `${test.name}: ${part.replace('do_test_', '')}`,
+    part,
+    limit: LIMITS[part],
+  }));
 }
 
 export function command(test, bootstrap, dir) {
-  const run = join(dir, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`)
-  mkdirSync(run, { recursive: true })
-  writeFileSync(join(run, 'test.conf'), `bootstrap.servers=${bootstrap}\ntest.topic.random=true\n`)
-  const part = test.part && { SUBTESTS: test.part === 'a_assign_tests' ? 'assign_test' : `${test.part}:` }
-  const tools = CALL_TOOLS.includes(test.number) && { KAFKA_PATH: join(dir, 'kafka'), KAFKA_LIB: kafkaJars('4.3.1'), BROKERS: bootstrap }
-  const env = { TESTS: test.number, ...part, ...tools, TEST_SCENARIO: test.setting, TEST_KAFKA_VERSION: '4.3.1', CI: '' }
-  return { command: join(dir, 'build/tests/test-runner'), args: ['-L', '-p1', '-K'], env, cwd: run }
+  const run = join(dir, 'run', `${bootstrap.split(':').at(-1)}-${test.name.replace(/\W+/g, '-')}`);
+  mkdirSync(run, { recursive: true });
+  writeFileSync(join(run, 'test.conf'), `bootstrap.servers=${bootstrap}\ntest.topic.random=true\n`);
+  const part = test.part && { SUBTESTS: test.part === 'a_assign_tests' ? 'assign_test' : `${test.part}:` };
+  const tools = CALL_TOOLS.includes(test.number) && {
+    KAFKA_PATH: join(dir, 'kafka'),
+    KAFKA_LIB: kafkaJars('4.3.1'),
+    BROKERS: bootstrap,
+  };
+  const env = {
+    TESTS: test.number,
+    ...part,
+    ...tools,
+    TEST_SCENARIO: test.setting,
+    TEST_KAFKA_VERSION: '4.3.1',
+    CI: '',
+  };
+  return { command: join(dir, 'build/tests/test-runner'), args: ['-L', '-p1', '-K'], env, cwd: run };
 }
 
 /** A skipped test exits with code 0 and prints the reason. */
 export function verdict(test, { code, signal, out }) {
-  const text = out.replace(/\x1b\[\d+m/g, '')
+  const text = out.replace(/\x1b\[\d+m/g, '');
   if (code === 0) {
     if (/Test \w+ PASSED/.test(text) && (!test.part || /\[ \w+:\d+.*\]/.test(text))) {
-      const skipped = test.part && text.match(/: SKIP: (.*?)(?: \])?$/m)
-      return skipped ? { verdict: 'skipped', why: skipped[1] } : { verdict: 'passes' }
+      const skipped = test.part && text.match(/: SKIP: (.*?)(?: \])?$/m);
+      return skipped ? { verdict: 'skipped', why: skipped[1] } : { verdict: 'passes' };
     }
     // The next log line may follow without a line break.
-    const reasons = [...text.matchAll(/SKIPPING TEST: (.*?) *(?:\[\w+ +\/|$)/gm)].map(([, why]) => why).filter(why => !why.startsWith('Filtered'))
-    return { verdict: 'skipped', why: reasons[0] ?? 'did nothing' }
+    const reasons = [...text.matchAll(/SKIPPING TEST: (.*?) *(?:\[\w+ +\/|$)/gm)]
+      .map(([, why]) => why)
+      .filter((why) => !why.startsWith('Filtered'));
+    return { verdict: 'skipped', why: reasons[0] ?? 'did nothing' };
   }
-  const failed = text.match(/^### Test .* failed at .*\/(\S+:\d+).*\n(.*)/m)
-  return { verdict: 'fails', why: failed ? `${failed[1]} ${failed[2]}`.slice(0, 200) : `exited with ${signal ?? code}` }
+  const failed = text.match(/^### Test .* failed at .*\/(\S+:\d+).*\n(.*)/m);
+  return {
+    verdict: 'fails',
+    why: failed ? `${failed[1]} ${failed[2]}`.slice(0, 200) : `exited with ${signal ?? code}`,
+  };
 }
 
 /** Time limits in seconds for tests that repeat themselves with many options. */
-const LIMITS = { u_multiple_subscription_changes: 600 }
+const LIMITS = { u_multiple_subscription_changes: 600 };
 
-const SEGMENTS = 'creates a topic with segments below 1 MiB, which Apache Kafka 4 rejects'
-const ACLS = 'needs an authorizer'
+const SEGMENTS = 'creates a topic with segments below 1 MiB, which Apache Kafka 4 rejects';
+const ACLS = 'needs an authorizer';
 
 /** Why tests fail or are skipped with both brokers. */
 export const notes = {
@@ -93,7 +128,7 @@ export const notes = {
   '0109_auto_create_topics': ACLS,
   '0115_producer_auth': ACLS,
   '0119_consumer_auth': ACLS,
-}
+};
 
 /** Why tests fail that pass with Apache Kafka. */
-export const explained = {}
+export const explained = {};

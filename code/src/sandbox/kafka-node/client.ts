@@ -38,7 +38,8 @@ export class KafkaClient extends EventEmitter {
   }
 
   async loadMetadata(): Promise<void> {
-    for (const { name, partitions } of await this.session.describeTopics(null)) this.partitionCounts.set(name, partitions.length);
+    for (const { name, partitions } of await this.session.describeTopics(null))
+      this.partitionCounts.set(name, partitions.length);
   }
 
   refreshMetadata(_topics: string[], callback?: Callback): void {
@@ -54,13 +55,21 @@ export class KafkaClient extends EventEmitter {
 
   close(callback?: Callback): void {
     this.ready = false;
-    withCallback(Promise.all([...this.closers.splice(0).map((close) => close()), this.session?.disconnect()]).then(() => undefined), callback);
+    withCallback(
+      Promise.all([...this.closers.splice(0).map((close) => close()), this.session?.disconnect()]).then(
+        () => undefined,
+      ),
+      callback,
+    );
   }
 }
 
 /** An exception in the callback ends the program, as it does in Node. */
 export function withCallback<T>(promise: Promise<T>, callback: Callback<T> | undefined): void {
-  void promise.then((result) => callback?.(null, result), (error: Error) => callback?.(error));
+  void promise.then(
+    (result) => callback?.(null, result),
+    (error: Error) => callback?.(error),
+  );
 }
 
 export const namedError = (name: string, message: string) => Object.assign(new Error(message), { name });

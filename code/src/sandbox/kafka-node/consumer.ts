@@ -30,11 +30,19 @@ export class Consumer extends EventEmitter {
   #lastCommit = -Infinity;
   #sentCommits = 0;
 
-  constructor(readonly client: KafkaClient, payloads: (string | (Partial<OffsetEntry> & { topic: string }))[], options = {}) {
+  constructor(
+    readonly client: KafkaClient,
+    payloads: (string | (Partial<OffsetEntry> & { topic: string }))[],
+    options = {},
+  ) {
     super();
     if (!Array.isArray(payloads)) throw new Error('Must have payloads');
     this.options = { ...DEFAULTS, ...options };
-    this.payloads = payloads.map((one) => ({ partition: 0, offset: 0, ...(typeof one === 'string' ? { topic: one } : one) }));
+    this.payloads = payloads.map((one) => ({
+      partition: 0,
+      offset: 0,
+      ...(typeof one === 'string' ? { topic: one } : one),
+    }));
     client.attach(this, () => withCallback(this.#start(), (error) => error && this.emit('error', error)));
   }
 
@@ -67,7 +75,9 @@ export class Consumer extends EventEmitter {
   async #start(): Promise<void> {
     const { client, options, payloads } = this;
     await client.loadMetadata();
-    const missing = [...new Set(payloads.map(({ topic }) => topic))].filter((topic) => !client.partitionCounts.has(topic));
+    const missing = [...new Set(payloads.map(({ topic }) => topic))].filter(
+      (topic) => !client.partitionCounts.has(topic),
+    );
     if (missing.length > 0) throw namedError('TopicsNotExistError', `The topic(s) ${missing} do not exist`);
     const unknown = payloads.find(({ topic, partition }) => partition >= client.partitionCounts.get(topic)!);
     if (unknown) {
@@ -78,9 +88,14 @@ export class Consumer extends EventEmitter {
       throw namedError('BrokerNotAvailableError', 'Could not find the leader');
     }
     if (!options.fromOffset) {
-      const committed = await client.session.call<OffsetEntry[]>({ type: 'fetchGroupOffsets', group: options.groupId, partitions: payloads });
+      const committed = await client.session.call<OffsetEntry[]>({
+        type: 'fetchGroupOffsets',
+        group: options.groupId,
+        partitions: payloads,
+      });
       for (const payload of payloads) payload.offset = 0;
-      for (const { topic, partition, offset } of committed) this.setOffset(topic, partition, Math.max(Number(offset), 0));
+      for (const { topic, partition, offset } of committed)
+        this.setOffset(topic, partition, Math.max(Number(offset), 0));
     }
     let completedCommits = 0;
     const core = await client.session.open(
@@ -100,8 +115,24 @@ export class Consumer extends EventEmitter {
   #coreOptions() {
     const { groupId, fetchMinBytes: minBytes, fetchMaxBytes: maxBytes, fetchMaxWaitMs: maxWaitTime } = this.options;
     const client = this.client.session.context.options;
-    const membership = { topics: new Map(), sessionTimeout: 30_000, rebalanceTimeout: 30_000, heartbeatInterval: 3_000 };
-    return { client, groupId, minBytes, maxBytes, maxBytesPerPartition: maxBytes, maxWaitTime, maxInFlight: 5, readUncommitted: true, rackId: '', ...membership };
+    const membership = {
+      topics: new Map(),
+      sessionTimeout: 30_000,
+      rebalanceTimeout: 30_000,
+      heartbeatInterval: 3_000,
+    };
+    return {
+      client,
+      groupId,
+      minBytes,
+      maxBytes,
+      maxBytesPerPartition: maxBytes,
+      maxWaitTime,
+      maxInFlight: 5,
+      readUncommitted: true,
+      rackId: '',
+      ...membership,
+    };
   }
 
   #poll(): void {
@@ -142,4 +173,5 @@ export class Consumer extends EventEmitter {
   }
 }
 
-const decode = (bytes: Buffer | null, encoding: string) => (bytes && encoding !== 'buffer' ? bytes.toString(encoding as BufferEncoding) : bytes);
+const decode = (bytes: Buffer | null, encoding: string) =>
+  bytes && encoding !== 'buffer' ? bytes.toString(encoding as BufferEncoding) : bytes;

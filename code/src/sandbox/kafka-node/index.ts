@@ -3,11 +3,21 @@ import { KafkaClient } from './client.js';
 import { Consumer } from './consumer.js';
 import { HighLevelProducer, KeyedMessage, Producer } from './producer.js';
 
-const MISSING = ['ConsumerGroup', 'ConsumerGroupStream', 'ConsumerStream', 'ProducerStream', 'Offset', 'Admin', 'Client'];
+const MISSING = [
+  'ConsumerGroup',
+  'ConsumerGroupStream',
+  'ConsumerStream',
+  'ProducerStream',
+  'Offset',
+  'Admin',
+  'Client',
+];
 
 const missing = (name: string) =>
   function () {
-    throw new Error(`kafka-node in the Code tab has no ${name}, only KafkaClient, Producer, HighLevelProducer and Consumer. Use kafkajs.`);
+    throw new Error(
+      `kafka-node in the Code tab has no ${name}, only KafkaClient, Producer, HighLevelProducer and Consumer. Use kafkajs.`,
+    );
   };
 
 export const kafkaNode = {

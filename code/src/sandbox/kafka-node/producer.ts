@@ -24,7 +24,10 @@ interface Options {
 }
 
 export class KeyedMessage {
-  constructor(readonly key: Bytes, readonly value: Bytes) {}
+  constructor(
+    readonly key: Bytes,
+    readonly value: Bytes,
+  ) {}
 }
 
 export class Producer extends EventEmitter {
@@ -34,9 +37,14 @@ export class Producer extends EventEmitter {
   readonly #partitioner: Partitioner;
   #producer: Promise<OurProducer> | undefined;
 
-  constructor(readonly client: KafkaClient, { requireAcks = 1, partitionerType = 0 }: Options = {}, custom?: Partitioner) {
+  constructor(
+    readonly client: KafkaClient,
+    { requireAcks = 1, partitionerType = 0 }: Options = {},
+    custom?: Partitioner,
+  ) {
     super();
-    if ((custom !== undefined) !== (partitionerType === 4)) throw new Error('A custom partitioner and partitionerType 4 need each other.');
+    if ((custom !== undefined) !== (partitionerType === 4))
+      throw new Error('A custom partitioner and partitionerType 4 need each other.');
     let count = 0;
     const partitioners: Partitioner[] = [
       (all) => all[0],
@@ -66,21 +74,35 @@ export class Producer extends EventEmitter {
       partition ??= this.#partitioner([...Array(this.client.partitionCounts.get(topic) ?? 0).keys()], key) ?? 0;
       const toMessage = (one: Bytes | KeyedMessage) => (one instanceof KeyedMessage ? one : { key, value: one });
       const common = { partition, ...(timestamp && { timestamp: String(timestamp) }) };
-      return { topic, messages: [messages].flat().map(toMessage).map(({ key, value }) => ({ key: toBytes(key), value: toBytes(value), ...common })) };
+      return {
+        topic,
+        messages: [messages]
+          .flat()
+          .map(toMessage)
+          .map(({ key, value }) => ({ key: toBytes(key), value: toBytes(value), ...common })),
+      };
     });
     await this.client.connecting;
     if (!this.client.ready) throw namedError('BrokerNotAvailableError', 'Broker not available');
     const producer = await (this.#producer ??= this.#open());
-    const sent = await producer.sendBatch({ topicMessages, acks: this.#acks, compression: payloads[0]?.attributes ?? 0 });
+    const sent = await producer.sendBatch({
+      topicMessages,
+      acks: this.#acks,
+      compression: payloads[0]?.attributes ?? 0,
+    });
     if (payloads.some(({ topic }) => !this.client.partitionCounts.has(topic))) await this.client.loadMetadata();
     if (this.#acks === 0) return { result: 'no ack' };
     const offsets: Record<string, Record<number, number>> = {};
-    for (const { topicName, partition, baseOffset } of sent) (offsets[topicName] ??= {})[partition] = Number(baseOffset);
+    for (const { topicName, partition, baseOffset } of sent)
+      (offsets[topicName] ??= {})[partition] = Number(baseOffset);
     return offsets;
   }
 
   async #open(): Promise<OurProducer> {
-    const producer = kafkaOf({ clientId: this.client.clientId, logLevel: logLevel.NOTHING }, this.client.host).producer();
+    const producer = kafkaOf(
+      { clientId: this.client.clientId, logLevel: logLevel.NOTHING },
+      this.client.host,
+    ).producer();
     this.client.closers.push(() => producer.disconnect());
     await producer.connect();
     return producer;

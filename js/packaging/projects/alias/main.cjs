@@ -3,7 +3,9 @@ const { KafkaJsInstrumentation } = require('@opentelemetry/instrumentation-kafka
 const { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } = require('@opentelemetry/sdk-trace-base');
 
 const exporter = new InMemorySpanExporter();
-new KafkaJsInstrumentation().setTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+new KafkaJsInstrumentation().setTracerProvider(
+  new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }),
+);
 
 const { Kafka, KafkaJSProtocolError } = require('kafkajs');
 
@@ -19,7 +21,10 @@ async function main() {
   await consumer.run({ eachMessage: async () => undefined });
   await shore.waitUntilConsumed('billing', { timeout: 30_000 });
   await shore.close();
-  assert.deepEqual(exporter.getFinishedSpans().map(({ name }) => name), ['send orders', 'process orders']);
+  assert.deepEqual(
+    exporter.getFinishedSpans().map(({ name }) => name),
+    ['send orders', 'process orders'],
+  );
   console.log('first light');
 }
 

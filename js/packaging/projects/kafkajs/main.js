@@ -25,7 +25,9 @@ async function sendAndRead(kafka, name) {
   const consumer = kafka.consumer({ groupId: name });
   await consumer.connect();
   await consumer.subscribe({ topics: [name], fromBeginning: true });
-  const { value, headers } = await new Promise((resolve) => consumer.run({ eachMessage: async ({ message }) => resolve(message) }));
+  const { value, headers } = await new Promise((resolve) =>
+    consumer.run({ eachMessage: async ({ message }) => resolve(message) }),
+  );
   const millis = performance.now() - begun;
   if (`${value} ${headers.h}` !== 'first light x') throw new Error(`read ${value} ${headers.h}`);
   await producer.disconnect();

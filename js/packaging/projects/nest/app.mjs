@@ -4,7 +4,11 @@ import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ClientKafka, EventPattern, Transport } from '@nestjs/microservices';
 
-const client = { brokers: ['kafka.example.com:9093'], ssl: true, sasl: { mechanism: 'plain', username: 'shop', password: 'secret' } };
+const client = {
+  brokers: ['kafka.example.com:9093'],
+  ssl: true,
+  sasl: { mechanism: 'plain', username: 'shop', password: 'secret' },
+};
 
 /** Emits an order, and returns those that the service has handled. */
 export async function handleOrder(shore) {

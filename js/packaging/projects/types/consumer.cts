@@ -2,7 +2,10 @@ import { Kafka } from 'kafkajs';
 import { KafkaShore, StoreLockedError, type CreateOptions, type Listener } from 'kafka-shore';
 import { KafkaShore as Slim } from 'kafka-shore/slim';
 
-const options: CreateOptions = { config: { 'num.partitions': 3, 'auto.create.topics.enable': false }, durability: 'synced' };
+const options: CreateOptions = {
+  config: { 'num.partitions': 3, 'auto.create.topics.enable': false },
+  durability: 'synced',
+};
 
 export async function use(): Promise<number> {
   const shore = await KafkaShore.create('file://./data', options);

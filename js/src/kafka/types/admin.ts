@@ -1,4 +1,11 @@
-import type { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ConfigResourceTypes, ConfigSource, ResourcePatternTypes } from '../constants.js';
+import type {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  ConfigResourceTypes,
+  ConfigSource,
+  ResourcePatternTypes,
+} from '../constants.js';
 import type { KafkaJSProtocolError } from '../errors.js';
 import type { GroupDescription, PartitionMetadata, PartitionOffset, TopicOffsets, TopicPartitions } from './common.js';
 import type { RetryOptions } from './config.js';
@@ -7,12 +14,25 @@ import type { AdminEvents, KafkaClient } from './events.js';
 export interface Admin extends KafkaClient<AdminEvents> {
   listTopics(): Promise<string[]>;
   /** Returns false if topics exist already. */
-  createTopics(options: { topics: ITopicConfig[]; validateOnly?: boolean; waitForLeaders?: boolean; timeout?: number }): Promise<boolean>;
+  createTopics(options: {
+    topics: ITopicConfig[];
+    validateOnly?: boolean;
+    waitForLeaders?: boolean;
+    timeout?: number;
+  }): Promise<boolean>;
   deleteTopics(options: { topics: string[]; timeout?: number }): Promise<void>;
   /** Extends topics to `count` partitions. */
-  createPartitions(options: { topicPartitions: ITopicPartitionConfig[]; validateOnly?: boolean; timeout?: number }): Promise<boolean>;
+  createPartitions(options: {
+    topicPartitions: ITopicPartitionConfig[];
+    validateOnly?: boolean;
+    timeout?: number;
+  }): Promise<boolean>;
   fetchTopicMetadata(options?: { topics: string[] }): Promise<{ topics: ITopicMetadata[] }>;
-  describeCluster(): Promise<{ brokers: { nodeId: number; host: string; port: number }[]; controller: number | null; clusterId: string }>;
+  describeCluster(): Promise<{
+    brokers: { nodeId: number; host: string; port: number }[];
+    controller: number | null;
+    clusterId: string;
+  }>;
   fetchTopicOffsets(topic: string): Promise<(PartitionOffset & { high: string; low: string })[]>;
   /** The offsets of the first records at or after this time. Without such a record, the end of the partition. */
   fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number): Promise<PartitionOffset[]>;
@@ -31,11 +51,17 @@ export interface Admin extends KafkaClient<AdminEvents> {
   listGroups(): Promise<{ groups: GroupOverview[] }>;
   describeGroups(groupIds: string[]): Promise<GroupDescriptions>;
   deleteGroups(groupIds: string[]): Promise<DeleteGroupsResult[]>;
-  describeConfigs(options: { resources: ResourceConfigQuery[]; includeSynonyms: boolean }): Promise<DescribeConfigResponse>;
+  describeConfigs(options: {
+    resources: ResourceConfigQuery[];
+    includeSynonyms: boolean;
+  }): Promise<DescribeConfigResponse>;
   /** Sets these configs, and removes all others from the resources. */
   alterConfigs(options: { resources: IResourceConfig[]; validateOnly: boolean }): Promise<any>;
   alterPartitionReassignments(options: { topics: PartitionReassignment[]; timeout?: number }): Promise<void>;
-  listPartitionReassignments(options: { topics?: TopicPartitions[]; timeout?: number }): Promise<ListPartitionReassignmentsResponse>;
+  listPartitionReassignments(options: {
+    topics?: TopicPartitions[];
+    timeout?: number;
+  }): Promise<ListPartitionReassignmentsResponse>;
   /** These clusters have no authorizer, so the methods for ACLs fail with SECURITY_DISABLED. */
   createAcls(options: { acl: AclEntry[] }): Promise<boolean>;
   describeAcls(filter: AclFilter): Promise<DescribeAclResponse>;
@@ -61,7 +87,12 @@ export type ReplicaAssignment = { partition: number; replicas: number[] };
 export type PartitionReassignment = { topic: string; partitionAssignment: ReplicaAssignment[] };
 export type ListPartitionReassignmentsResponse = { topics: OngoingTopicReassignment[] };
 export type OngoingTopicReassignment = { topic: string; partitions: OngoingPartitionReassignment[] };
-export type OngoingPartitionReassignment = { partitionIndex: number; replicas: number[]; addingReplicas?: number[]; removingReplicas?: number[] };
+export type OngoingPartitionReassignment = {
+  partitionIndex: number;
+  replicas: number[];
+  addingReplicas?: number[];
+  removingReplicas?: number[];
+};
 
 // Groups
 
@@ -79,10 +110,15 @@ export type ResourceConfigQuery = Resource & { configNames?: string[] };
 export type IResourceConfig = Resource & { configEntries: IResourceConfigEntry[] };
 export type IResourceConfigEntry = { name: string; value: string };
 export type ConfigSynonyms = { configName: string; configValue: string; configSource: ConfigSource };
-export type ConfigEntries = ConfigSynonyms & Record<'isDefault' | 'isSensitive' | 'readOnly', boolean> & { configSynonyms: ConfigSynonyms[] };
+export type ConfigEntries = ConfigSynonyms &
+  Record<'isDefault' | 'isSensitive' | 'readOnly', boolean> & { configSynonyms: ConfigSynonyms[] };
 
 export interface DescribeConfigResponse {
-  resources: (Required<Outcome> & { resourceType: ConfigResourceTypes; resourceName: string; configEntries: ConfigEntries[] })[];
+  resources: (Required<Outcome> & {
+    resourceType: ConfigResourceTypes;
+    resourceName: string;
+    configEntries: ConfigEntries[];
+  })[];
   throttleTime: number;
 }
 
@@ -91,7 +127,11 @@ export interface DescribeConfigResponse {
 type Outcome = { errorCode: number; errorMessage?: string };
 type AclNames = 'resourceName' | 'principal' | 'host';
 export type Acl = { principal: string; host: string; operation: AclOperationTypes; permissionType: AclPermissionTypes };
-export type AclResource = { resourceType: AclResourceTypes; resourceName: string; resourcePatternType: ResourcePatternTypes };
+export type AclResource = {
+  resourceType: AclResourceTypes;
+  resourceName: string;
+  resourcePatternType: ResourcePatternTypes;
+};
 export type AclEntry = Acl & AclResource;
 export type AclFilter = Omit<AclEntry, AclNames> & Partial<Pick<AclEntry, AclNames>>;
 export type MatchingAcl = Outcome & AclEntry;

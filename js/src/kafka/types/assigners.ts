@@ -32,7 +32,9 @@ export interface Cluster {
   refreshMetadata(): Promise<void>;
   refreshMetadataIfNecessary(): Promise<void>;
   defaultOffset(subscription: { fromBeginning: boolean }): number;
-  fetchTopicsOffset(topics: { topic: string; partitions: { partition: number }[]; fromBeginning?: boolean; fromTimestamp?: number }[]): Promise<TopicOffsets[]>;
+  fetchTopicsOffset(
+    topics: { topic: string; partitions: { partition: number }[]; fromBeginning?: boolean; fromTimestamp?: number }[],
+  ): Promise<TopicOffsets[]>;
   isConnected(): boolean;
   /** This method and the following ones work on the connections of kafkajs. They throw `KafkaJSNotImplemented`. */
   connect(): Promise<void>;

@@ -33,4 +33,5 @@ export interface GroupDescription {
 }
 
 export type ConsumerGroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Unknown';
-export type MemberDescription = Record<'memberId' | 'clientId' | 'clientHost', string> & Record<'memberMetadata' | 'memberAssignment', Buffer>;
+export type MemberDescription = Record<'memberId' | 'clientId' | 'clientHost', string> &
+  Record<'memberMetadata' | 'memberAssignment', Buffer>;

@@ -46,7 +46,13 @@ export type SASLOptions =
   | Login<'plain'>
   | Login<'scram-sha-256'>
   | Login<'scram-sha-512'>
-  | { mechanism: 'aws'; authorizationIdentity: string; accessKeyId: string; secretAccessKey: string; sessionToken?: string }
+  | {
+      mechanism: 'aws';
+      authorizationIdentity: string;
+      accessKeyId: string;
+      secretAccessKey: string;
+      sessionToken?: string;
+    }
   | { mechanism: 'oauthbearer'; oauthBearerProvider(): Promise<OauthbearerProviderResponse> };
 export type SASLMechanism = SASLOptions['mechanism'];
 export type OauthbearerProviderResponse = { value: string };

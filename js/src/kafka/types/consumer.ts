@@ -1,6 +1,14 @@
 import type { Buffer } from '../../types.js';
 import type { PartitionAssigner } from './assigners.js';
-import type { GroupDescription, IHeaders, Offsets, TopicPartition, TopicPartitionOffset, TopicPartitionOffsetAndMetadata, TopicPartitions } from './common.js';
+import type {
+  GroupDescription,
+  IHeaders,
+  Offsets,
+  TopicPartition,
+  TopicPartitionOffset,
+  TopicPartitionOffsetAndMetadata,
+  TopicPartitions,
+} from './common.js';
 import type { RetryOptions } from './config.js';
 import type { ConsumerEvents, KafkaClient } from './events.js';
 

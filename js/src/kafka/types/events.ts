@@ -8,7 +8,10 @@ export interface KafkaClient<Names> {
   /** Waits for pending calls, and closes the connections. */
   disconnect(): Promise<void>;
   /** Returns a function that removes the listener. */
-  on<Name extends ValueOf<Names>>(event: Name, listener: (event: InstrumentationEvent<PayloadOf<Names, Name>>) => void): () => void;
+  on<Name extends ValueOf<Names>>(
+    event: Name,
+    listener: (event: InstrumentationEvent<PayloadOf<Names, Name>>) => void,
+  ): () => void;
   on(event: ValueOf<Names>, listener: (event: InstrumentationEvent<any>) => void): () => void;
   logger(): Logger;
 }
